@@ -278,6 +278,10 @@
           <trimStackTrace>false</trimStackTrace>
           <groups>${test.groups}</groups>
           <excludedGroups>${test.excluded}</excludedGroups>
+          <!-- No test may read or write the user's named clusters. -->
+          <environmentVariables>
+            <SANDSTORECONFIG>off</SANDSTORECONFIG>
+          </environmentVariables>
         </configuration>
       </plugin>
       <plugin>

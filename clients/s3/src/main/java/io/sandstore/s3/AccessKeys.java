@@ -81,6 +81,12 @@ public final class AccessKeys {
     }
   }
 
+  /** Returns the key on the first line. */
+  public Key first() {
+    Map.Entry<String, String> first = secrets.firstEntry();
+    return new Key(first.getKey(), first.getValue(), "");
+  }
+
   /**
    * Gives a user a new key, which counts as long as the first of these does.
    *

@@ -2,6 +2,7 @@ package io.sandstore.cli;
 
 import io.sandstore.cli.internal.admin.AccountCommands;
 import io.sandstore.cli.internal.admin.CertsCommand;
+import io.sandstore.cli.internal.admin.ContextCommands;
 import io.sandstore.cli.internal.admin.FinalizeUpgradeCommand;
 import io.sandstore.cli.internal.admin.NodeCommand;
 import io.sandstore.cli.internal.admin.PrepareCommand;
@@ -88,6 +89,12 @@ final class Commands {
                   "prepare",
                   "Write configuration and certificates for several machines.",
                   "sandstore prepare prod node1,node2,node3"),
+              new Entry(
+                  "context",
+                  "Name clusters, and choose the one that commands use.",
+                  "sandstore context add prod --target node1,node2 --certs prod/admin",
+                  "sandstore context add --kubernetes --namespace storage",
+                  "sandstore context use prod"),
               new Entry(
                   "node",
                   "Run a node, or add, drain, remove and replace nodes.",
@@ -392,6 +399,7 @@ final class Commands {
       case "failover" -> new FailoverCommand();
       case "cluster" -> new ClusterCommand();
       case "prepare" -> new PrepareCommand();
+      case "context" -> new ContextCommands();
       case "node" -> new NodeCommand();
       case "profile" -> new ProfileCommand();
       case "certs" -> new CertsCommand();

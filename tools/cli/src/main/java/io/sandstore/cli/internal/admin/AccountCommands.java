@@ -227,6 +227,11 @@ public final class AccountCommands {
     String name = "";
 
     @Override
+    protected boolean isDestructive() {
+      return true;
+    }
+
+    @Override
     protected void run(SandstoreClient client) throws IOException {
       AccountBook book = new AccountBook(client);
       String role = book.find(of.kind(), name).map(found -> found.getUser().getRole()).orElse("");

@@ -15,6 +15,11 @@ import picocli.CommandLine.Command;
 public final class FinalizeUpgradeCommand extends FileCommand {
 
   @Override
+  protected boolean isDestructive() {
+    return true;
+  }
+
+  @Override
   protected void run(SandstoreClient client) throws IOException {
     System.out.printf(
         "the upgrade is final: the cluster is at feature level %d%n", client.finalizeUpgrade());

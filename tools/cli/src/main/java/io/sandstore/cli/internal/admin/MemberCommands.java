@@ -124,6 +124,11 @@ final class MemberCommands {
     boolean noWait;
 
     @Override
+    protected boolean isDestructive() {
+      return true;
+    }
+
+    @Override
     protected void run(SandstoreClient client) throws IOException, InterruptedException {
       client.members().remove(names);
       if (!noWait) {
@@ -142,6 +147,11 @@ final class MemberCommands {
 
     @Parameters(index = "1", paramLabel = "NEW", description = "node from 'sandstore node add'")
     String replacement = "";
+
+    @Override
+    protected boolean isDestructive() {
+      return true;
+    }
 
     @Override
     protected void run(SandstoreClient client) throws IOException, InterruptedException {
@@ -201,6 +211,11 @@ final class MemberCommands {
 
     @Option(names = "--shrink-only", description = "only remove nodes")
     boolean shrinkOnly;
+
+    @Override
+    protected boolean isDestructive() {
+      return !check;
+    }
 
     @Override
     protected void run(SandstoreClient client) throws IOException, InterruptedException {

@@ -1,11 +1,17 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.cli.internal.connection.Context;
+import io.sandstore.cli.internal.connection.Context.Setting;
+import io.sandstore.cli.internal.connection.ContextFile;
+import io.sandstore.cli.internal.connection.DefaultCluster;
+import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Subject;
 import io.sandstore.host.jvm.Authority;
 import io.sandstore.replication.Profile;
+import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.NodeMemory;
 import io.sandstore.text.internal.ShellSyntax;
 import java.io.IOException;
@@ -31,12 +37,12 @@ import picocli.CommandLine.Parameters;
     description =
         "Create DIR with one subdirectory per machine, an admin's certificate (admin) and the "
             + "CA (authority). Copy each machine's subdirectory to it, and run 'sandstore node "
-            + "--config node.env' there. See docs/operations/machines.md.")
+            + "--config node.env' there. Also creates a context with the name of DIR. See "
+            + "docs/operations/machines.md.")
 public final class PrepareCommand implements Callable<Integer> {
 
   private static final String ADMIN = "admin";
   static final String AUTHORITY = "authority";
-  private static final int PORT = 9070;
   private static final int HTTP_OFFSET = 10;
   private static final Pattern MACHINE =
       Pattern.compile("(?:([^=]+)=)?([\\w.-]+|\\[[\\p{XDigit}:.]+])(?::(\\d{1,5}))?");
@@ -62,6 +68,12 @@ public final class PrepareCommand implements Callable<Integer> {
       description = "Java heap of each node, such as 2GiB (default: 364MiB)")
   String heap = "";
 
+  @Option(names = "--no-context", description = "do not create a context for the cluster")
+  boolean noContext;
+
+  /** Tests replace it. */
+  DefaultCluster defaults = DefaultCluster.ofProcess();
+
   record Machine(String name, String host, int port) {
 
     static Machine parse(String text) {
@@ -76,7 +88,7 @@ public final class PrepareCommand implements Callable<Integer> {
             "'%s' cannot be a node's name: give one, as in node1=%s"
                 .formatted(name, parts.group(2)));
       }
-      int port = parts.group(3) == null ? PORT : Integer.parseInt(parts.group(3));
+      int port = parts.group(3) == null ? Location.DEFAULT_PORT : Integer.parseInt(parts.group(3));
       if (port < 1 || port + HTTP_OFFSET > 65535) {
         throw new IllegalArgumentException(
             "the port of %s must be from 1 to 65525, not %d".formatted(name, port));
@@ -122,15 +134,37 @@ public final class PrepareCommand implements Callable<Integer> {
     all.forEach(
         machine ->
             System.out.printf("  %s  to %s%n", directory.resolve(machine.name()), machine.host()));
+    String addresses = all.stream().map(Machine::address).collect(Collectors.joining(","));
     System.out.printf(
         "Connect with: SANDSTORE_SEEDS=%s SANDSTORE_CERTS=%s%nKeep %s private: it can issue certificates.%n",
-        all.stream().map(Machine::address).collect(Collectors.joining(",")),
-        directory.resolve(ADMIN),
-        home);
+        addresses, directory.resolve(ADMIN), home);
+    if (!noContext && ContextFile.of(defaults.environment()).isPresent()) {
+      addContext(addresses);
+    }
     if (all.size() < 3) {
       Output.warn("a cluster of fewer than three nodes stops when one of them fails");
     }
     return ExitCode.DONE.number();
+  }
+
+  /** The cluster works without a context, so a failure is only a warning. */
+  private void addContext(String addresses) {
+    Path absolute = directory.toAbsolutePath().normalize();
+    Context context =
+        new Context(
+            Context.nameFor(String.valueOf(absolute.getFileName())),
+            Map.of(
+                Setting.TARGET,
+                addresses,
+                Setting.CERTS,
+                absolute.resolve(ADMIN).toString(),
+                Setting.SOURCE,
+                "prepare:" + absolute));
+    try {
+      System.err.println(new ContextEditor(defaults).add(context, Map.of(), false, false));
+    } catch (IOException | IllegalArgumentException e) {
+      Output.warn("no context was created: " + ErrorText.of(e));
+    }
   }
 
   /** Returns a node's file, after checking that a node would accept it. */

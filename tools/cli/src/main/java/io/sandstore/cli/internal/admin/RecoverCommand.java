@@ -111,6 +111,7 @@ public final class RecoverCommand implements Callable<Integer> {
 
   /** One of those that wait is enough: the others join it. */
   private void beginAnew() throws IOException {
+    target.where.announce();
     try (SandstoreClient client = target.connect()) {
       List<ClusterStatus.Entry> nodes = client.status().getNodesList();
       for (ClusterStatus.Entry node : nodes) {

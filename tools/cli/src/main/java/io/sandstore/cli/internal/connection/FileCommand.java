@@ -32,10 +32,24 @@ public abstract class FileCommand implements Callable<Integer> {
 
   protected abstract void run(SandstoreClient client) throws IOException, InterruptedException;
 
+  /** Returns true if this call can destroy data or access. It then names its cluster first. */
+  protected boolean isDestructive() {
+    return false;
+  }
+
   @Override
   public Integer call() throws IOException, InterruptedException {
-    try (SandstoreClient client = target.connect()) {
+    SandstoreClient client = target.connect();
+    try (client) {
+      if (isDestructive()) {
+        target.where.announce();
+      }
       run(client);
+    } catch (IOException e) {
+      exitCode = ExitCode.of(e);
+      throw e;
+    } finally {
+      target.where.stopWatching(exitCode == ExitCode.UNAVAILABLE);
     }
     return exitCode.number();
   }

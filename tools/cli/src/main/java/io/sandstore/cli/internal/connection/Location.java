@@ -19,6 +19,13 @@ import java.util.regex.Pattern;
  */
 public record Location(List<String> seeds, String path) {
 
+  /** The port of a node that is named by its host alone. */
+  public static final int DEFAULT_PORT = 9070;
+
+  /** A number alone is more likely a port than a host. */
+  private static final Pattern HOST = Pattern.compile("(?!\\d+$)[\\p{L}\\p{N}._-]+|\\[.*]");
+
+  private static final String ADDRESS_LIST = "HOST[:PORT][,...], such as node1:9070";
   private static final String SCHEME = "sand:";
   private static final Pattern URL = Pattern.compile("(?is)sand:(?://([^/]*)|(?=/))(.*)");
   private static final Pattern ANY_URL = Pattern.compile("(?is)([a-z][a-z0-9+.-]+)://.*");
@@ -74,15 +81,20 @@ public record Location(List<String> seeds, String path) {
   }
 
   /**
-   * Parses {@code HOST:PORT[,...]}, or a URL without a path.
+   * Parses {@code HOST:PORT[,...]}, {@code HOST[,...]}, or a URL without a path. Next to an address
+   * with a port, a host alone is malformed: the default port could be another cluster's.
    *
    * @param source the option or variable, for errors
    * @param warnings receives the malformed entries, which are an error only if none is valid
    */
   static List<String> addresses(String source, String text, Consumer<String> warnings) {
     String list = text.replaceFirst("(?i)^sand://([^/]*)/?$", "$1");
-    String expected = "HOST:PORT[,...], such as node1:9070";
-    List<String> all = Addresses.split(list);
+    List<String> typed = Addresses.split(list);
+    List<String> all =
+        typed.stream().allMatch(HOST.asMatchPredicate())
+            ? typed.stream().map(Location::withPort).toList()
+            : typed;
+    String expected = ADDRESS_LIST + ", with a port for every host or for none";
     List<String> valid = all.stream().filter(Addresses::isWellFormed).toList();
     if (valid.isEmpty()) {
       throw invalid(all.isEmpty() ? list : all.getFirst(), source, expected);
@@ -93,6 +105,26 @@ public record Location(List<String> seeds, String path) {
       }
     }
     return valid;
+  }
+
+  /** Parses {@code HOST[:PORT][,...]}, in which every entry must be valid. */
+  static List<String> allAddresses(String source, String text) {
+    List<String> all = Addresses.split(text).stream().map(Location::withPort).toList();
+    if (all.size() > Addresses.NODES_MAX) {
+      throw new IllegalArgumentException(
+          "%s has %d addresses, but the limit is %d"
+              .formatted(source, all.size(), Addresses.NODES_MAX));
+    }
+    for (String address : all.isEmpty() ? List.of(text) : all) {
+      if (!Addresses.isWellFormed(address)) {
+        throw invalid(address, source, ADDRESS_LIST);
+      }
+    }
+    return all;
+  }
+
+  private static String withPort(String address) {
+    return HOST.matcher(address).matches() ? address + ":" + DEFAULT_PORT : address;
   }
 
   /** Checks an address to listen on, in which port 0 selects a free port. */

@@ -5,22 +5,25 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
-import io.sandstore.rpc.Addresses;
 import io.sandstore.testkit.LocalCluster;
-import java.nio.file.Files;
+import io.sandstore.text.Escapes;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Where the cluster is. */
+/** The options that select a command's cluster and certificate. Thread-safe once parsed. */
 public final class Seeds {
 
   /** A command with operands that can look like a URL without naming a cluster. */
@@ -29,54 +32,119 @@ public final class Seeds {
     List<String> selectingCluster();
   }
 
-  /** Where 'cluster up' keeps what it has, unless it is told. */
-  private static final Path LOCAL = Path.of(".cluster");
+  /** Leaves time for the JVM's start and for {@link Reachability} within two seconds. */
+  private static final Duration CHECK_AFTER = Duration.ofMillis(400);
 
   private static final List<String> LOCAL_ADDRESSES =
       IntStream.rangeClosed(1, LocalCluster.NODES_MAX)
           .mapToObj(i -> "127.0.0.1:" + (9070 + i))
           .toList();
 
+  private enum Source {
+    ARGUMENTS,
+    VARIABLE,
+    CONTEXT,
+    LOCAL
+  }
+
+  private record Choice(Source source, List<String> addresses, Optional<Context> context) {}
+
   @Option(
       names = {"-t", "--target"},
-      paramLabel = "HOST:PORT[,...]",
+      paramLabel = "HOST[:PORT][,...]",
       description =
-          "addresses of some or all nodes (default: $SANDSTORE_SEEDS, else the local cluster of "
-              + "'make up')")
+          "addresses of some or all nodes, by default on port 9070 (default: $SANDSTORE_SEEDS, "
+              + "else the local cluster of 'make up', else the current context)")
   String seeds = "";
 
   @Option(
       names = "--certs",
       paramLabel = "DIR",
-      description = "this client's certificate directory (default: $SANDSTORE_CERTS)")
+      description =
+          "this client's certificate directory (default: $SANDSTORE_CERTS, else the context's)")
   String certs = "";
+
+  @Option(
+      names = "--context",
+      paramLabel = "NAME",
+      description = "use this cluster of 'sandstore context list' (default: $SANDSTORE_CONTEXT)")
+  String context = "";
 
   @Spec(Spec.Target.MIXEE)
   CommandSpec command = CommandSpec.create();
 
+  /** Tests replace it. */
+  DefaultCluster defaults = DefaultCluster.ofProcess();
+
   private final Set<String> warned = ConcurrentHashMap.newKeySet();
+  private final AtomicBoolean watching = new AtomicBoolean();
+  private final AtomicBoolean reported = new AtomicBoolean();
+
+  private @Nullable Choice choice;
 
   /**
-   * Returns the addresses from --target or the command's URLs, else from the environment.
+   * Returns the cluster's addresses: from the arguments, else the environment, else the local
+   * cluster or the current context.
    *
    * @throws IllegalArgumentException if none is valid, or two arguments have none in common
    */
   public String text() {
-    List<String> chosen = seeds.isEmpty() ? List.of() : addresses("--target (-t)", seeds);
-    for (List<String> named : addressesInUrls()) {
-      if (chosen.isEmpty()) {
-        chosen = named;
-      } else if (Collections.disjoint(chosen, named)) {
+    return String.join(",", choice().addresses);
+  }
+
+  /** Returns the name of the context that selects the cluster, if one does. */
+  public Optional<String> contextName() {
+    return choice().context.map(Context::name);
+  }
+
+  /** Chooses once, so that a running server does not follow 'sandstore context use'. */
+  private synchronized Choice choice() {
+    if (choice == null) {
+      choice = choose();
+    }
+    return choice;
+  }
+
+  private Choice choose() {
+    Optional<Context> named =
+        context.isEmpty() ? Optional.empty() : Optional.of(defaults.context(context));
+    List<List<String>> given = new ArrayList<>();
+    if (!seeds.isEmpty()) {
+      given.add(addresses("--target (-t)", seeds));
+    }
+    given.addAll(addressesInUrls());
+    named.ifPresent(each -> given.add(each.addresses()));
+    if (given.isEmpty()) {
+      return chooseWithoutArguments();
+    }
+    List<String> chosen = given.getFirst();
+    for (List<String> other : given) {
+      if (Collections.disjoint(chosen, other)) {
         throw new IllegalArgumentException(
             "a command uses one cluster, but its arguments name both %s and %s"
-                .formatted(String.join(",", chosen), String.join(",", named)));
+                .formatted(String.join(",", chosen), String.join(",", other)));
       }
     }
-    if (chosen.isEmpty()) {
-      String variable = environment("SANDSTORE_SEEDS");
-      chosen = addresses("SANDSTORE_SEEDS", variable.isEmpty() ? LocalCluster.SEEDS : variable);
+    return new Choice(named.isPresent() ? Source.CONTEXT : Source.ARGUMENTS, chosen, named);
+  }
+
+  private Choice chooseWithoutArguments() {
+    String addresses = defaults.variable(DefaultCluster.SEEDS_VARIABLE);
+    String name = defaults.variable(DefaultCluster.CONTEXT_VARIABLE);
+    if (!addresses.isEmpty()) {
+      if (!name.isEmpty()) {
+        warnOnce("ignoring SANDSTORE_CONTEXT, because SANDSTORE_SEEDS is set");
+      }
+      return new Choice(
+          Source.VARIABLE, addresses(DefaultCluster.SEEDS_VARIABLE, addresses), Optional.empty());
     }
-    return String.join(",", chosen);
+    Optional<Context> found =
+        name.isEmpty()
+            ? defaults.currentContext(namedCertificates())
+            : Optional.of(defaults.context(name));
+    return found.isPresent()
+        ? new Choice(Source.CONTEXT, found.get().addresses(), found)
+        : new Choice(Source.LOCAL, defaults.addresses(), found);
   }
 
   private List<String> addresses(String source, String text) {
@@ -106,26 +174,102 @@ public final class Seeds {
         .toList();
   }
 
-  /** A machine whose links are as the nodes there take them. */
+  /** Returns a host that uses the client's certificates, and calls {@link #watch}. */
   public Host host(int buffers) {
-    return JvmHost.create(buffers, Telemetry.NONE, certificates().map(Certificates::new));
+    Host host = JvmHost.create(buffers, Telemetry.NONE, certificates().map(Certificates::new));
+    watch();
+    return host;
   }
 
   /**
-   * Those that are named, or else, for the local cluster, those that it made: here, or in the
-   * checkout that this program is of.
+   * Returns the certificate directory: that of an option, else of the variable, else of the context
+   * or the local cluster.
    */
   public Optional<Path> certificates() {
-    String named = certs.isEmpty() ? environment(Certificates.VARIABLE) : certs;
-    if (!named.isEmpty()) {
-      return Optional.of(Path.of(named));
+    if (certs.isEmpty() && !context.isEmpty() && contextCertificates().isPresent()) {
+      return contextCertificates();
     }
-    if (!LOCAL_ADDRESSES.containsAll(Addresses.split(text()))) {
-      return Optional.empty();
+    if (!namedCertificates().isEmpty()) {
+      return Optional.of(Path.of(namedCertificates()));
     }
-    Path checkout = Path.of(System.getProperty("sandstore.checkout", ""));
-    return LocalCluster.clientCertificates(
-        Files.isDirectory(LOCAL) ? LOCAL : checkout.resolve(LOCAL));
+    if (contextCertificates().isPresent() || !LOCAL_ADDRESSES.containsAll(choice().addresses)) {
+      return contextCertificates();
+    }
+    return defaults.directory().flatMap(LocalCluster::clientCertificates);
+  }
+
+  private String namedCertificates() {
+    return certs.isEmpty() ? defaults.variable(Certificates.VARIABLE) : certs;
+  }
+
+  private Optional<Path> contextCertificates() {
+    return choice().context.flatMap(defaults::certificates);
+  }
+
+  /**
+   * Tells the user which cluster a command is about to change. A script gets the line only if it
+   * uses a context, so that the output of other scripts stays the same.
+   */
+  public void announce() {
+    Choice chosen = choice();
+    if (chosen.context.isPresent()) {
+      Output.error("using cluster %s at %s".formatted(chosen.context.get().name(), text()));
+    } else if (chosen.source != Source.ARGUMENTS && System.console() != null) {
+      String kind = chosen.source == Source.LOCAL ? "local cluster" : "cluster of SANDSTORE_SEEDS";
+      Output.error("using the %s at %s".formatted(kind, text()));
+    }
+  }
+
+  /**
+   * Prints a notice after about a second if nothing listens at any of the addresses. The command
+   * keeps waiting, because the cluster may be starting.
+   */
+  public void watch() {
+    Choice chosen = choice();
+    if (!watching.getAndSet(true)) {
+      Thread.ofPlatform().daemon().name("cluster-check").start(() -> checkSoon(chosen));
+    }
+  }
+
+  private void checkSoon(Choice chosen) {
+    try {
+      Thread.sleep(CHECK_AFTER);
+      if (!reported.get() && !Reachability.any(chosen.addresses)) {
+        reportAbsence(chosen, "; waiting for it (Ctrl-C to stop)");
+      }
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /**
+   * Cancels {@link #watch} at the end of a command.
+   *
+   * @param unavailable the command has failed to reach the cluster, perhaps before the notice
+   */
+  void stopWatching(boolean unavailable) throws InterruptedException {
+    Choice chosen = choice();
+    boolean implicit = chosen.source == Source.LOCAL || chosen.source == Source.CONTEXT;
+    if (unavailable && implicit && !reported.get() && !Reachability.any(chosen.addresses)) {
+      reportAbsence(chosen, "");
+    }
+    reported.set(true);
+  }
+
+  private void reportAbsence(Choice chosen, String suffix) {
+    String silent = "no node responds at " + String.join(",", chosen.addresses);
+    String notice =
+        switch (chosen.source) {
+          case LOCAL -> defaults.absence();
+          case CONTEXT ->
+              "%s, the target of %s: start its nodes, or see 'sandstore context list'"
+                  .formatted(silent, chosen.context.orElseThrow());
+          case VARIABLE -> silent + ": start the nodes, or correct SANDSTORE_SEEDS";
+          case ARGUMENTS -> silent + ": start the nodes, or correct the address";
+        };
+    if (!reported.getAndSet(true)) {
+      Output.error(Escapes.value(notice) + suffix);
+    }
   }
 
   public static String environment(String name) {

@@ -220,6 +220,11 @@ public final class FileCommands {
     @Mixin final UndoSnapshots undo = new UndoSnapshots();
 
     @Override
+    protected boolean isDestructive() {
+      return true;
+    }
+
+    @Override
     protected void run(SandstoreClient client) throws IOException {
       paths.forEach(FileCommand::absolute); // nothing goes if one names nothing
       Optional<PosixException> failure = Optional.empty();
@@ -295,6 +300,11 @@ public final class FileCommands {
 
     @Parameters(description = "file to resize")
     String path = "";
+
+    @Override
+    protected boolean isDestructive() {
+      return true;
+    }
 
     @Override
     protected void run(SandstoreClient client) throws IOException {

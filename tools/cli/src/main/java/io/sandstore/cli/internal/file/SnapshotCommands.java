@@ -123,6 +123,11 @@ public final class SnapshotCommands {
       })
   static final class Restore extends OnSnapshot {
     @Override
+    protected boolean isDestructive() {
+      return true;
+    }
+
+    @Override
     protected void run(SandstoreClient client) throws IOException {
       new Snapshots(client).restore(absolute(directory), name);
     }
@@ -130,6 +135,11 @@ public final class SnapshotCommands {
 
   @Command(name = "delete", description = "Delete a snapshot.")
   static final class Delete extends OnSnapshot {
+    @Override
+    protected boolean isDestructive() {
+      return true;
+    }
+
     @Override
     protected void run(SandstoreClient client) throws IOException {
       new Snapshots(client).delete(absolute(directory), name);

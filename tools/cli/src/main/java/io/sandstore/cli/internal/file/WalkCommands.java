@@ -104,6 +104,11 @@ public final class WalkCommands {
     boolean delete;
 
     @Override
+    protected boolean isDestructive() {
+      return delete;
+    }
+
+    @Override
     protected void run(SandstoreClient client) throws IOException {
       if (minDepth < 0 || maxDepth < 0) {
         throw new IllegalArgumentException("-mindepth and -maxdepth must not be negative");

@@ -213,6 +213,11 @@ public final class WorkspaceCommands {
     @Nullable String version;
 
     @Override
+    protected boolean isDestructive() {
+      return true;
+    }
+
+    @Override
     protected void run(SandstoreClient client) throws IOException {
       Workspaces workspaces = new Workspaces(client);
       String onto = source == null ? workspaces.source(absolute(clone)) : absolute(source);
@@ -236,6 +241,11 @@ public final class WorkspaceCommands {
   public static final class Discard extends FileCommand {
     @Parameters(paramLabel = "CLONE", description = "directory created by 'sandstore clone'")
     String clone = "";
+
+    @Override
+    protected boolean isDestructive() {
+      return true;
+    }
 
     @Override
     protected void run(SandstoreClient client) throws IOException {

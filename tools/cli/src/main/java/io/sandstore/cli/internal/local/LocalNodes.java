@@ -35,7 +35,7 @@ public final class LocalNodes {
 
   /** Variables of clients and gateways, which share the caller's environment. */
   private static final Set<String> NOT_FOR_NODES =
-      Set.of("SEEDS", "AS", "TOKEN", "CERTS", "S3_KEYS");
+      Set.of("SEEDS", "CONTEXT", "AS", "TOKEN", "CERTS", "S3_KEYS");
 
   /** Variables that say who and where a node is. */
   private static final Set<String> FIXED =

@@ -72,6 +72,7 @@ public final class ProfileChangeCommand implements Callable<Integer> {
     if (home.isPresent()) {
       return ClusterCommand.alone(home.get(), () -> changeLocal(home.get()));
     }
+    target.where.announce();
     try (SandstoreClient client = target.connect()) {
       MembershipProgress progress = progress(client);
       Profile profile = Profile.named(prepare(client, progress));

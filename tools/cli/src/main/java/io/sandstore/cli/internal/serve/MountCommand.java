@@ -192,6 +192,7 @@ public final class MountCommand implements Callable<Integer> {
             own ->
                 keeper.environment().put(Certificates.VARIABLE, own.toAbsolutePath().toString()));
     Process process = keeper.start();
+    seeds.watch(); // The notice of the background process goes to its log.
     process.getOutputStream().close();
     try {
       awaitMounted(point, before, process, output);

@@ -52,6 +52,11 @@ public final class RestoreCommand extends RepositoryCommand {
   boolean accounts;
 
   @Override
+  protected boolean isDestructive() {
+    return overwrite;
+  }
+
+  @Override
   protected void run(SandstoreClient client) throws IOException, InterruptedException {
     Set<Restore.Option> options = EnumSet.noneOf(Restore.Option.class);
     if (overwrite) {

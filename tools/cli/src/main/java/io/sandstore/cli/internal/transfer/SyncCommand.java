@@ -152,6 +152,11 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
   }
 
   @Override
+  protected boolean isDestructive() {
+    return delete && !dryRun;
+  }
+
+  @Override
   void transfer(SandstoreClient client) throws IOException, InterruptedException {
     boolean up = Location.hasScheme(to);
     if (up == Location.hasScheme(from)) {

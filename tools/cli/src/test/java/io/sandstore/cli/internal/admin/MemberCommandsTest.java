@@ -133,7 +133,12 @@ class MemberCommandsTest {
   void addedNodeInheritsSettingsAndOverwritesNothing(@TempDir Path directory) throws Exception {
     assertThat(
             CommandLines.of(new String[] {"prepare"})
-                .execute("prepare", directory.toString(), "s-0=127.0.0.1:1", "--heap=1GiB"))
+                .execute(
+                    "prepare",
+                    directory.toString(),
+                    "s-0=127.0.0.1:1",
+                    "--heap=1GiB",
+                    "--no-context"))
         .isZero();
     Path file = add(directory, "new=127.0.0.1:2", "west").resolve("node.env");
     assertThat(file)

@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.sandstore.cli.internal.connection.Context;
+import io.sandstore.cli.internal.connection.ContextFile;
+import io.sandstore.cli.internal.connection.Contexts;
+import io.sandstore.cli.internal.connection.DefaultCluster;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.jvm.Certificates;
 import java.io.IOException;
@@ -20,10 +24,15 @@ class PrepareCommandTest {
 
   @TempDir Path directory;
 
+  private Map<String, String> environment() {
+    return Map.of(ContextFile.VARIABLE, directory.resolve("contexts").toString());
+  }
+
   private void prepare(String profile, String machines) throws IOException {
     PrepareCommand command = new PrepareCommand();
     command.directory = directory.resolve("prod");
     command.profile = profile;
+    command.defaults = new DefaultCluster(environment(), List.of(), List.of());
     command.machines = List.of(machines.split(" ", -1));
     command.call();
   }
@@ -45,6 +54,24 @@ class PrepareCommandTest {
     assertThatIOException()
         .isThrownBy(() -> prepare("raft", "b"))
         .withMessageContaining("is not empty");
+  }
+
+  @Test
+  void preparedClusterBecomesTheCurrentContext() throws IOException {
+    prepare("raft", "a b:7000");
+    Contexts contexts = ContextFile.require(environment()).read();
+    Context context = contexts.require(contexts.current());
+    assertThat(context.name()).isEqualTo("prod");
+    assertThat(context.addresses()).containsExactly("a:9070", "b:7000");
+    assertThat(Path.of(context.get(Context.Setting.CERTS), Certificates.KEY)).exists();
+  }
+
+  @Test
+  void contextWithTheSameNameIsKeptAndDoesNotFailTheCommand() throws IOException {
+    Path file = Files.writeString(directory.resolve("contexts"), "[prod]\ntarget = other\n");
+    prepare("raft", "a");
+    assertThat(directory.resolve("prod/a/node.env")).exists();
+    assertThat(file).hasContent("[prod]\ntarget = other\n");
   }
 
   @ParameterizedTest
