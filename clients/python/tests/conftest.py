@@ -13,6 +13,7 @@ os.environ.update(
     HF_ENDPOINT=HTTPS,  # Offline mode would block S3 too.
     HF_HUB_DISABLE_TELEMETRY="1",
     HF_UPDATE_DOWNLOAD_COUNTS="0",
+    SANDSTORECONFIG="off",
     no_proxy="*",
 )
 

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, TypeVar
 from urllib.parse import unquote_plus
 from xml.etree import ElementTree
 
-from . import _batch_reads, _tar
+from . import _batch_reads, _contexts, _tar
 from ._batch_reads import Item as Item  # Items pickled by 0.3.0 name this module.
 from ._batch_reads import PinnedRange
 from ._errors import SandstoreError
@@ -21,6 +21,8 @@ from ._workspaces import Quotas, Snapshots, Workspaces
 # The gateway's limits for one request.
 _WRITE_OBJECTS = 1024
 _WRITE_BYTES = 4 << 20
+
+_ENDPOINT_VARIABLES = "SANDSTORE_ENDPOINTS", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"
 
 _T = TypeVar("_T")
 _Objects = Mapping[str, bytes] | Iterable[tuple[str, bytes]]
@@ -44,6 +46,9 @@ class Client:
         secret_key: Default: ``AWS_SECRET_ACCESS_KEY``.
         ca_bundle: A PEM file of trusted CAs. Default: ``AWS_CA_BUNDLE``, or else the system's.
         timeout: Retries stop after this many seconds without progress. One gateway gets a third of it.
+        context: A cluster of ``sandstore context list``, whose settings then replace the variables.
+            Without it, and if nothing else gives an endpoint, ``SANDSTORE_CONTEXT`` or the current
+            context supplies what the arguments and variables omit.
     """
 
     def __init__(
@@ -54,19 +59,34 @@ class Client:
         secret_key: str | None = None,
         ca_bundle: str | os.PathLike[str] | None = None,
         timeout: float = 60,
+        context: str | None = None,
     ) -> None:
         if not timeout > 0:
             raise ValueError(f"timeout must be positive, not {timeout}")
-        endpoints = endpoints or _setting(
-            "endpoints", "SANDSTORE_ENDPOINTS", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"
-        )
+        if not context:
+            endpoints = endpoints or _variable(*_ENDPOINT_VARIABLES)
+            access_key = access_key or _variable("AWS_ACCESS_KEY_ID")
+            secret_key = secret_key or _variable("AWS_SECRET_ACCESS_KEY")
+            ca_bundle = ca_bundle or os.environ.get("AWS_CA_BUNDLE")
+        if (context or not endpoints) and (found := _contexts.find(context)):
+            endpoints = endpoints or found.endpoints
+            if not endpoints:
+                raise ValueError(
+                    f"context {found.name!r} has no S3 endpoint: pass endpoints, or see --s3-endpoint in "
+                    "'sandstore context add --help'"
+                )
+            if not access_key and not secret_key:  # The halves of a key must come from one place.
+                access_key, secret_key = found.access_key, found.secret_key
+            ca_bundle = ca_bundle or found.ca_bundle
+        if not endpoints:
+            raise ValueError(f"pass endpoints or context, or set {' or '.join(_ENDPOINT_VARIABLES)}")
         self._transport = Transport(
             endpoints.strip(", ").split(",") if isinstance(endpoints, str) else endpoints,
             Credentials(
                 access_key or _setting("access_key", "AWS_ACCESS_KEY_ID"),
                 secret_key or _setting("secret_key", "AWS_SECRET_ACCESS_KEY"),
             ),
-            os.fspath(ca_bundle or os.environ.get("AWS_CA_BUNDLE", "")) or None,
+            os.fspath(ca_bundle or "") or None,
             timeout,
         )
         self.snapshots = Snapshots(self._transport)
@@ -199,11 +219,15 @@ class Client:
         self._transport.reconnect()
 
 
-def _setting(argument: str, *variables: str) -> str:
-    for variable in variables:
-        if value := os.environ.get(variable, "").strip():
-            return value
-    raise ValueError(f"pass {argument}, or set {' or '.join(variables)}")
+def _variable(*names: str) -> str:
+    """Returns the value of the first that is set, or an empty string."""
+    return next(filter(None, (os.environ.get(name, "").strip() for name in names)), "")
+
+
+def _setting(argument: str, variable: str) -> str:
+    if value := _variable(variable):
+        return value
+    raise ValueError(f"pass {argument}, or set {variable}")
 
 
 def _bytes(data: bytes) -> bytes:
