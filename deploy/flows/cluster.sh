@@ -12,7 +12,7 @@ source "$flows/secrets.sh"
 # Every call of kubectl names its context: nothing ever uses the current one.
 kube() { kubectl --context="$KUBE_CONTEXT" --namespace="$NAMESPACE" --request-timeout=15s "$@"; }
 
-# How a person writes the same call.
+# How a person writes the same call. Messages use it, so that a pasted command acts on this cluster too.
 kube_words="kubectl --context=$KUBE_CONTEXT --namespace=$NAMESPACE"
 
 # Ours is what carries our label and the mark that the deploy gave it (by-hand after 'kubectl apply').
@@ -51,7 +51,7 @@ call() {
 }
 
 unknown() {
-  complain "the cluster is unreachable (retried for $QUERY_TIMEOUT s: kubectl $1)" "$refusal" \
+  complain "the cluster is unreachable (retried for $QUERY_TIMEOUT s: $kube_words $1)" "$refusal" \
     "known: ${known:-nothing yet}${changed:+; changes may be incomplete}" \
     "the rest of the cluster's state is unknown; run the same command when it is reachable again"
   state=unknown
@@ -62,14 +62,14 @@ unknown() {
 ask() {
   local into=$1
   shift
-  call "$@" || die "the cluster rejected: kubectl $*" "$refusal"
+  call "$@" || die "the cluster rejected: $kube_words $*" "$refusal"
   printf -v "$into" '%s' "$answer"
 }
 
 # change WORDS...: what it does must bear repetition, because an answer can be lost.
 change() {
   changed=yes
-  call "$@" || die "the cluster rejected: kubectl $*" "$refusal"
+  call "$@" || die "the cluster rejected: $kube_words $*" "$refusal"
   [ -z "$answer" ] || say "$answer"
 }
 

@@ -22,7 +22,9 @@ import java.util.stream.Stream;
 /** Runs make and kubectl as a person would, in a checkout. */
 record Shell(Path checkout, Map<String, String> environment) {
 
-  static final String CONTEXT = System.getenv().getOrDefault("KUBE_CONTEXT", "minikube-laptop");
+  /** Never empty, which to kubectl means its current context. The flows have the same default. */
+  static final String CONTEXT =
+      System.getenv().getOrDefault("KUBE_CONTEXT", "").replaceFirst("^$", "minikube-laptop");
 
   record Result(int code, String output) {
     Result succeeds() {
