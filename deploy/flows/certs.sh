@@ -3,6 +3,7 @@
 # DO: what 'sandstore certs' is to do to them first, without its directory. Only a revoked node is restarted.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
+source "$flows/context.sh"
 source "$flows/rollout.sh"
 names_its_end=yes
 read -r verb options <<<"${DO:-}"
@@ -79,4 +80,5 @@ for own in "$authorities"/store/*/; do
   say "the certificate of $name: $clients/$name"
 done
 say "an admin's certificate: SANDSTORE_CERTS=$SANDSTORE_CERTS"
+sandstore_context renew || true
 state=certified

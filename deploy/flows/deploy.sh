@@ -3,6 +3,7 @@
 # is checked that can be.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
+source "$flows/context.sh"
 source "$flows/environment.sh"
 source "$flows/config.sh"
 source "$flows/explain.sh"
@@ -130,4 +131,5 @@ ENDPOINT=$target "$flows/smoke.sh" || { state=failed && exit 1; }
 say "Sand Store runs at $target"
 say "an admin's certificate: SANDSTORE_CERTS=$SANDSTORE_CERTS"
 say "try: SANDSTORE_CERTS='$SANDSTORE_CERTS' bin/sandstore ls / --target $target"
+if sandstore_context add --target "$target"; then say "commands that use this context need no address or certificate, as in: bin/sandstore ls"; fi
 state=deployed

@@ -2,6 +2,7 @@
 # Flow 2: removes every trace of Sand Store from the cluster, data included, and proves it.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
+source "$flows/context.sh"
 source "$flows/teardown.sh"
 names_its_end=yes
 
@@ -18,6 +19,7 @@ else
     "to locate their data: $kube_words describe pv"
   say "deleted: nothing, context $KUBE_CONTEXT has no namespace $NAMESPACE"
 fi
+sandstore_context remove 2>/dev/null || true # this flow also runs in a checkout that was not built
 find_elsewhere
 [ -z "$elsewhere" ] || say "$elsewhere"
 state=destroyed

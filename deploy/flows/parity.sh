@@ -78,7 +78,7 @@ for ((round = 1; round <= ROUNDS; round++)); do
   measure_volume compose compose exec -T sandstore-1
   "$flows/compose-down.sh" >>"$out/compose.log" 2>&1
   step "round $round of $ROUNDS: Kubernetes, through the NodePort"
-  "$flows/deploy.sh" >"$out/k8s.log" 2>&1 || die "the deploy failed" "see: $out/k8s.log"
+  SANDSTORECONFIG=off "$flows/deploy.sh" >"$out/k8s.log" 2>&1 || die "the deploy failed" "see: $out/k8s.log"
   find_endpoint
   fetch_client
   measure kubernetes "$target" "$PHASES"

@@ -2,6 +2,7 @@
 # Sourced by every suite, from the repository root.
 set -euo pipefail
 export AWS_EC2_METADATA_DISABLED=true
+export SANDSTORECONFIG=off # never the user's named clusters
 
 # classes_matching REGEX: prints the names of the classes whose source matches, separated by commas.
 classes_matching() {

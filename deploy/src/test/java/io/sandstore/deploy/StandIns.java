@@ -204,7 +204,8 @@ final class StandIns implements AutoCloseable {
                 "ENVIRONMENT",
                 "NAMESPACE",
                 "ARCH",
-                "ETCD_IMAGE"));
+                "ETCD_IMAGE",
+                "SANDSTORECONFIG")); // bin/sandstore is a stand-in, which has no context file
     env.put("PATH", repository.resolve("programs") + ":" + env.get("PATH"));
     env.put("STAND_INS", String.valueOf(server.getLocalPort()));
     env.put("PERL_BADLANG", "0");
@@ -409,6 +410,9 @@ final class StandIns implements AutoCloseable {
       return broken.contains("sandstore certs " + arguments.get(1))
           ? new Answer(65, "Secret sandstore-1-tls: the key tls.key is missing\n", "")
           : certs(arguments);
+    }
+    if (verb.equals("context")) {
+      return new Answer(broken.contains("sandstore context") ? 73 : 0, "", "");
     }
     if (broken.contains("sandstore")) {
       return new Answer(69, "", "sandstore: cannot reach 192.0.2.7:30080: Connect timed out\n");

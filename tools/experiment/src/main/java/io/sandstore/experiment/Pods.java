@@ -57,6 +57,7 @@ final class Pods implements Nodes {
     this.flows =
         Shell.HERE.through(
             "env",
+            "SANDSTORECONFIG=off", // A temporary deployment must not become the user's context.
             "PROFILE=" + Checkout.profileForFlows(profile),
             "REPLICAS=" + NAMES.size(),
             "SUBSTRATE_MOUNT=" + disk.directory());
