@@ -56,7 +56,7 @@ up: build ## start a local cluster: NODES=5 grows or shrinks it; VOTERS=3 or 5; 
 	  $(if $(NO_SIGN_REQUEST),--no-sign-request)
 
 status: build ## show the status of the local cluster
-	@bin/sandstore status
+	@SANDSTORECONFIG=off SANDSTORE_CONTEXT= bin/sandstore status
 
 down: build ## stop the local cluster; WIPE=1 also deletes its data
 	@bin/sandstore cluster down $(if $(WIPE),--wipe)
