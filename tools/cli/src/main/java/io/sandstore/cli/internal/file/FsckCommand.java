@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.FileCommand;
-import io.sandstore.cli.internal.output.EscapingPrintStream;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
@@ -13,7 +12,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.text.Escapes;
 import java.io.Console;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -59,50 +57,12 @@ public final class FsckCommand extends FileCommand {
       description = "show no progress")
   boolean quiet;
 
-  /** Redraws one line on a terminal. Elsewhere it prints a line per phase, and every 10 s. */
-  private static final class ProgressLine implements CheckReport.Progress {
-    private final boolean terminal;
-    private String shown = "";
-    private long nextNanos;
-
-    ProgressLine() {
-      Console console = System.console();
-      terminal = console != null && console.isTerminal();
-    }
-
-    @Override
-    public void reached(String phase, long done, long total) {
-      if (phase.equals(shown) && System.nanoTime() - nextNanos < 0) {
-        return;
-      }
-      shown = phase;
-      nextNanos = System.nanoTime() + Duration.ofMillis(terminal ? 200 : 10_000).toNanos();
-      String line =
-          String.format(
-              Locale.ROOT,
-              "checking %s: %d %s%s",
-              phase,
-              done,
-              phase.equals("metadata") ? "rows" : "extents",
-              total == 0 ? "" : ", " + Math.min(100, 100 * done / total) + " %");
-      if (terminal) {
-        EscapingPrintStream.printExactly(System.err, "\r\033[K" + line);
-      } else {
-        System.err.println(line);
-      }
-    }
-
-    void clear() {
-      if (terminal && !shown.isEmpty()) {
-        EscapingPrintStream.printExactly(System.err, "\r\033[K");
-      }
-    }
-  }
-
   @Override
   protected void run(SandstoreClient client) throws IOException {
     var options = new Diagnostics.Options(absolute(path), !dataOnly, read, limit);
-    ProgressLine line = new ProgressLine();
+    Console console = System.console();
+    CheckProgress line =
+        new CheckProgress(System.err, console != null && console.isTerminal(), System::nanoTime);
     CheckReport report;
     try {
       report = new Diagnostics(client).check(options, quiet ? (_, _, _) -> {} : line);

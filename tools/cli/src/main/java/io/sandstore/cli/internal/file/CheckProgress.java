@@ -1,0 +1,54 @@
+package io.sandstore.cli.internal.file;
+
+import io.sandstore.cli.internal.output.EscapingPrintStream;
+import io.sandstore.client.CheckReport;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.function.LongSupplier;
+
+/**
+ * Shows the progress of {@code fsck}. Redraws one line on a terminal; elsewhere it prints a line
+ * per phase, and every 10 s.
+ */
+final class CheckProgress implements CheckReport.Progress {
+  private final PrintStream out;
+  private final boolean terminal;
+  private final LongSupplier nanos;
+  private String shown = "";
+  private long nextNanos;
+
+  CheckProgress(PrintStream out, boolean terminal, LongSupplier nanos) {
+    this.out = out;
+    this.terminal = terminal;
+    this.nanos = nanos;
+  }
+
+  @Override
+  public void reached(String phase, long done, long total) {
+    if (phase.equals(shown) && nanos.getAsLong() - nextNanos < 0) {
+      return;
+    }
+    shown = phase;
+    nextNanos = nanos.getAsLong() + Duration.ofMillis(terminal ? 200 : 10_000).toNanos();
+    String line =
+        String.format(
+            Locale.ROOT,
+            "checking %s: %d %s%s",
+            phase,
+            done,
+            phase.equals("metadata") ? "rows" : "extents",
+            total == 0 ? "" : ", " + Math.min(100, 100 * done / total) + " %");
+    if (terminal) {
+      EscapingPrintStream.printExactly(out, "\r\033[K" + line);
+    } else {
+      out.println(line);
+    }
+  }
+
+  void clear() {
+    if (terminal && !shown.isEmpty()) {
+      EscapingPrintStream.printExactly(out, "\r\033[K");
+    }
+  }
+}
