@@ -6,6 +6,9 @@ import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /** What logs get to see; a test has no terminal. */
@@ -54,5 +57,58 @@ class ProgressBarTest {
   void barThatNeverLearnsItsTotalsPrintsNothing() {
     new ProgressBar(new PrintStream(out, true, StandardCharsets.UTF_8), "backup").close();
     assertThat(out.size()).isZero();
+  }
+
+  private List<Integer> percentages() {
+    return Pattern.compile("(\\d+) %")
+        .matcher(out.toString(StandardCharsets.UTF_8))
+        .results()
+        .map(match -> Integer.valueOf(match.group(1)))
+        .toList();
+  }
+
+  @Test
+  void slowThreadDoesNotPrintAnOlderLineAfterANewerOne() throws InterruptedException {
+    Semaphore printing = new Semaphore(0);
+    Semaphore resume = new Semaphore(0);
+    AtomicBoolean first = new AtomicBoolean(true);
+    PrintStream slow =
+        new PrintStream(out, true, StandardCharsets.UTF_8) {
+          @Override
+          public void println(String line) {
+            if (first.getAndSet(false)) {
+              printing.release();
+              resume.acquireUninterruptibly();
+            }
+            super.println(line);
+          }
+        };
+    try (ProgressBar bar = new ProgressBar(slow, "import").of(1000, 2)) {
+      Thread thread = Thread.ofVirtual().start(() -> bar.bytes(100));
+      printing.acquire();
+      bar.bytes(400);
+      resume.release();
+      thread.join();
+    }
+    assertThat(percentages()).contains(10, 50).isSorted();
+  }
+
+  @Test
+  void growingTotalsDoNotLowerThePercentage() {
+    try (ProgressBar bar = bar(100, 1)) {
+      bar.bytes(50);
+      bar.grows(900, 1);
+      bar.bytes(50);
+    }
+    assertThat(percentages()).containsExactly(50);
+    assertThat(lines().getLast()).contains("100 B of 1000 B found", "0/2 files");
+  }
+
+  @Test
+  void unfinishedCopyIsNotRoundedUpToComplete() {
+    try (ProgressBar bar = bar(1000, 1)) {
+      bar.bytes(999);
+    }
+    assertThat(percentages()).containsOnly(99);
   }
 }
