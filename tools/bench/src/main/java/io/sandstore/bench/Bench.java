@@ -148,7 +148,9 @@ public final class Bench {
 
   static void progress(String what) {
     if (System.console() != null) {
-      System.err.printf("\r%-60s\r%s", "", what);
+      // As bytes, because the command line escapes a carriage return in text.
+      System.err.writeBytes(("\r\033[K" + what).getBytes(System.err.charset()));
+      System.err.flush();
     }
   }
 

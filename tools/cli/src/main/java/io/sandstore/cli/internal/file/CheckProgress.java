@@ -9,7 +9,8 @@ import java.util.function.LongSupplier;
 
 /**
  * Shows the progress of {@code fsck}. Redraws one line on a terminal; elsewhere it prints a line
- * per phase, and every 10 s.
+ * per phase, and every 10 s. Within a phase it shows the highest values so far, because a node can
+ * restart its scan and the total can grow.
  */
 final class CheckProgress implements CheckReport.Progress {
   private final PrintStream out;
@@ -17,6 +18,8 @@ final class CheckProgress implements CheckReport.Progress {
   private final LongSupplier nanos;
   private String shown = "";
   private long nextNanos;
+  private long highestDone;
+  private long highestPercent;
 
   CheckProgress(PrintStream out, boolean terminal, LongSupplier nanos) {
     this.out = out;
@@ -26,7 +29,11 @@ final class CheckProgress implements CheckReport.Progress {
 
   @Override
   public void reached(String phase, long done, long total) {
-    if (phase.equals(shown) && nanos.getAsLong() - nextNanos < 0) {
+    boolean samePhase = phase.equals(shown);
+    long percent = total == 0 ? 0 : Math.min(100, 100 * done / total);
+    highestDone = samePhase ? Math.max(highestDone, done) : done;
+    highestPercent = samePhase ? Math.max(highestPercent, percent) : percent;
+    if (samePhase && nanos.getAsLong() - nextNanos < 0) {
       return;
     }
     shown = phase;
@@ -36,9 +43,9 @@ final class CheckProgress implements CheckReport.Progress {
             Locale.ROOT,
             "checking %s: %d %s%s",
             phase,
-            done,
+            highestDone,
             phase.equals("metadata") ? "rows" : "extents",
-            total == 0 ? "" : ", " + Math.min(100, 100 * done / total) + " %");
+            total == 0 ? "" : ", " + highestPercent + " %");
     if (terminal) {
       EscapingPrintStream.printExactly(out, "\r\033[K" + line);
     } else {

@@ -1,35 +1,46 @@
 package io.sandstore.cli.internal.output;
 
 import io.sandstore.backup.Progress;
+import java.io.Console;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * A line that says how far a copy is. On a terminal it is drawn over again; elsewhere one line is
- * printed at every tenth, so that logs stay readable. Nothing is drawn before the totals are known.
- * Thread-safe.
+ * Shows the progress of a copy, and never a lower value than before. Redraws one line on a
+ * terminal; elsewhere it prints a line per tenth, so that logs stay readable. Shows nothing before
+ * {@link #begins}. Thread-safe.
  */
 public final class ProgressBar implements Progress, AutoCloseable {
 
   private static final int WIDTH = 30;
   private static final long REDRAW_NANOS = 100_000_000;
 
+  /** The interval between lines in a log, if there is no percentage. */
+  private static final long LOG_NANOS = 10_000_000_000L;
+
   private final PrintStream out;
   private final boolean terminal;
   private final String title;
-  private volatile long totalBytes;
-  private volatile long totalFiles = -1; // until begins
-  private volatile long begin;
+  private final AtomicLong totalBytes = new AtomicLong();
+  private final AtomicLong totalFiles = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
   private final AtomicLong files = new AtomicLong();
-  private final AtomicLong drawnAt = new AtomicLong();
-  private final AtomicLong tenth = new AtomicLong();
+  private volatile boolean started;
+  private volatile boolean growing;
+  private volatile long begin;
+
+  /** Held from reading the counters until their line is printed. Guards the fields below. */
+  private final ReentrantLock drawing = new ReentrantLock();
+
+  private long drawnAfterNanos;
+  private int drawnTenths;
 
   public ProgressBar(PrintStream out, String title) {
     this.out = out;
-    java.io.Console console = System.console();
+    Console console = System.console();
     this.terminal = console != null && console.isTerminal();
     this.title = title;
   }
@@ -43,80 +54,117 @@ public final class ProgressBar implements Progress, AutoCloseable {
     return this;
   }
 
-  @Override
-  public void begins(long totalBytes, long totalFiles) {
-    begin = System.nanoTime();
-    this.totalBytes = totalBytes;
-    this.totalFiles = totalFiles;
+  /** Shows amounts instead of a percentage, which would fall whenever the totals grow. */
+  public ProgressBar withGrowingTotals() {
+    growing = true;
+    return this;
   }
 
   @Override
-  public synchronized void grows(long moreBytes, long moreFiles) {
-    totalBytes += moreBytes;
-    totalFiles += moreFiles;
+  public void begins(long totalBytes, long totalFiles) {
+    begin = System.nanoTime();
+    this.totalBytes.set(totalBytes);
+    this.totalFiles.set(totalFiles);
+    started = true;
+  }
+
+  @Override
+  public void grows(long moreBytes, long moreFiles) {
+    growing = true;
+    totalBytes.addAndGet(moreBytes);
+    totalFiles.addAndGet(moreFiles);
   }
 
   @Override
   public void bytes(long count) {
     bytes.addAndGet(count);
-    draw(false);
+    update();
   }
 
   @Override
   public void file() {
     files.incrementAndGet();
-    draw(false);
+    update();
   }
 
+  /** Returns the completed fraction, from 0 to 1. */
   public double share() {
-    if (totalBytes == 0) {
-      return totalFiles == 0 ? 1 : Math.min(1, (double) files.get() / totalFiles);
+    if (totalBytes.get() == 0) {
+      return totalFiles.get() == 0 ? 1 : Math.min(1, (double) files.get() / totalFiles.get());
     }
-    return Math.min(1, (double) bytes.get() / totalBytes);
+    return Math.min(1, (double) bytes.get() / totalBytes.get());
   }
 
   public double seconds() {
     return (System.nanoTime() - begin) / 1e9;
   }
 
-  private void draw(boolean last) {
-    long now = System.nanoTime();
-    long before = drawnAt.get();
-    if (terminal) {
-      if ((last || now - before > REDRAW_NANOS) && drawnAt.compareAndSet(before, now)) {
-        EscapingPrintStream.printExactly(out, "\r" + line() + (last ? "\n" : ""));
-        out.flush();
-      }
-    } else {
+  /** Skips the update if another thread is drawing, so that a slow terminal delays only one. */
+  private void update() {
+    if (!started || !drawing.tryLock()) {
+      return;
+    }
+    try {
+      long elapsed = System.nanoTime() - begin;
       // The last tenth is reached when all files are done, not when their last byte was sent.
-      long reached = last ? 10 : Math.min(9, (long) (share() * 10));
-      long printed = tenth.get();
-      if (reached > printed && tenth.compareAndSet(printed, reached)) {
-        out.println(line());
+      int tenths = Math.min(9, (int) (share() * 10));
+      boolean due =
+          terminal || growing
+              ? elapsed - drawnAfterNanos > (terminal ? REDRAW_NANOS : LOG_NANOS)
+              : tenths > drawnTenths;
+      if (due) {
+        drawnAfterNanos = elapsed;
+        drawnTenths = tenths;
+        draw("");
       }
+    } finally {
+      drawing.unlock();
+    }
+  }
+
+  private void draw(String endOnTerminal) {
+    if (terminal) {
+      EscapingPrintStream.printExactly(out, "\r" + line() + "\033[K" + endOnTerminal);
+      out.flush();
+    } else {
+      out.println(line());
     }
   }
 
   private String line() {
-    int filled = (int) (share() * WIDTH);
     double rate = bytes.get() / 1e6 / Math.max(0.001, seconds());
     return String.format(
         Locale.ROOT,
-        "%-10s [%s%s] %3.0f %%  %s  %d/%d files  %.0f MB/s",
+        "%-10s %s  %d/%d files  %.0f MB/s",
         title,
-        "#".repeat(filled),
-        ".".repeat(WIDTH - filled),
-        share() * 100,
-        Text.bytes(bytes.get()),
+        amount(),
         files.get(),
-        totalFiles,
+        totalFiles.get(),
         rate);
   }
 
+  private String amount() {
+    double share = share(); // Read first: grows() sets the flag before it lowers the share.
+    String done = Text.bytes(bytes.get());
+    if (growing) {
+      return done + " of " + Text.bytes(totalBytes.get()) + " found";
+    }
+    int filled = (int) (share * WIDTH);
+    String bar = "#".repeat(filled) + ".".repeat(WIDTH - filled);
+    return String.format(Locale.ROOT, "[%s] %3d %%  %s", bar, (int) (share * 100), done);
+  }
+
+  /** Prints the final line. */
   @Override
   public void close() {
-    if (totalFiles >= 0) {
-      draw(true);
+    drawing.lock();
+    try {
+      if (started) {
+        started = false;
+        draw("\n");
+      }
+    } finally {
+      drawing.unlock();
     }
   }
 }

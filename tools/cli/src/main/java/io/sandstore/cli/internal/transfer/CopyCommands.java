@@ -57,6 +57,11 @@ public final class CopyCommands {
       return bar(title).of(plan.bytes(), plan.files().size());
     }
 
+    /** Numbers the bars of several sources, so that a new bar does not look like a restart. */
+    static String title(String command, int index, List<String> sources) {
+      return sources.size() == 1 ? command : command + " " + (index + 1) + "/" + sources.size();
+    }
+
     /** What cannot be copied is said, once everything else was. */
     static void requireAll(List<String> special, List<String> collisions)
         throws NotCopiedException {
@@ -180,13 +185,14 @@ public final class CopyCommands {
       checkTarget("copying", sources, to, Files.isDirectory(to));
       NameCollisions collisions = new NameCollisions();
       List<String> special = new ArrayList<>();
-      for (String root : sources) {
+      for (int i = 0; i < sources.size(); i++) {
+        String root = sources.get(i);
         Plan plan = copy.plan(root);
         boolean into = Files.isDirectory(to) && !ClusterFiles.name(root).isEmpty();
         Path goal = into ? to.resolve(ClusterFiles.name(root)) : to;
         checkSlash(paths.getLast(), into || !plan.directories().isEmpty());
         plan = collisions.without(plan, root, goal, !into);
-        try (ProgressBar bar = bar("get", plan)) {
+        try (ProgressBar bar = bar(title("get", i, sources), plan)) {
           copy.get(plan, root, goal, bar);
           report(plan, bar);
         }
@@ -226,14 +232,16 @@ public final class CopyCommands {
       if (!noReplace) {
         requireDistinctNames(client, sources);
       }
-      for (String source : sources) {
+      for (int i = 0; i < sources.size(); i++) {
+        String source = sources.get(i);
         checkSlash(paths.getLast(), into || client.stat(source).isDirectory());
-        copy(
-            client, copy, source, into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal);
+        String path = into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal;
+        copy(client, copy, source, path, title("cp", i, sources));
       }
     }
 
-    private void copy(SandstoreClient client, TreeTransfer copy, String source, String goal)
+    private void copy(
+        SandstoreClient client, TreeTransfer copy, String source, String goal, String title)
         throws IOException, InterruptedException {
       FileStat stat = client.stat(source);
       if (stat.isDirectory() && !recursive) {
@@ -248,7 +256,7 @@ public final class CopyCommands {
         throw new PosixException(Errno.EINVAL, "cannot copy " + source + " into itself");
       }
       Plan plan = copy.plan(source);
-      try (ProgressBar bar = bar("cp", plan)) {
+      try (ProgressBar bar = bar(title, plan)) {
         copy.copy(plan, source, goal, noReplace, bar);
         report(plan, bar);
       }
