@@ -83,6 +83,20 @@ class LaunchersTest {
   }
 
   @Test
+  void globalOptionsDoNotChangeTheJvmOptionsOfACommand() throws Exception {
+    java("echo \"$*\"");
+    script("tools/cli/target/lib/sandstore-cli-0.jar", "");
+    script("tools/cli/target/commands.aot", "");
+    script("tools/cli/target/servers.aot", "");
+    String global = "--debug -t s3 --certs=node --timeout 5 ";
+    for (String command : List.of("ls", "put a b", "node", "node remove a", "s3")) {
+      assertThat(run("sandstore", "", global + command))
+          .isEqualTo(run("sandstore", "", command).replace(".Main ", ".Main " + global));
+    }
+    assertThat(run("sandstore", "", "-t")).endsWith("Main -t\nexit 0");
+  }
+
+  @Test
   void mountHelperAcceptsOrdinaryFstabOptions() throws Exception {
     script("bin/sandstore", "echo \"$*|$SANDSTORE_CERTS\"");
     script("bin/mount", "echo \"$*\"");

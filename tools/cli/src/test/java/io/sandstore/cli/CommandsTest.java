@@ -8,8 +8,6 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
@@ -31,17 +29,8 @@ import picocli.CommandLine.Model.OptionSpec;
 /** What holds for every command of the table. */
 class CommandsTest {
 
-  private record Run(int code, String out, String err) {}
-
-  private static Run run(String... args) {
-    StringWriter out = new StringWriter();
-    StringWriter err = new StringWriter();
-    int code =
-        Main.commandLine(args)
-            .setOut(new PrintWriter(out, true))
-            .setErr(new PrintWriter(err, true))
-            .execute(args);
-    return new Run(code, out.toString(), err.toString());
+  private static CommandRun run(String... args) {
+    return CommandRun.of(args);
   }
 
   private static CommandLine command(String name) {
@@ -76,7 +65,7 @@ class CommandsTest {
   @ParameterizedTest
   @MethodSource("names")
   void everyCommandHasHelpWithAnExampleThatIsUnderstood(String name) {
-    Run help = run(name, "--help");
+    CommandRun help = run(name, "--help");
     assertThat(help.code()).isEqualTo(ExitCode.DONE.number());
     assertThat(help.out()).contains(entry(name).summary()).contains("Usage: sandstore " + name);
     for (String example : entry(name).examples()) {
@@ -95,7 +84,7 @@ class CommandsTest {
   @ParameterizedTest
   @MethodSource("names")
   void everyCommandRefusesWhatItDoesNotKnowWithTheCodeOfUsage(String name) {
-    Run run = run(name, "--no-such-option");
+    CommandRun run = run(name, "--no-such-option");
     assertThat(run.code()).isEqualTo(ExitCode.USAGE.number());
     assertThat(run.err()).contains("see: sandstore " + name + " --help");
   }
@@ -158,7 +147,7 @@ class CommandsTest {
         Stream.of(List.of(name), WORDS.get(name), List.of("--timeout", "1", "-t", "127.0.0.1:1"))
             .flatMap(List::stream)
             .toArray(String[]::new);
-    Run run = run(words);
+    CommandRun run = run(words);
     assertThat(run.code()).as(run.err()).isEqualTo(ExitCode.UNAVAILABLE.number());
   }
 
@@ -190,7 +179,7 @@ class CommandsTest {
   @Test
   void missingMountPointIsReportedWithOperationAndRemedy(@TempDir Path directory) {
     Path missing = directory.resolve("mnt/sand");
-    Run run = run("mount", missing.toString(), "-t", "127.0.0.1:1");
+    CommandRun run = run("mount", missing.toString(), "-t", "127.0.0.1:1");
     assertThat(run.code()).isEqualTo(ExitCode.NOT_FOUND.number());
     assertThat(run.err())
         .isEqualTo(
@@ -201,14 +190,14 @@ class CommandsTest {
   @Test
   void missingLocalFileIsReportedWithoutAClassName(@TempDir Path directory) {
     Path missing = directory.resolve("bench.csv");
-    Run run = run("ratios", missing.toString(), "--of", "a", "--over", "b");
+    CommandRun run = run("ratios", missing.toString(), "--of", "a", "--over", "b");
     assertThat(run.err())
         .isEqualTo("sandstore: ratios: " + missing + ": no such file or directory\n");
   }
 
   @Test
   void outOfRangeOptionIsReportedWithItsValueAndLimits() {
-    Run run = run("cp", "--parallel", "300", "/a", "/b", "-t", "127.0.0.1:1");
+    CommandRun run = run("cp", "--parallel", "300", "/a", "/b", "-t", "127.0.0.1:1");
     assertThat(run.err()).contains("--parallel must be from 1 to 256, not 300");
   }
 

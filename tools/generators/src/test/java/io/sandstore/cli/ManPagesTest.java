@@ -102,7 +102,7 @@ class ManPagesTest {
     StringWriter err = new StringWriter();
     assertThat(Main.commandLine().setErr(new PrintWriter(err, true)).execute("completion", shell))
         .isEqualTo(ExitCode.USAGE.number());
-    assertThat(err.toString()).contains("BASH", "ZSH");
+    assertThat(err.toString()).contains("bash, zsh");
   }
 
   /** picocli's classes are of Java 5, which no archive of loaded classes takes. */
