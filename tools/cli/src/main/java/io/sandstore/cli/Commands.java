@@ -332,6 +332,11 @@ final class Commands {
           new Group(
               "Shell",
               new Entry(
+                  "help",
+                  "Show the help of a command.",
+                  "sandstore help put",
+                  "sandstore help snapshot create"),
+              new Entry(
                   "completion",
                   "Print a shell completion script.",
                   "source <(sandstore completion bash)")));
@@ -409,6 +414,7 @@ final class Commands {
       case "key" -> new AccountCommands.Keys();
       case "finalize" -> new FinalizeUpgradeCommand();
       case "recover" -> new RecoverCommand();
+      case "help" -> new HelpCommand();
       case "completion" -> new CompletionCommand();
       default -> throw new IllegalArgumentException("no class for " + name);
     };
@@ -426,7 +432,7 @@ final class Commands {
    * options.
    */
   static void addCalled(CommandLine root, String[] args) {
-    String first = args.length == 0 ? "" : args[0];
+    String first = GlobalOptions.command(List.of(args));
     for (Entry entry : ALL) {
       if (entry.name.equals(first)) {
         add(root, entry);
@@ -459,13 +465,18 @@ final class Commands {
   /** Adds the standard options, and lets descriptions wrap to the terminal as one paragraph. */
   private static void completeHelp(CommandLine line) {
     CommandSpec spec = line.getCommandSpec();
+    // Not picocli's mixin: added this late, it would shift the arguments of a @Command method.
     if (spec.findOption("--help") == null) {
-      // Not picocli's mixin: added this late, it would shift the arguments of a @Command method.
-      var help = OptionSpec.builder("-h", "--help").usageHelp(true);
-      spec.addOption(help.description("Show this help message and exit.").build());
+      var help =
+          spec.findOption("-h") == null
+              ? OptionSpec.builder("-h", "--help")
+              : OptionSpec.builder("--help");
+      spec.addOption(help.usageHelp(true).description("Show this help message and exit.").build());
       var version = OptionSpec.builder("-V", "--version").versionHelp(true);
       spec.addOption(version.description("Print version information and exit.").build());
     }
+    var debug = OptionSpec.builder(GlobalOptions.DEBUG).type(boolean.class);
+    spec.addOption(debug.description("log details, and print the stack trace of an error").build());
     UsageMessageSpec usage = spec.usageMessage();
     usage.description(String.join(" ", usage.description()));
     line.getSubcommands().values().forEach(Commands::completeHelp);

@@ -6,6 +6,7 @@ import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
 import io.sandstore.cli.internal.output.Version;
 import io.sandstore.host.internal.SystemError;
+import io.sandstore.node.Node;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.text.Escapes;
 import java.io.IOException;
@@ -15,10 +16,10 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.UnmatchedArgumentException;
+import picocli.CommandLine.ParseResult;
 
 /**
  * {@code sandstore}: a node, and the commands that talk to a cluster. {@link Commands} lists them,
@@ -41,11 +42,17 @@ public final class Main {
   private Main() {}
 
   public static void main(String[] args) {
-    String name = args.length == 0 ? "" : args[0];
-    if (!LOGGING.contains(name)) {
-      System.setProperty(LogConfiguration.OWN_LEVEL, "ERROR");
+    List<String> words = List.of(args);
+    String name = GlobalOptions.command(words);
+    boolean debug = GlobalOptions.hasDebug(words);
+    if (debug || !LOGGING.contains(name)) {
+      System.setProperty(LogConfiguration.OWN_LEVEL, debug ? "DEBUG" : "ERROR");
     }
     StandardOutput output = setUpProcess();
+    if (debug) { // This also starts Logback, before 'mcp' can switch logging off.
+      LoggerFactory.getLogger(Main.class)
+          .debug("sandstore {} on Java {}", Node.VERSION, Runtime.version());
+    }
     int code = run(args);
     int status = output.failure().map(Main::reportOutput).orElse(code);
     if (TIDYING.contains(name)) {
@@ -103,6 +110,15 @@ public final class Main {
     CommandLine line = new CommandLine(new Main());
     line.setHelpSectionKeys(List.of("overview"));
     line.getHelpSectionMap().put("overview", help -> Overview.text());
+    line.getCommandSpec()
+        .preprocessor(
+            (stack, root, _, _) -> {
+              // The top of the stack is the first word.
+              List<String> words = List.copyOf(stack).reversed();
+              stack.clear();
+              stack.addAll(GlobalOptions.moveAfterCommand(root, words).reversed());
+              return false;
+            });
     return line;
   }
 
@@ -110,8 +126,8 @@ public final class Main {
     return line.setCaseInsensitiveEnumValuesAllowed(true)
         .registerConverter(Path.class, Main::localPath)
         .setExpandAtFiles(false) // see ArgumentFiles
-        .setParameterExceptionHandler((e, args) -> reportUsage(e))
-        .setExecutionExceptionHandler((e, command, parsed) -> report(e, command));
+        .setParameterExceptionHandler((e, args) -> UsageErrors.report(e))
+        .setExecutionExceptionHandler((e, command, parsed) -> report(e, command, parsed));
   }
 
   private static Path localPath(String text) {
@@ -122,19 +138,10 @@ public final class Main {
     }
   }
 
-  /** What is wrong with the words, what was perhaps meant, and where all of it is told. */
-  private static int reportUsage(ParameterException e) {
-    CommandLine line = e.getCommandLine();
-    line.getErr().println("sandstore: " + Escapes.value(String.valueOf(e.getMessage())));
-    UnmatchedArgumentException.printSuggestions(e, line.getErr());
-    line.getErr().println("see: " + line.getCommandSpec().qualifiedName() + " --help");
-    return ExitCode.USAGE.number();
-  }
-
-  /** One line that says what is wrong; all of it only where this program is. */
-  private static int report(Exception e, CommandLine line) {
+  /** Prints one line, after a stack trace for an internal error or with {@code --debug}. */
+  private static int report(Exception e, CommandLine line, ParseResult parsed) {
     ExitCode code = ExitCode.of(e);
-    if (code == ExitCode.INTERNAL) {
+    if (code == ExitCode.INTERNAL || GlobalOptions.hasDebug(parsed.expandedArgs())) {
       StringWriter trace = new StringWriter();
       e.printStackTrace(new PrintWriter(trace));
       line.getErr().print(Escapes.text(trace.toString()));

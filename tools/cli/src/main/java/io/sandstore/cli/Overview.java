@@ -14,10 +14,12 @@ final class Overview {
     StringBuilder text =
         new StringBuilder(
             """
-            Usage: sandstore [-hV] [COMMAND]
+            Usage: sandstore [OPTIONS] COMMAND
             A distributed file store.
               -h, --help      Show this help message and exit.
               -V, --version   Print version information and exit.
+                  --debug     Log details, and print the stack trace of an error.
+            --context, -t or --target, --certs, --timeout and --as can also precede the command.
             """);
     for (Commands.Group group : Commands.GROUPS) {
       text.append('\n').append(group.title()).append(":\n");
@@ -32,7 +34,7 @@ final class Overview {
     return text.append(
             """
 
-            Run 'sandstore COMMAND --help' for options and examples. Cluster paths start with /
+            Run 'sandstore help COMMAND' for options and examples. Cluster paths start with /
             and can contain the wildcards *, ? and [a-z]; quote them so that the shell does not
             expand them. A path that exists is taken literally.
             """)

@@ -15,7 +15,6 @@ import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
-import picocli.CommandLine.Model.PositionalParamSpec;
 
 /** Renders the reference of the command line from the model behind {@code --help}. */
 final class CliPage {
@@ -58,7 +57,9 @@ final class CliPage {
             .map(c -> List.of("[%s](#%1$s)".formatted(c.name()), text(c.usageMessage().header())))
             .toList());
     page.markdown("## Common options");
-    page.markdown("Each command's synopsis shows which of these it accepts.");
+    page.markdown(
+        "Each command's synopsis shows which of these it accepts. Some can also"
+            + " [precede the command](../guides/command-line.md#global-options).");
     page.table(HEADER, common);
     page.markdown("## Exit codes");
     page.table(
@@ -100,11 +101,8 @@ final class CliPage {
     if (options(command).anyMatch(option -> !option.required() && !common.contains(row(option)))) {
       words.add("[OPTIONS]");
     }
-    for (PositionalParamSpec operand : command.positionalParameters()) {
-      String label = operand.paramLabel() + (operand.isMultiValue() ? "..." : "");
-      words.add(operand.arity().min() == 0 ? "[" + label + "]" : label);
-    }
-    return String.join(" ", words);
+    words.add(UsageErrors.operands(command));
+    return String.join(" ", words).strip();
   }
 
   private static Stream<OptionSpec> options(CommandSpec command) {

@@ -47,6 +47,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The nodes a client knows, and how a request gets to one that answers: the one that answered last
@@ -54,6 +56,8 @@ import org.jspecify.annotations.Nullable;
  * nothing, so that sending one twice is safe.
  */
 public final class ClusterClient implements Closeable {
+
+  private static final Logger log = LoggerFactory.getLogger(ClusterClient.class);
 
   private static final Duration RETRY_MIN = Duration.ofMillis(10);
   private static final Duration RETRY_MAX = Duration.ofMillis(250);
@@ -100,6 +104,7 @@ public final class ClusterClient implements Closeable {
     HelloReply inherited = record.read();
     this.clusterId = inherited.getClusterId();
     routes.heard(inherited);
+    log.debug("using the nodes {} with a timeout of {} ms", config.seeds(), timeout.toMillis());
   }
 
   public Duration timeout() {
@@ -576,6 +581,7 @@ public final class ClusterClient implements Closeable {
         routes.failed(peer);
         last = e;
       }
+      log.debug("{} failed at {}: {}", request.getBodyCase(), peer.address(), last.toString());
       routes.seek();
       if (deadline.left().compareTo(pause) <= 0) {
         throw timeout(last);
