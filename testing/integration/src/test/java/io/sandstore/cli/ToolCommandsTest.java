@@ -294,8 +294,8 @@ class ToolCommandsTest {
     done("chown", "-R", "5", "/c");
     assertThat(client.stat("/c/sub/run").uid()).isEqualTo(5);
     assertThat(client.stat("/c/file").gid()).isEqualTo(9);
-    refused(ExitCode.USAGE, "expected numeric", "chown", "ann", "/c");
-    refused(ExitCode.USAGE, "expected numeric", "chown", ":", "/c");
+    refused(ExitCode.NOT_FOUND, "no such user", "chown", "nobody-here", "/c");
+    refused(ExitCode.USAGE, "expected USER", "chown", ":", "/c");
   }
 
   @Test

@@ -80,8 +80,9 @@ final class MockOrigin implements AutoCloseable {
   private void respond(HttpExchange exchange) throws IOException {
     try (exchange) {
       String[] path = exchange.getRequestURI().getPath().split("/", 3);
+      String key = path.length < 3 ? "" : path[2];
       String signature = header(exchange, "Authorization");
-      Stored object = objects.get(path[2]);
+      Stored object = objects.get(key);
       if (path[1].equals("elsewhere")
           || (path[1].endsWith("-region") && !signature.contains("/eu-west-1/"))) {
         misdirected.incrementAndGet();
@@ -94,12 +95,34 @@ final class MockOrigin implements AutoCloseable {
         }
       } else if (signature.contains("accept-encoding")) {
         fail(exchange, 403, "<Code>SignatureDoesNotMatch</Code>");
+      } else if (key.isEmpty()) {
+        list(exchange, path[1]);
       } else if (object == null) {
         fail(exchange, 404, "<Code>NoSuchKey</Code>");
       } else {
-        serve(exchange, path[2], object);
+        serve(exchange, key, object);
       }
     }
+  }
+
+  /** Responds with one page of all keys that have the prefix. */
+  private void list(HttpExchange exchange, String bucket) throws IOException {
+    if (bucket.equals("unlistable")) {
+      fail(exchange, 403, "<Code>AccessDenied</Code>");
+      return;
+    }
+    String prefix = exchange.getRequestURI().getQuery().replaceFirst(".*prefix=([^&]*).*|.*", "$1");
+    StringBuilder xml = new StringBuilder("<ListBucketResult>");
+    objects.forEach(
+        (key, object) -> {
+          if (key.startsWith(prefix)) {
+            xml.append("<Contents><Key>%s</Key>".formatted(key))
+                .append("<LastModified>2020-01-02T03:04:05.000Z</LastModified>")
+                .append("<ETag>%s</ETag>".formatted(etag(object.data.toByteArray())))
+                .append("<Size>%d</Size></Contents>".formatted(object.data.size()));
+          }
+        });
+    send(exchange, 200, xml.append("</ListBucketResult>").toString().getBytes(UTF_8), true);
   }
 
   private static void serve(HttpExchange exchange, String key, Stored object) throws IOException {

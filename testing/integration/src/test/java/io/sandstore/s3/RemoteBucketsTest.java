@@ -13,6 +13,7 @@ import io.sandstore.s3.internal.origin.OriginCache;
 import io.sandstore.s3.internal.origin.OriginDirectory;
 import io.sandstore.s3.internal.origin.OriginReader;
 import io.sandstore.s3.internal.store.ObjectStore;
+import io.sandstore.testkit.internal.JvmOptions;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -122,6 +123,43 @@ class RemoteBucketsTest {
     assertThat(header(get("/imported/google"), "Content-Encoding")).isEqualTo("gzip");
     assertThat(get("/full/google", "Range", "bytes=5-9").body())
         .isEqualTo(Arrays.copyOfRange(packed, 5, 10));
+  }
+
+  @Test
+  void importCommandCopiesASingleObjectOnce() throws Exception {
+    origin.put("models/one.bin", LARGE, Map.of());
+    origin.put("models/one.bin.old", SMALL, Map.of());
+    assertThat(runImport(0, "s3://data/models/one.bin", "/single")).contains("copied 1 object");
+    assertThat(runImport(0, "s3://unlistable/models/one.bin", "/single/one.bin"))
+        .contains("copied 0 objects", "1 already current");
+    assertThat(client.readdir("/single")).hasSize(1);
+    assertThat(TestCluster.read(client, "/single/one.bin")).isEqualTo(LARGE);
+  }
+
+  @Test
+  void importCommandPrefersAPrefixToAnObjectOfTheSameName() throws Exception {
+    origin.put("both", LARGE, Map.of());
+    origin.put("both/inside", SMALL, Map.of());
+    runImport(0, "s3://data/both", "/both");
+    assertThat(client.readdir("/both")).hasSize(1);
+    assertThat(TestCluster.read(client, "/both/inside")).isEqualTo(SMALL);
+    assertThat(runImport(66, "s3://data/neither", "/neither")).contains("no key starts with");
+  }
+
+  /** Uses a process, because only the environment selects the origin. Returns all its output. */
+  private static String runImport(int exitCode, String url, String target) throws Exception {
+    List<String> command =
+        JvmOptions.command(
+            List.of("-XX:TieredStopAtLevel=1"), System.getProperty("java.class.path"));
+    command.addAll(List.of("import", url, target, "--target", cluster.nodes.seeds()));
+    ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+    builder.environment().keySet().removeIf(name -> name.matches("(AWS|SANDSTORE)_.*"));
+    builder.environment().putAll(origin.environment());
+    builder.environment().put("AWS_EC2_METADATA_DISABLED", "true");
+    Process process = builder.start();
+    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+    assertThat(process.waitFor()).as(output).isEqualTo(exitCode);
+    return output;
   }
 
   @Test

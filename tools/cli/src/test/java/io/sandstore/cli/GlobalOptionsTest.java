@@ -104,4 +104,10 @@ class GlobalOptionsTest {
       assertThat(run.code()).isEqualTo(plain.code());
     }
   }
+
+  @Test
+  void configurationFileMayHaveTheNameOfASubcommand() {
+    assertThat(parse("node --config settings").matchedOptionValue("--config", ""))
+        .isEqualTo("settings");
+  }
 }
