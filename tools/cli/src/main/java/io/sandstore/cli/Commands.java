@@ -38,6 +38,7 @@ import io.sandstore.cli.internal.serve.UmountCommand;
 import io.sandstore.cli.internal.transfer.BackupCommand;
 import io.sandstore.cli.internal.transfer.CopyCommands;
 import io.sandstore.cli.internal.transfer.ImportCommands;
+import io.sandstore.cli.internal.transfer.PutCommand;
 import io.sandstore.cli.internal.transfer.RestoreCommand;
 import io.sandstore.cli.internal.transfer.SyncCommand;
 import java.util.ArrayList;
@@ -127,6 +128,7 @@ final class Commands {
                   "put",
                   "Copy files and directories into the cluster.",
                   "sandstore put ~/Pictures /pictures",
+                  "sandstore put a.jpg b.jpg /pictures",
                   "tar c . | sandstore put - /backup.tar"),
               new Entry(
                   "get",
@@ -361,7 +363,7 @@ final class Commands {
       case "cat" -> new FileCommands.Cat();
       case "head" -> new ReadCommands.Head();
       case "tail" -> new ReadCommands.Tail();
-      case "put" -> new CopyCommands.Put();
+      case "put" -> new PutCommand();
       case "get" -> new CopyCommands.Get();
       case "sync" -> new SyncCommand();
       case "backup" -> new BackupCommand();

@@ -13,9 +13,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -80,9 +78,12 @@ public final class CopyCommands {
     }
 
     void report(Plan plan, ProgressBar bar) throws IOException {
+      report(plan.bytes(), plan.files().size(), bar);
+    }
+
+    void report(long bytes, long files, ProgressBar bar) throws IOException {
       if (json) {
-        Output.json(
-            Map.of("bytes", plan.bytes(), "files", plan.files().size(), "seconds", bar.seconds()));
+        Output.json(Map.of("bytes", bytes, "files", files, "seconds", bar.seconds()));
       }
     }
   }
@@ -108,59 +109,6 @@ public final class CopyCommands {
       }
       Way way = resume ? Way.RESUME : inPlace ? Way.IN_PLACE : Way.REPLACE;
       return new TreeTransfer(client, parallel, way, keep, temporaries);
-    }
-  }
-
-  @Command(
-      description =
-          "Copy SOURCE recursively. If TARGET is an existing directory, SOURCE is copied "
-              + "into it, as with cp -r. The data is durable when the command returns. Each file "
-              + "is written to a temporary .sandstore-put-* file and then renamed, so it is "
-              + "replaced atomically; only SIGKILL or a crash leaves the temporary file behind. "
-              + "Permissions and modification times are preserved, 1 MiB runs of zeros become "
-              + "holes, and hard links become separate files.")
-  public static final class Put extends InOrOut {
-    @Parameters(
-        index = "0",
-        paramLabel = "SOURCE",
-        description = "local file or directory, or - for standard input")
-    String source = "";
-
-    @Parameters(index = "1", paramLabel = "TARGET", description = "path in the cluster")
-    String to = "";
-
-    @Override
-    void transfer(SandstoreClient client) throws IOException, InterruptedException {
-      TreeTransfer copy = copy(client);
-      String goal = absolute(to);
-      if (source.equals("-")) {
-        checkSlash(to, false);
-        copy.put(System.in, goal);
-        return;
-      }
-      Path root = Location.local(source);
-      if (!Files.exists(root)) {
-        throw new NoSuchFileException(source);
-      }
-      Path name = root.toAbsolutePath().normalize().getFileName();
-      if (name != null && ClusterFiles.isDirectory(client, goal)) {
-        goal = ClusterFiles.join(goal, name.toString());
-      } else {
-        checkSlash(to, Files.isDirectory(root));
-      }
-      if (!Files.isDirectory(root) && !Files.isRegularFile(root)) {
-        try (InputStream pipe = Files.newInputStream(root)) {
-          copy.put(pipe, goal);
-        }
-        return;
-      }
-      root = root.toRealPath(); // a link that was named itself stands for what it names
-      Plan plan = TreeTransfer.plan(root);
-      try (ProgressBar bar = bar("put", plan)) {
-        copy.put(plan, root, goal, bar);
-        report(plan, bar);
-      }
-      requireAll(plan.skipped(), List.of());
     }
   }
 

@@ -262,7 +262,7 @@ public final class TreeTransfer {
         && (!keep || (one.uid == other.uid && one.gid == other.gid));
   }
 
-  private void putFile(Item item, Path root, String target, ProgressBar bar) throws IOException {
+  void putFile(Item item, Path root, String target, ProgressBar bar) throws IOException {
     if (item.isLink()) {
       putLink(item, target);
       bar.file();
