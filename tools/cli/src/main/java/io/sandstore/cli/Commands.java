@@ -168,7 +168,7 @@ final class Commands {
               new Entry(
                   "ls",
                   "List directories.",
-                  "sandstore ls -l /pictures",
+                  "sandstore ls -lah /pictures",
                   "sandstore ls '/pictures/2024-*/*.jpg'"),
               new Entry("stat", "Show file attributes.", "sandstore stat --json /pictures"),
               new Entry(

@@ -30,8 +30,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** The commands that everybody knows. */
 public final class FileCommands {
@@ -69,8 +71,27 @@ public final class FileCommands {
         description = "show permissions, link count, owner, size and modification time")
     boolean longer;
 
+    @Option(names = "-a", description = "list names that start with a dot, as ls always does")
+    boolean dotFiles;
+
+    @Option(
+        names = "-h",
+        description = "with -l, print sizes in KiB, MiB and so on; without -l or -a, show help")
+    boolean human;
+
     @Option(names = "--json", description = "print one JSON object per line")
     boolean json;
+
+    @Spec CommandSpec spec = CommandSpec.create();
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+      if (human && !longer && !dotFiles) {
+        spec.commandLine().usage(spec.commandLine().getOut());
+        return exitCode.number();
+      }
+      return super.call();
+    }
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
@@ -106,12 +127,12 @@ public final class FileCommands {
       } else if (longer) {
         char type = stat.isFile() ? '-' : typeLetter(stat.type());
         System.out.printf(
-            "%s %3d %5d %5d %12d %s %s%n",
+            "%s %3d %5d %5d %12s %s %s%n",
             Text.mode(type, stat.mode()),
             stat.links(),
             stat.uid(),
             stat.gid(),
-            stat.size(),
+            human ? Text.bytes(stat.size()) : Long.toString(stat.size()),
             Times.FORMAT.format(Instant.ofEpochMilli(stat.mtimeMs())),
             Escapes.value(name));
       } else {
@@ -295,10 +316,11 @@ public final class FileCommands {
     @Option(
         names = {"-s", "--size"},
         required = true,
+        paramLabel = "SIZE",
         description = "new size in bytes, or with a unit such as 64KiB")
     String size = "";
 
-    @Parameters(description = "file to resize")
+    @Parameters(paramLabel = "PATH", description = "file to resize")
     String path = "";
 
     @Override
