@@ -260,8 +260,9 @@ final class Commands {
                   "sandstore chmod 2775 /team"),
               new Entry(
                   "chown",
-                  "Change the numeric owner and group of files.",
-                  "sandstore chown -R 1000:100 /home/ann"),
+                  "Change the owner and group of files.",
+                  "sandstore chown -R ann:lab /home/ann",
+                  "sandstore chown 1000:100 /notes"),
               new Entry(
                   "truncate",
                   "Shrink a file or extend it with zeros.",

@@ -8,6 +8,7 @@ import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
@@ -31,15 +32,15 @@ public final class AttributeCommands {
     @Option(names = "-R", description = "change directories recursively")
     boolean recursive;
 
-    /** Looks at the words before anything is changed. */
-    abstract void check();
+    /** Validates and resolves the arguments before anything is changed. */
+    abstract void prepare(SandstoreClient client) throws IOException;
 
     abstract void change(SandDirectory parent, String path, FileStat stat, boolean below)
         throws IOException;
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      check();
+      prepare(client);
       for (String path : Patterns.expand(client, paths)) {
         // Contents first: whoever takes away his own way into a directory is through with it.
         Walk.below(
@@ -66,7 +67,7 @@ public final class AttributeCommands {
     String mode = "";
 
     @Override
-    void check() {
+    void prepare(SandstoreClient client) {
       Modes.change(mode, 0, false);
     }
 
@@ -84,12 +85,14 @@ public final class AttributeCommands {
 
   @Command(
       description =
-          "OWNER is numeric: UID, UID:GID or :GID. Symbolic links given as arguments are "
-              + "followed; -R skips those inside the tree.")
+          "A user or group is a number, or the name of one of the cluster's accounts, which only "
+              + "admins can look up. NAME: also sets that user's primary group. Symbolic links "
+              + "given as arguments are followed; -R skips those inside the tree.")
   public static final class Chown extends Change {
-    private static final Pattern OWNER = Pattern.compile("(\\d{1,9})?(?::(\\d{1,9}))?");
+    private static final String FORMS = "USER, USER:GROUP, :GROUP or NAME:";
+    private static final Pattern OWNER = Pattern.compile("([^:]*)(?::([^:]*))?");
 
-    @Parameters(index = "0", paramLabel = "OWNER", description = "UID, UID:GID or :GID")
+    @Parameters(index = "0", paramLabel = "OWNER", description = FORMS)
     String owner = "";
 
     @Option(
@@ -97,18 +100,27 @@ public final class AttributeCommands {
         description = "change symbolic links instead of their targets")
     boolean link;
 
-    @Override
-    void check() {
-      parts();
-    }
+    private OptionalInt uid = OptionalInt.empty();
+    private OptionalInt gid = OptionalInt.empty();
 
-    private Matcher parts() {
-      Matcher matcher = OWNER.matcher(owner);
-      if (!matcher.matches() || (matcher.group(1) == null && matcher.group(2) == null)) {
-        throw new IllegalArgumentException(
-            "invalid owner '" + owner + "': expected numeric UID, UID:GID or :GID");
+    @Override
+    void prepare(SandstoreClient client) throws IOException {
+      Matcher parts = OWNER.matcher(owner);
+      // A number has no primary group.
+      if (!parts.matches() || owner.matches("|\\d*:")) {
+        throw new IllegalArgumentException("invalid owner '" + owner + "': expected " + FORMS);
       }
-      return matcher;
+      if (!parts.group(1).isEmpty()) {
+        UserIds user = UserIds.parse(client, parts.group(1));
+        uid = OptionalInt.of(user.uid());
+        if (owner.endsWith(":")) {
+          gid = OptionalInt.of(user.gid());
+        }
+      }
+      String group = parts.group(2);
+      if (group != null && !group.isEmpty()) {
+        gid = OptionalInt.of(UserIds.parseGroup(client, group));
+      }
     }
 
     @Override
@@ -118,10 +130,8 @@ public final class AttributeCommands {
         return;
       }
       FileStat named = stat.isSymlink() && !link ? parent.stat(path) : stat;
-      Matcher parts = parts();
-      int uid = parts.group(1) == null ? named.uid() : Integer.parseInt(parts.group(1));
-      int gid = parts.group(2) == null ? named.gid() : Integer.parseInt(parts.group(2));
-      AttributeChange change = AttributeChange.NONE.withOwner(uid, gid);
+      AttributeChange change =
+          AttributeChange.NONE.withOwner(uid.orElse(named.uid()), gid.orElse(named.gid()));
       if (link) {
         parent.lsetattr(path, change);
       } else {
