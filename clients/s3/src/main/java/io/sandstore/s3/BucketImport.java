@@ -105,6 +105,16 @@ public final class BucketImport {
     return report();
   }
 
+  /**
+   * Copies one object.
+   *
+   * @param size its expected size in bytes, for the progress
+   */
+  public Report copyKey(String key, long size) throws IOException {
+    copy(begin(size, 1), key, Optional.empty());
+    return report();
+  }
+
   /** Creates the directory, and returns whether it is an attached bucket. */
   private boolean begin(long totalBytes, long objects) throws IOException {
     target.requireEndpoint();

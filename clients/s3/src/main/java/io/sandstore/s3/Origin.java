@@ -3,9 +3,15 @@ package io.sandstore.s3;
 import io.sandstore.s3.internal.auth.KeyRing;
 import io.sandstore.s3.internal.origin.BucketClient;
 import io.sandstore.s3.internal.origin.OriginBucket;
+import io.sandstore.s3.internal.protocol.S3Error;
+import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.s3.internal.store.Listing;
+import io.sandstore.s3.internal.store.ObjectPage;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -25,6 +31,14 @@ public final class Origin {
   private static final String PRIVATE =
       ": for a private bucket, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key of the"
           + " origin";
+
+  /**
+   * One object.
+   *
+   * @param name the last component of its key, relative to {@code parent}
+   * @param size in bytes; 0 if the origin does not report it
+   */
+  public record SingleObject(Origin parent, String name, long size) {}
 
   final OriginBucket remote;
   private final boolean withholdsKey;
@@ -94,6 +108,49 @@ public final class Origin {
   /** Returns whether requests are unsigned because the environment's key is Sand Store's own. */
   public boolean withholdsKey() {
     return withholdsKey;
+  }
+
+  /**
+   * Returns the object whose key is this origin's prefix without its last slash. Returns empty if
+   * there is none, access to it is denied, or the prefix has keys. Queries the origin.
+   *
+   * @throws IOException if the origin is unavailable
+   */
+  public Optional<SingleObject> singleObject() throws IOException {
+    String prefix = remote.prefix();
+    if (prefix.isEmpty() || hasListedKeys()) {
+      return Optional.empty();
+    }
+    int start = prefix.lastIndexOf('/', prefix.length() - 2) + 1;
+    String name = prefix.substring(start, prefix.length() - 1);
+    OriginBucket parent =
+        new OriginBucket(
+            remote.client(), remote.bucket(), prefix.substring(0, start), remote.deniedRemedy());
+    try {
+      long size = Math.max(0, parent.head(name).length());
+      return Optional.of(new SingleObject(new Origin(parent, withholdsKey), name, size));
+    } catch (S3Exception e) {
+      rethrowIfUnavailable(e);
+      return Optional.empty();
+    }
+  }
+
+  /** Returns false also if the listing is denied, as it is for some public buckets. */
+  private boolean hasListedKeys() throws S3Exception {
+    try {
+      // Two keys, because the first may be the prefix's own directory marker.
+      ObjectPage page = remote.list(new Listing.Query("", "", "", 2), "", "");
+      return !page.objects().isEmpty() || page.next().isPresent();
+    } catch (S3Exception e) {
+      rethrowIfUnavailable(e);
+      return false;
+    }
+  }
+
+  private static void rethrowIfUnavailable(S3Exception e) throws S3Exception {
+    if (e.error() == S3Error.ORIGIN_UNAVAILABLE) {
+      throw e;
+    }
   }
 
   /** Returns the URL with a trailing slash. */

@@ -280,8 +280,9 @@ final class Commands {
                   "sandstore restore /mnt/disk/backups /back"),
               new Entry(
                   "import",
-                  "Copy a bucket from another S3 store.",
-                  "sandstore import s3://datasets/imagenet /imagenet"),
+                  "Copy a bucket or an object from another S3 store.",
+                  "sandstore import s3://datasets/imagenet /imagenet",
+                  "sandstore import s3://models/llama.gguf /models"),
               new Entry(
                   "prefetch",
                   "Fill an attached bucket from its origin.",

@@ -48,7 +48,7 @@ public record OriginVersion(SdkHttpResponse response) {
   }
 
   /** Returns the length of the response's body, or -1 if it is not declared. */
-  long length() {
+  public long length() {
     String length = header("Content-Length");
     return length.matches("[0-9]{1,18}") ? Long.parseLong(length) : -1;
   }

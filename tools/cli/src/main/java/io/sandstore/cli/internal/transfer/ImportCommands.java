@@ -39,19 +39,32 @@ public abstract class ImportCommands extends BackupPlaces {
 
   @Mixin final OriginOptions access = new OriginOptions();
 
-  void copy(SandstoreClient client, String url, String directory, String title)
-      throws IOException, InterruptedException {
+  /** Copies some objects of an origin. */
+  interface Selection {
+    BucketImport.Report copy(BucketImport run) throws IOException, InterruptedException;
+  }
+
+  /** Validates the options, and returns the origin. Sends no request. */
+  Origin origin(String url) {
     checkParallel();
     if (list.isPresent() && !prefix.isEmpty()) {
       throw new IllegalArgumentException("give either --prefix or --list, not both");
     }
-    Origin origin = access.origin(url);
+    return access.origin(url);
+  }
+
+  BucketImport.Report copySelected(BucketImport run) throws IOException, InterruptedException {
+    return list.isPresent() ? run.copyKeys(KeyList.read(list.get())) : run.copyPrefix(prefix);
+  }
+
+  void copy(SandstoreClient client, Origin origin, String directory, String title, Selection keys)
+      throws IOException, InterruptedException {
     BucketImport.Report report;
     try (ProgressBar bar = bar(title)) {
       BucketImport run =
           new BucketImport(
               client, origin, directory, parallel, bar, failure -> fail("not copied: " + failure));
-      report = list.isPresent() ? run.copyKeys(KeyList.read(list.get())) : run.copyPrefix(prefix);
+      report = keys.copy(run);
     }
     if (json) {
       Output.json(
@@ -78,13 +91,13 @@ public abstract class ImportCommands extends BackupPlaces {
 
   @Command(
       description =
-          "Copy a bucket or a prefix from another store into a directory, replacing files that differ. "
+          "Copy a bucket, a prefix or one object from another store into a directory, replacing files that differ. "
               + ACCESS)
   public static final class Import extends ImportCommands {
     @Parameters(
         index = "0",
         paramLabel = "ORIGIN",
-        description = "s3://BUCKET or s3://BUCKET/PREFIX")
+        description = "s3://BUCKET, s3://BUCKET/PREFIX or s3://BUCKET/KEY")
     String from = "";
 
     @Parameters(index = "1", paramLabel = "TARGET", description = "directory in the cluster")
@@ -99,7 +112,26 @@ public abstract class ImportCommands extends BackupPlaces {
               above + " is an attached bucket, whose files can be evicted: use prefetch");
         }
       }
-      copy(client, from, directory, "import");
+      Origin origin = origin(from);
+      boolean mayBeKey = !from.endsWith("/") && prefix.isEmpty() && list.isEmpty();
+      Optional<Origin.SingleObject> single = mayBeKey ? origin.singleObject() : Optional.empty();
+      if (single.isPresent()) {
+        copyObject(client, single.get(), directory);
+      } else {
+        copy(client, origin, directory, "import", this::copySelected);
+      }
+    }
+
+    /** The object keeps its name. A target that ends with that name is the file itself. */
+    private void copyObject(SandstoreClient client, Origin.SingleObject object, String path)
+        throws IOException, InterruptedException {
+      boolean isFile =
+          !to.endsWith("/")
+              && ClusterFiles.name(path).equals(object.name())
+              && !ClusterFiles.isDirectory(client, path);
+      String directory = isFile ? absolute("/" + ClusterFiles.parent(path)) : path;
+      Selection one = run -> run.copyKey(object.name(), object.size());
+      copy(client, object.parent(), directory, "import", one);
     }
   }
 
@@ -120,7 +152,7 @@ public abstract class ImportCommands extends BackupPlaces {
                       new IllegalArgumentException(
                           directory
                               + " is not an attached bucket: see 'sandstore s3 --attach'; for part of one, use --prefix"));
-      copy(client, url, directory, "prefetch");
+      copy(client, origin(url), directory, "prefetch", this::copySelected);
     }
   }
 }
