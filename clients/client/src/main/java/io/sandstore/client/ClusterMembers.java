@@ -53,6 +53,14 @@ public final class ClusterMembers {
         .getMemberStatusesList();
   }
 
+  /**
+   * Returns the status of each node with the settings that it was started with. Nodes of releases
+   * before 0.4.0 report none, and do not request those of the others. Operators may call this too.
+   */
+  public ClusterStatus settings() throws IOException {
+    return admin.status(true);
+  }
+
   /** Starts to move the blocks and votes of these members to the others. They remain members. */
   public void drain(List<String> names) throws IOException {
     admin.changeMembers(request(ChangeMembers.Action.DRAIN, names).build());

@@ -174,8 +174,7 @@ public final class Node implements Closeable {
     Handshake handshake =
         new Handshake(host, config, discovery, book, peers, founding, state, this::login);
     RequestDispatcher dispatcher =
-        new RequestDispatcher(
-            state, handshake, founding, traffic, doors, _ -> status.ofThis(), status::ofAll);
+        new RequestDispatcher(state, handshake, founding, traffic, doors, status::respond);
     this.server = new RpcServer(host, config.listen(), new RequestHandler(host, dispatcher));
   }
 

@@ -25,6 +25,7 @@ import io.sandstore.wire.Header;
 import io.sandstore.wire.Identity;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.MemberStatus;
+import io.sandstore.wire.NodeSetting;
 import io.sandstore.wire.NodeStatus;
 import io.sandstore.wire.StatusRequest;
 import java.io.IOException;
@@ -35,6 +36,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** What a node says of itself, and what it hears from the others. */
 public final class StatusReport {
@@ -50,6 +52,7 @@ public final class StatusReport {
   private final Founding founding;
   private final Doors doors;
   private final ServingState state;
+  private volatile Supplier<List<NodeSetting>> settings = List::of;
 
   StatusReport(
       Node node,
@@ -68,6 +71,23 @@ public final class StatusReport {
     this.founding = founding;
     this.doors = doors;
     this.state = state;
+  }
+
+  /** Sets the source of the settings that admins and operators can request from this node. */
+  public void reportSettings(Supplier<List<NodeSetting>> effective) {
+    settings = effective;
+  }
+
+  /** Responds to a request that has been authorized. */
+  Header.Builder respond(StatusRequest request, Deadline deadline)
+      throws IOException, InterruptedException {
+    return request.getAll()
+        ? Header.newBuilder().setClusterStatus(ofAll(deadline, request.getSettings()))
+        : Header.newBuilder().setNodeStatus(ofThis(request.getSettings()));
+  }
+
+  private NodeStatus ofThis(boolean withSettings) throws IOException {
+    return withSettings ? ofThis().toBuilder().addAllSettings(settings.get()).build() : ofThis();
   }
 
   /** This node. */
@@ -214,10 +234,15 @@ public final class StatusReport {
 
   /** Every node; those that do not answer in time have no status. */
   ClusterStatus ofAll(Deadline deadline) throws IOException, InterruptedException {
+    return ofAll(deadline, false);
+  }
+
+  private ClusterStatus ofAll(Deadline deadline, boolean withSettings)
+      throws IOException, InterruptedException {
     Map<String, String> addresses = new TreeMap<>(peers.addresses());
     addresses.putIfAbsent(config.name(), founding.description().getAddress());
     Deadline limit = host.clock().deadline(deadline.leftAtMost(ASK_LIMIT));
-    Map<String, NodeStatus> statuses = poll(addresses.keySet(), limit);
+    Map<String, NodeStatus> statuses = poll(addresses.keySet(), limit, withSettings);
     ClusterStatus.Builder all = ClusterStatus.newBuilder();
     addresses.forEach(
         (name, address) -> {
@@ -238,15 +263,15 @@ public final class StatusReport {
   List<NodeStatus> ofOthers(Deadline limit) throws IOException, InterruptedException {
     List<String> names = new ArrayList<>(peers.addresses().keySet());
     names.removeIf(name -> name.equals(config.name()) || isSuspect(name));
-    return List.copyOf(poll(names, limit).values());
+    return List.copyOf(poll(names, limit, false).values());
   }
 
   /** Queries nodes concurrently, and returns the status of those that respond in time. */
-  private Map<String, NodeStatus> poll(Iterable<String> names, Deadline limit)
+  private Map<String, NodeStatus> poll(Iterable<String> names, Deadline limit, boolean withSettings)
       throws IOException, InterruptedException {
     Map<String, CompletableFuture<NodeStatus>> answers = new TreeMap<>();
     for (String name : names) {
-      answers.put(name, ask(name, limit));
+      answers.put(name, ask(name, limit, withSettings));
     }
     Map<String, NodeStatus> statuses = new TreeMap<>();
     for (var answer : answers.entrySet()) {
@@ -264,12 +289,13 @@ public final class StatusReport {
     }
   }
 
-  private CompletableFuture<NodeStatus> ask(String name, Deadline limit) throws IOException {
+  private CompletableFuture<NodeStatus> ask(String name, Deadline limit, boolean withSettings)
+      throws IOException {
     if (name.equals(config.name())) {
-      return CompletableFuture.completedFuture(ofThis());
+      return CompletableFuture.completedFuture(ofThis(withSettings));
     }
     Header.Builder request =
-        Header.newBuilder().setStatusRequest(StatusRequest.getDefaultInstance());
+        Header.newBuilder().setStatusRequest(StatusRequest.newBuilder().setSettings(withSettings));
     return Waits.start(
         host, "status of " + name, () -> peers.call(name, request, limit).getNodeStatus());
   }

@@ -101,6 +101,7 @@ final class Commands {
                   "Run a node, or add, drain, remove and replace nodes.",
                   "sandstore node --config prod/node1/node.env",
                   "sandstore node --variables",
+                  "sandstore node settings --changed",
                   "sandstore node add prod node4",
                   "sandstore node remove node2"),
               new Entry(

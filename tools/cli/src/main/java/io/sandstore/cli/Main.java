@@ -124,6 +124,7 @@ public final class Main {
 
   private static CommandLine configured(CommandLine line) {
     return line.setCaseInsensitiveEnumValuesAllowed(true)
+        .setAllowSubcommandsAsOptionParameters(true) // as in 'node --config settings'
         .registerConverter(Path.class, Main::localPath)
         .setExpandAtFiles(false) // see ArgumentFiles
         .setParameterExceptionHandler((e, args) -> UsageErrors.report(e))

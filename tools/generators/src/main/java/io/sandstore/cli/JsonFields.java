@@ -118,6 +118,7 @@ final class JsonFields {
     String certificates = cluster.certificates().toString();
     String scratch = cluster.file("").toString();
     add("status", cluster.run("status", "--json"));
+    add("node settings", cluster.run("node", "settings", "--json"));
     add("smoke", cluster.run("smoke", "--json"));
     add("machine", SampleCluster.runLocally("machine", "--json", "--dir", scratch));
     add("certs show", SampleCluster.runLocally("certs", "show", "--json", certificates));

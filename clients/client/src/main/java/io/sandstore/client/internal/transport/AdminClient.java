@@ -34,16 +34,28 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
   private static final Duration CHANGE_RETRY = Duration.ofMillis(100);
 
   public ClusterStatus status() throws IOException {
+    return status(false);
+  }
+
+  /**
+   * Queries all nodes through the first that responds.
+   *
+   * @throws PosixException EACCES if the caller may not read the settings that it requests
+   */
+  public ClusterStatus status(boolean withSettings) throws IOException {
+    StatusRequest all = StatusRequest.newBuilder().setAll(true).setSettings(withSettings).build();
     ClusterStatus.Builder unresponsive = ClusterStatus.newBuilder();
     for (RpcClient peer : cluster.peers()) {
-      Header.Builder request =
-          Header.newBuilder().setStatusRequest(StatusRequest.newBuilder().setAll(true));
+      Header.Builder request = Header.newBuilder().setStatusRequest(all);
       try (RpcClient operator = cluster.operator(peer.address());
           Frame response = operator.call(request, clock.deadline(STATUS_TIMEOUT))) {
         return response.header().getClusterStatus();
       } catch (InterruptedException e) {
         throw interrupted(e);
       } catch (IOException e) {
+        if (withSettings && e instanceof PosixException denial && denial.errno() == Errno.EACCES) {
+          throw e;
+        }
         unresponsive.addNodesBuilder().setName("?").setAddress(peer.address());
       }
     }

@@ -21,6 +21,7 @@ public final class Permissions {
   private static final Set<Role> WHO_WRITES = EnumSet.of(Role.NODE, Role.ADMIN, Role.USER);
   private static final Set<Role> WHO_GOVERNS = EnumSet.of(Role.NODE, Role.ADMIN);
   private static final Set<Role> WHO_OPERATES = EnumSet.of(Role.ADMIN, Role.OPERATOR);
+  private static final Set<Role> WHO_INSPECTS = EnumSet.of(Role.NODE, Role.ADMIN, Role.OPERATOR);
   private static final Set<Role> ADMINS = EnumSet.of(Role.ADMIN);
   private static final Set<Role> NODES = EnumSet.of(Role.NODE);
   private static final Set<Role> NOBODY = EnumSet.noneOf(Role.class);
@@ -60,7 +61,8 @@ public final class Permissions {
 
   private static Set<Role> may(Header request) {
     return switch (request.getBodyCase()) {
-      case PING, STATUS_REQUEST -> EVERYBODY;
+      case PING -> EVERYBODY;
+      case STATUS_REQUEST -> request.getStatusRequest().getSettings() ? WHO_INSPECTS : EVERYBODY;
       case ASK -> request.getAsk().getForwarded() ? NODES : may(request.getAsk().getQuery());
       case READ_BLOCK -> request.getReadBlock().getLocal() ? NODES : WHO_READS;
       case READ_RANGES, KEEP_LEASES, DOOR -> WHO_READS;

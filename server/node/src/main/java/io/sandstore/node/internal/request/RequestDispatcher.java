@@ -7,15 +7,13 @@ import io.sandstore.node.internal.membership.DrainRules;
 import io.sandstore.node.internal.membership.Founding;
 import io.sandstore.node.internal.membership.MemberChanges;
 import io.sandstore.node.internal.peer.QueuedTraffic;
-import io.sandstore.node.internal.peer.StatusPoll;
 import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
-import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Done;
 import io.sandstore.wire.Header;
-import io.sandstore.wire.NodeStatus;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.StatusRequest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -27,8 +25,14 @@ public record RequestDispatcher(
     Founding founding,
     QueuedTraffic traffic,
     Doors doors,
-    StatusPoll<NodeStatus> thisNode,
-    StatusPoll<ClusterStatus> allNodes) {
+    StatusRequests status) {
+
+  /** Responds with the status of this node, or of all nodes that respond before the deadline. */
+  @FunctionalInterface
+  public interface StatusRequests {
+    Header.Builder respond(StatusRequest request, Deadline deadline)
+        throws IOException, InterruptedException;
+  }
 
   /** Delays a poll for a lock and returns true, or returns false for any other request. */
   boolean awaitLock(Header request, Deadline deadline) throws PosixException, InterruptedException {
@@ -54,11 +58,7 @@ public record RequestDispatcher(
           Reply.of(
               Header.newBuilder()
                   .setCheckNodeReply(checks().handle(request.getCheckNode(), deadline)));
-      case STATUS_REQUEST ->
-          Reply.of(
-              request.getStatusRequest().getAll()
-                  ? Header.newBuilder().setClusterStatus(allNodes.get(deadline))
-                  : Header.newBuilder().setNodeStatus(thisNode.get(deadline)));
+      case STATUS_REQUEST -> Reply.of(status.respond(request.getStatusRequest(), deadline));
       case BLOCK_CALL ->
           Reply.of(
               Header.newBuilder()

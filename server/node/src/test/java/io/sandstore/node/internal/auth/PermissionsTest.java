@@ -19,6 +19,7 @@ import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.RetainOrphans;
+import io.sandstore.wire.StatusRequest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -244,6 +245,13 @@ class PermissionsTest {
     assertThat(table.keySet()).containsExactlyInAnyOrderElementsOf(requests.keySet());
     table.forEach((name, permitted) -> assertPermitted(requests.get(name), permitted));
     assertPermitted(Header.getDefaultInstance(), List.of());
+  }
+
+  @Test
+  void settingsOfANodeAreHiddenFromUsersAndReaders() {
+    assertPermitted(
+        Header.newBuilder().setStatusRequest(StatusRequest.newBuilder().setSettings(true)).build(),
+        List.of(NODE, ADMIN, ADMINS_TOOL, OPERATOR, OPERATORS_TOOL));
   }
 
   @Test

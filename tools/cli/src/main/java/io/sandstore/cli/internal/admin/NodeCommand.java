@@ -47,7 +47,8 @@ import picocli.CommandLine.Command;
       MemberCommands.Replace.class,
       MemberCommands.Voters.class,
       MemberCommands.Wait.class,
-      MemberCommands.Scale.class
+      MemberCommands.Scale.class,
+      SettingsCommand.class
     },
     description =
         "Without a command, run a node, configured by a file or environment variables. The commands change a running cluster and can be repeated after an interruption. See docs/operations/scaling.md.",
@@ -69,6 +70,11 @@ public final class NodeCommand implements Callable<Integer> {
       names = "--variables",
       description = "print all settings with their defaults, and exit")
   boolean variables;
+
+  @picocli.CommandLine.Option(
+      names = "--settings",
+      description = "validate and print the settings that the node would start with, and exit")
+  boolean printSettings;
 
   @picocli.CommandLine.Option(
       names = "--check-profile",
@@ -110,6 +116,12 @@ public final class NodeCommand implements Callable<Integer> {
     }
     addZoneOfMachine(settings);
     NodeConfig config = NodeConfig.of(settings);
+    if (printSettings) {
+      EffectiveSettings.of(config, settings).stream()
+          .map(EffectiveSettings::line)
+          .forEach(System.out::println);
+      return 0;
+    }
     if (config.operations().certificates().isBlank() && !insecure) {
       throw new IllegalArgumentException(
           "cannot start without certificates: set SANDSTORE_CERTS to this node's directory "
@@ -247,6 +259,7 @@ public final class NodeCommand implements Callable<Integer> {
               });
       NodeServices services = new NodeServices(config, settings, metrics);
       Node node = new Node(host, disk, config, services.discovery(), services.views());
+      node.status().reportSettings(() -> EffectiveSettings.of(config, settings));
       Running running = new Running(node, services, leftOut);
       begun.accept(running);
       services.attach(node);
