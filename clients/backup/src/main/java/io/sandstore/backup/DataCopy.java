@@ -92,10 +92,14 @@ final class DataCopy {
     }
   }
 
-  /** Copies or reuses the data of some files. It is durable when the packs have been flushed. */
-  void copy(List<File> files) throws IOException, InterruptedException {
+  /**
+   * Copies or reuses the data of some files. It is durable when the packs have been flushed.
+   *
+   * @param last no more files follow
+   */
+  void copy(List<File> files, boolean last) throws IOException, InterruptedException {
     Map<Long, LiveBlock> blocks = blocksOf(files);
-    announce(blocks, files.size());
+    announce(blocks, files.size(), last);
     store(files, blocks, firstAttempt, progress);
     List<File> pending = files;
     for (int attempt = 2; attempt <= ATTEMPTS_MAX; attempt++) {
@@ -161,7 +165,7 @@ final class DataCopy {
     return blocks;
   }
 
-  private void announce(Map<Long, LiveBlock> blocks, int files) {
+  private void announce(Map<Long, LiveBlock> blocks, int files, boolean last) {
     long bytes = blocks.values().stream().mapToLong(LiveBlock::bytes).sum();
     if (started) {
       progress.grows(bytes, files);
@@ -169,6 +173,7 @@ final class DataCopy {
       progress.begins(bytes, files);
       started = true;
     }
+    progress.provisional(!last);
     int withOwnBlocks = blocks.values().stream().mapToInt(LiveBlock::completedFiles).sum();
     for (int i = withOwnBlocks; i < files; i++) {
       progress.file();

@@ -9,6 +9,9 @@ public interface Progress {
   /** Adds to the totals of {@link #begins}, for work that is discovered while it runs. */
   default void grows(long bytes, long files) {}
 
+  /** Reports whether the totals are still growing. They are final unless this says otherwise. */
+  default void provisional(boolean provisional) {}
+
   void bytes(long more);
 
   void file();

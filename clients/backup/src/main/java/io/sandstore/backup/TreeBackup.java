@@ -92,12 +92,12 @@ final class TreeBackup {
           List<Step> full = window;
           window = new ArrayList<>();
           weight = 0;
-          background.start(() -> write(full));
+          background.start(() -> write(full, false));
         }
       }
       background.await();
     }
-    write(window);
+    write(window, true);
     return top.pages.finish(top.metadata);
   }
 
@@ -143,14 +143,14 @@ final class TreeBackup {
     weight += stepWeight;
   }
 
-  private void write(List<Step> steps) throws IOException, InterruptedException {
+  private void write(List<Step> steps, boolean last) throws IOException, InterruptedException {
     List<DataCopy.File> files = new ArrayList<>();
     for (Step step : steps) {
       if (step instanceof Copied copied) {
         files.add(copied.file);
       }
     }
-    data.copy(files);
+    data.copy(files, last);
     for (Step step : steps) {
       switch (step) {
         case Reused reused -> reused.parent.add(reused.entry, reused.page);

@@ -140,8 +140,8 @@ class ShellHabitsTest {
     assertThat(owner("/owned")).isEqualTo("1001:1002");
     succeed("chown 7:lab /owned");
     assertThat(owner("/owned")).isEqualTo("7:50");
-    fail("chown bob /owned", ExitCode.NOT_FOUND, "no such user: bob");
-    fail("chown ann:staff /owned", ExitCode.NOT_FOUND, "no such group: staff");
+    fail("chown bob /owned", ExitCode.USAGE, "no such user: bob");
+    fail("chown ann:staff /owned", ExitCode.USAGE, "no such group: staff");
     for (String invalid : List.of(":", "7:", "a:b:c")) {
       fail("chown " + invalid + " /owned", ExitCode.USAGE, "expected USER, USER:GROUP");
     }

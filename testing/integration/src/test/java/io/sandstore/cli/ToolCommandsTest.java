@@ -294,7 +294,7 @@ class ToolCommandsTest {
     done("chown", "-R", "5", "/c");
     assertThat(client.stat("/c/sub/run").uid()).isEqualTo(5);
     assertThat(client.stat("/c/file").gid()).isEqualTo(9);
-    refused(ExitCode.NOT_FOUND, "no such user", "chown", "nobody-here", "/c");
+    refused(ExitCode.USAGE, "no such user", "chown", "nobody-here", "/c");
     refused(ExitCode.USAGE, "expected USER", "chown", ":", "/c");
   }
 

@@ -20,6 +20,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.function.UnaryOperator;
 import org.slf4j.ILoggerFactory;
 import org.slf4j.IMarkerFactory;
+import org.slf4j.LoggerFactory;
 import org.slf4j.helpers.BasicMarkerFactory;
 import org.slf4j.spi.MDCAdapter;
 import org.slf4j.spi.SLF4JServiceProvider;
@@ -32,6 +33,8 @@ public final class LogConfiguration extends ContextAwareBase implements Configur
 
   /** The system property with the level of this program's own loggers. */
   static final String OWN_LEVEL = "sandstore.log";
+
+  private static final String OWN_LOGGERS = "io.sandstore";
 
   @Override
   public ExecutionStatus configure(LoggerContext context) {
@@ -47,6 +50,13 @@ public final class LogConfiguration extends ContextAwareBase implements Configur
     if (System.getProperty(ClassicConstants.CONFIG_FILE_PROPERTY) == null) {
       System.getProperties().putIfAbsent("slf4j.provider", Provider.class.getName());
       System.getProperties().putIfAbsent("slf4j.internal.verbosity", "WARN");
+    }
+  }
+
+  /** Lowers the level of this program's own loggers, also if Logback has already started. */
+  static void enableDebug() {
+    if (LoggerFactory.getLogger(OWN_LOGGERS) instanceof Logger own) {
+      own.setLevel(Level.DEBUG);
     }
   }
 
@@ -115,7 +125,7 @@ public final class LogConfiguration extends ContextAwareBase implements Configur
     Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
     root.setLevel(Level.toLevel(settings.apply("SANDSTORE_LOG_LEVEL"), Level.INFO));
     root.addAppender(console);
-    context.getLogger("io.sandstore").setLevel(Level.toLevel(settings.apply(OWN_LEVEL), null));
+    context.getLogger(OWN_LOGGERS).setLevel(Level.toLevel(settings.apply(OWN_LEVEL), null));
     context.getLogger("audit").setLevel(Level.OFF); // until AuditFile enables it
   }
 

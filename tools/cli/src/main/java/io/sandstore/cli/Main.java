@@ -42,17 +42,11 @@ public final class Main {
   private Main() {}
 
   public static void main(String[] args) {
-    List<String> words = List.of(args);
-    String name = GlobalOptions.command(words);
-    boolean debug = GlobalOptions.hasDebug(words);
-    if (debug || !LOGGING.contains(name)) {
-      System.setProperty(LogConfiguration.OWN_LEVEL, debug ? "DEBUG" : "ERROR");
+    String name = GlobalOptions.command(List.of(args));
+    if (!LOGGING.contains(name)) {
+      System.setProperty(LogConfiguration.OWN_LEVEL, "ERROR");
     }
     StandardOutput output = setUpProcess();
-    if (debug) { // This also starts Logback, before 'mcp' can switch logging off.
-      LoggerFactory.getLogger(Main.class)
-          .debug("sandstore {} on Java {}", Node.VERSION, Runtime.version());
-    }
     int code = run(args);
     int status = output.failure().map(Main::reportOutput).orElse(code);
     if (TIDYING.contains(name)) {
@@ -71,7 +65,18 @@ public final class Main {
 
   /** Runs one command and returns its exit code. */
   static int run(String[] args) {
-    return asksForOverview(args) ? overview() : commandLine(args).execute(args);
+    return asksForOverview(args)
+        ? overview()
+        : commandLine(args).setExecutionStrategy(Main::execute).execute(args);
+  }
+
+  private static int execute(ParseResult parsed) {
+    if (GlobalOptions.hasDebug(parsed)) {
+      LogConfiguration.enableDebug(); // This starts Logback, before 'mcp' can switch logging off.
+      LoggerFactory.getLogger(Main.class)
+          .debug("sandstore {} on Java {}", Node.VERSION, Runtime.version());
+    }
+    return new CommandLine.RunLast().execute(parsed);
   }
 
   private static boolean asksForOverview(String[] args) {
@@ -142,7 +147,7 @@ public final class Main {
   /** Prints one line, after a stack trace for an internal error or with {@code --debug}. */
   private static int report(Exception e, CommandLine line, ParseResult parsed) {
     ExitCode code = ExitCode.of(e);
-    if (code == ExitCode.INTERNAL || GlobalOptions.hasDebug(parsed.expandedArgs())) {
+    if (code == ExitCode.INTERNAL || GlobalOptions.hasDebug(parsed)) {
       StringWriter trace = new StringWriter();
       e.printStackTrace(new PrintWriter(trace));
       line.getErr().print(Escapes.text(trace.toString()));

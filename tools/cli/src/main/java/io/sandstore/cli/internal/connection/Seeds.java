@@ -47,7 +47,12 @@ public final class Seeds {
     LOCAL
   }
 
-  private record Choice(Source source, List<String> addresses, Optional<Context> context) {}
+  private record Choice(Source source, List<String> addresses, Optional<Context> context) {
+    /** Returns true if the user has typed no address. */
+    boolean isImplicit() {
+      return source == Source.LOCAL || source == Source.CONTEXT;
+    }
+  }
 
   @Option(
       names = {"-t", "--target"},
@@ -214,7 +219,7 @@ public final class Seeds {
     Choice chosen = choice();
     if (chosen.context.isPresent()) {
       Output.error("using cluster %s at %s".formatted(chosen.context.get().name(), text()));
-    } else if (chosen.source != Source.ARGUMENTS && System.console() != null) {
+    } else if (chosen.source != Source.ARGUMENTS && Output.isTerminal()) {
       String kind = chosen.source == Source.LOCAL ? "local cluster" : "cluster of SANDSTORE_SEEDS";
       Output.error("using the %s at %s".formatted(kind, text()));
     }
@@ -222,11 +227,12 @@ public final class Seeds {
 
   /**
    * Prints a notice after about a second if nothing listens at any of the addresses. The command
-   * keeps waiting, because the cluster may be starting.
+   * keeps waiting, because the cluster may be starting. A script that gives addresses gets no
+   * notice, so that its output stays the same.
    */
   public void watch() {
     Choice chosen = choice();
-    if (!watching.getAndSet(true)) {
+    if ((chosen.isImplicit() || Output.isTerminal()) && !watching.getAndSet(true)) {
       Thread.ofPlatform().daemon().name("cluster-check").start(() -> checkSoon(chosen));
     }
   }
@@ -249,8 +255,7 @@ public final class Seeds {
    */
   void stopWatching(boolean unavailable) throws InterruptedException {
     Choice chosen = choice();
-    boolean implicit = chosen.source == Source.LOCAL || chosen.source == Source.CONTEXT;
-    if (unavailable && implicit && !reported.get() && !Reachability.any(chosen.addresses)) {
+    if (unavailable && chosen.isImplicit() && !reported.get() && !Reachability.any(chosen.addresses)) {
       reportAbsence(chosen, "");
     }
     reported.set(true);

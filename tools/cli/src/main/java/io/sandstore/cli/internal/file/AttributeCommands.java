@@ -6,8 +6,11 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -110,15 +113,27 @@ public final class AttributeCommands {
       if (!parts.matches() || owner.matches("|\\d*:")) {
         throw new IllegalArgumentException("invalid owner '" + owner + "': expected " + FORMS);
       }
-      if (!parts.group(1).isEmpty()) {
-        UserIds user = UserIds.parse(client, parts.group(1));
+      try {
+        resolve(client, parts.group(1), Objects.requireNonNullElse(parts.group(2), ""));
+      } catch (PosixException e) {
+        if (e.errno() != Errno.ENOENT && e.errno() != Errno.EACCES) {
+          throw e;
+        }
+        // A usage error, so that scripts can tell it from a missing or protected file.
+        throw new IllegalArgumentException(
+            "invalid owner '%s': %s".formatted(owner, e.getMessage()), e);
+      }
+    }
+
+    private void resolve(SandstoreClient client, String name, String group) throws IOException {
+      if (!name.isEmpty()) {
+        UserIds user = UserIds.parse(client, name);
         uid = OptionalInt.of(user.uid());
         if (owner.endsWith(":")) {
           gid = OptionalInt.of(user.gid());
         }
       }
-      String group = parts.group(2);
-      if (group != null && !group.isEmpty()) {
+      if (!group.isEmpty()) {
         gid = OptionalInt.of(UserIds.parseGroup(client, group));
       }
     }

@@ -10,7 +10,6 @@ import io.sandstore.client.CheckReport.Severity;
 import io.sandstore.client.Diagnostics;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.text.Escapes;
-import java.io.Console;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -60,9 +59,8 @@ public final class FsckCommand extends FileCommand {
   @Override
   protected void run(SandstoreClient client) throws IOException {
     var options = new Diagnostics.Options(absolute(path), !dataOnly, read, limit);
-    Console console = System.console();
     CheckProgress line =
-        new CheckProgress(System.err, console != null && console.isTerminal(), System::nanoTime);
+        new CheckProgress(System.err, Output.isTerminal(), System::nanoTime);
     CheckReport report;
     try {
       report = new Diagnostics(client).check(options, quiet ? (_, _, _) -> {} : line);

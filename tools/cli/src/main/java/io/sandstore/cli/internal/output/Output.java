@@ -1,12 +1,19 @@
 package io.sandstore.cli.internal.output;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.Console;
 import java.io.IOException;
 
 /** Prints JSON on standard output, and diagnostics on standard error. */
 public final class Output {
 
   private Output() {}
+
+  /** Returns true if standard input and output are a terminal, so that a person reads along. */
+  public static boolean isTerminal() {
+    Console console = System.console();
+    return console != null && console.isTerminal();
+  }
 
   public static void json(Object value) throws IOException {
     System.out.println(new ObjectMapper().writeValueAsString(value));

@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.output;
 
 import io.sandstore.backup.Progress;
-import java.io.Console;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.util.Locale;
@@ -18,7 +17,7 @@ public final class ProgressBar implements Progress, AutoCloseable {
   private static final int WIDTH = 30;
   private static final long REDRAW_NANOS = 100_000_000;
 
-  /** The interval between lines in a log, if there is no percentage. */
+  /** The interval between lines in a log, while the totals are provisional. */
   private static final long LOG_NANOS = 10_000_000_000L;
 
   private final PrintStream out;
@@ -29,7 +28,7 @@ public final class ProgressBar implements Progress, AutoCloseable {
   private final AtomicLong bytes = new AtomicLong();
   private final AtomicLong files = new AtomicLong();
   private volatile boolean started;
-  private volatile boolean growing;
+  private volatile boolean provisional;
   private volatile long begin;
 
   /** Held from reading the counters until their line is printed. Guards the fields below. */
@@ -37,11 +36,11 @@ public final class ProgressBar implements Progress, AutoCloseable {
 
   private long drawnAfterNanos;
   private int drawnTenths;
+  private double highestShare;
 
   public ProgressBar(PrintStream out, String title) {
     this.out = out;
-    Console console = System.console();
-    this.terminal = console != null && console.isTerminal();
+    this.terminal = Output.isTerminal();
     this.title = title;
   }
 
@@ -54,10 +53,9 @@ public final class ProgressBar implements Progress, AutoCloseable {
     return this;
   }
 
-  /** Shows amounts instead of a percentage, which would fall whenever the totals grow. */
-  public ProgressBar withGrowingTotals() {
-    growing = true;
-    return this;
+  @Override
+  public void provisional(boolean provisional) {
+    this.provisional = provisional;
   }
 
   @Override
@@ -70,7 +68,6 @@ public final class ProgressBar implements Progress, AutoCloseable {
 
   @Override
   public void grows(long moreBytes, long moreFiles) {
-    growing = true;
     totalBytes.addAndGet(moreBytes);
     totalFiles.addAndGet(moreFiles);
   }
@@ -105,11 +102,12 @@ public final class ProgressBar implements Progress, AutoCloseable {
       return;
     }
     try {
+      advance();
       long elapsed = System.nanoTime() - begin;
       // The last tenth is reached when all files are done, not when their last byte was sent.
-      int tenths = Math.min(9, (int) (share() * 10));
+      int tenths = Math.min(9, (int) (highestShare * 10));
       boolean due =
-          terminal || growing
+          terminal || provisional
               ? elapsed - drawnAfterNanos > (terminal ? REDRAW_NANOS : LOG_NANOS)
               : tenths > drawnTenths;
       if (due) {
@@ -144,14 +142,20 @@ public final class ProgressBar implements Progress, AutoCloseable {
   }
 
   private String amount() {
-    double share = share(); // Read first: grows() sets the flag before it lowers the share.
     String done = Text.bytes(bytes.get());
-    if (growing) {
+    if (provisional && terminal) {
       return done + " of " + Text.bytes(totalBytes.get()) + " found";
     }
-    int filled = (int) (share * WIDTH);
+    int filled = (int) (highestShare * WIDTH);
     String bar = "#".repeat(filled) + ".".repeat(WIDTH - filled);
-    return String.format(Locale.ROOT, "[%s] %3d %%  %s", bar, (int) (share * 100), done);
+    return String.format(Locale.ROOT, "[%s] %3d %%  %s", bar, (int) (highestShare * 100), done);
+  }
+
+  /** The share of provisional totals is too high, so the percentage waits for the final ones. */
+  private void advance() {
+    if (!provisional) {
+      highestShare = Math.max(highestShare, share());
+    }
   }
 
   /** Prints the final line. */
@@ -161,6 +165,7 @@ public final class ProgressBar implements Progress, AutoCloseable {
     try {
       if (started) {
         started = false;
+        advance();
         draw("\n");
       }
     } finally {

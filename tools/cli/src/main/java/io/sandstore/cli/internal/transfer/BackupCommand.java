@@ -194,7 +194,7 @@ public final class BackupCommand extends RepositoryCommand {
     String source = absolute(paths.getFirst());
     Backup backup = new Backup(client, repository(paths.getLast(), true), settings);
     Backup.Report report;
-    try (ProgressBar bar = bar("backup").withGrowingTotals();
+    try (ProgressBar bar = bar("backup");
         var _ = new InterruptOnSignal()) {
       report = backup.run(source, options, bar);
     }

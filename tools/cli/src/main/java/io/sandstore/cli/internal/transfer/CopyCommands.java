@@ -55,9 +55,9 @@ public final class CopyCommands {
       return bar(title).of(plan.bytes(), plan.files().size());
     }
 
-    /** Numbers the bars of several sources, so that a new bar does not look like a restart. */
+    /** On a terminal, numbers the bars of several sources, so that none looks like a restart. */
     static String title(String command, int index, List<String> sources) {
-      return sources.size() == 1 ? command : command + " " + (index + 1) + "/" + sources.size();
+      return sources.size() > 1 && Output.isTerminal() ? command + " " + (index + 1) + "/" + sources.size() : command;
     }
 
     /** What cannot be copied is said, once everything else was. */

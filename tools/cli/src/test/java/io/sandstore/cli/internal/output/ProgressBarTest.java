@@ -96,12 +96,16 @@ class ProgressBarTest {
   @Test
   void growingTotalsDoNotLowerThePercentage() {
     try (ProgressBar bar = bar(100, 1)) {
-      bar.bytes(50);
+      bar.provisional(true);
+      bar.bytes(100);
       bar.grows(900, 1);
-      bar.bytes(50);
+      bar.provisional(false);
+      bar.bytes(400);
+      bar.grows(1000, 1);
+      bar.bytes(100);
     }
-    assertThat(percentages()).containsExactly(50);
-    assertThat(lines().getLast()).contains("100 B of 1000 B found", "0/2 files");
+    assertThat(percentages()).containsExactly(50, 50);
+    assertThat(lines().getLast()).contains("]  50 %  600 B  0/3 files");
   }
 
   @Test
