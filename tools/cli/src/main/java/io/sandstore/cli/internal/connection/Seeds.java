@@ -231,17 +231,17 @@ public final class Seeds {
    * notice, so that its output stays the same.
    */
   public void watch() {
-    Choice chosen = choice();
-    if ((chosen.isImplicit() || Output.isTerminal()) && !watching.getAndSet(true)) {
-      Thread.ofPlatform().daemon().name("cluster-check").start(() -> checkSoon(chosen));
+    if ((choice().isImplicit() || Output.isTerminal()) && !watching.getAndSet(true)) {
+      Thread.ofPlatform().daemon().name("cluster-check").start(() -> check(CHECK_AFTER, "; waiting for it (Ctrl-C to stop)"));
     }
   }
 
-  private void checkSoon(Choice chosen) {
+  private void check(Duration delay, String suffix) {
+    Choice chosen = choice();
     try {
-      Thread.sleep(CHECK_AFTER);
+      Thread.sleep(delay);
       if (!reported.get() && !Reachability.any(chosen.addresses)) {
-        reportAbsence(chosen, "; waiting for it (Ctrl-C to stop)");
+        reportAbsence(chosen, suffix);
       }
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
@@ -253,10 +253,9 @@ public final class Seeds {
    *
    * @param unavailable the command has failed to reach the cluster, perhaps before the notice
    */
-  void stopWatching(boolean unavailable) throws InterruptedException {
-    Choice chosen = choice();
-    if (unavailable && chosen.isImplicit() && !reported.get() && !Reachability.any(chosen.addresses)) {
-      reportAbsence(chosen, "");
+  void stopWatching(boolean unavailable) {
+    if (unavailable && choice().isImplicit()) {
+      check(Duration.ZERO, "");
     }
     reported.set(true);
   }
