@@ -108,8 +108,7 @@ final class GlobalOptions {
 
   /** Detects a line such as {@code find -name --debug}, whose value the parser would reject. */
   private static boolean hasNewOptionAsValue(CommandSpec command, List<String> arguments) {
-    List<String> words =
-        arguments.stream().flatMap(word -> Stream.of(word.split("=", 3))).toList();
+    List<String> words = arguments.stream().flatMap(word -> Stream.of(word.split("=", 3))).toList();
     for (int i = 1; i < words.size(); i++) {
       if (NEW_OPTIONS.contains(words.get(i))) {
         OptionSpec option = command.optionsMap().get(words.get(i - 1));

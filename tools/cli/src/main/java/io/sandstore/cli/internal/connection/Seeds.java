@@ -232,7 +232,10 @@ public final class Seeds {
    */
   public void watch() {
     if ((choice().isImplicit() || Output.isTerminal()) && !watching.getAndSet(true)) {
-      Thread.ofPlatform().daemon().name("cluster-check").start(() -> check(CHECK_AFTER, "; waiting for it (Ctrl-C to stop)"));
+      Thread.ofPlatform()
+          .daemon()
+          .name("cluster-check")
+          .start(() -> check(CHECK_AFTER, "; waiting for it (Ctrl-C to stop)"));
     }
   }
 

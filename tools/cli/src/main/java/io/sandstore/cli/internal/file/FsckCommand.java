@@ -59,8 +59,7 @@ public final class FsckCommand extends FileCommand {
   @Override
   protected void run(SandstoreClient client) throws IOException {
     var options = new Diagnostics.Options(absolute(path), !dataOnly, read, limit);
-    CheckProgress line =
-        new CheckProgress(System.err, Output.isTerminal(), System::nanoTime);
+    CheckProgress line = new CheckProgress(System.err, Output.isTerminal(), System::nanoTime);
     CheckReport report;
     try {
       report = new Diagnostics(client).check(options, quiet ? (_, _, _) -> {} : line);

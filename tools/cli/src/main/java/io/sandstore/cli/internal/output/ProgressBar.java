@@ -107,7 +107,7 @@ public final class ProgressBar implements Progress, AutoCloseable {
       // The last tenth is reached when all files are done, not when their last byte was sent.
       int tenths = Math.min(9, (int) (highestShare * 10));
       boolean due =
-          terminal || provisional
+          (terminal || provisional)
               ? elapsed - drawnAfterNanos > (terminal ? REDRAW_NANOS : LOG_NANOS)
               : tenths > drawnTenths;
       if (due) {

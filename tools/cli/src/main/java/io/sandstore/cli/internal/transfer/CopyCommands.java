@@ -57,7 +57,9 @@ public final class CopyCommands {
 
     /** On a terminal, numbers the bars of several sources, so that none looks like a restart. */
     static String title(String command, int index, List<String> sources) {
-      return sources.size() > 1 && Output.isTerminal() ? command + " " + (index + 1) + "/" + sources.size() : command;
+      return sources.size() > 1 && Output.isTerminal()
+          ? command + " " + (index + 1) + "/" + sources.size()
+          : command;
     }
 
     /** What cannot be copied is said, once everything else was. */

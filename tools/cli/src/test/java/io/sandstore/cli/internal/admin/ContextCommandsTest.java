@@ -67,17 +67,17 @@ class ContextCommandsTest {
   /** Returns the standard output and error of a subcommand that must exit with this code. */
   private String run(int code, String words) {
     String[] args = ("context " + words).split(" ", -1);
-    CommandLine line = CommandLines.of(args);
-    ContextCommands commands = line.getSubcommands().get("context").getCommand();
-    commands.defaults =
-        new DefaultCluster(environment, List.of(directory.resolve(".cluster")), List.of());
-    commands.kubectl = this::kubectl;
     ByteArrayOutputStream output = new ByteArrayOutputStream();
     PrintStream out = System.out;
     PrintStream err = System.err;
     System.setOut(new PrintStream(output, true, UTF_8));
     System.setErr(System.out);
     try {
+      CommandLine line = CommandLines.of(args);
+      ContextCommands commands = line.getSubcommands().get("context").getCommand();
+      commands.defaults =
+          new DefaultCluster(environment, List.of(directory.resolve(".cluster")), List.of());
+      commands.kubectl = this::kubectl;
       int actual = line.setErr(new PrintWriter(output, true, UTF_8)).execute(args);
       assertThat(actual).as(output.toString(UTF_8)).isEqualTo(code);
     } finally {
