@@ -2,6 +2,7 @@ package io.sandstore.mount;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
+import io.sandstore.mount.internal.files.OpenFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Map;

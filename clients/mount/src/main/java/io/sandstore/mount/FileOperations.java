@@ -6,6 +6,9 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.mount.internal.files.OpenFile;
+import io.sandstore.mount.internal.files.OpenFiles;
+import io.sandstore.mount.internal.files.UnflushedWrites;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,11 +24,25 @@ import java.util.Set;
 /** What the kernel asks of open files: to open them, their bytes, their locks. */
 final class FileOperations {
 
+  /** Reports the open files to the record of the kernel's pages. */
+  private final class PageUsers implements OpenFiles.Listener {
+    @Override
+    public void opened(SandFile file) {
+      kernel.pages().opened(file.statWhenOpened(), usesPageCache(file));
+    }
+
+    @Override
+    public void closed(SandFile file) {
+      kernel.pages().closed(file.inode(), usesPageCache(file));
+    }
+  }
+
   private final SandstoreClient client;
   private final Callers callers;
   private final NodeIds ids;
   private final KernelCache kernel;
   private final Durability durability;
+  private final boolean cachesWriters;
   private final OpenFiles files;
   private final RangeLocks ranges;
   private final UnflushedWrites unflushed;
@@ -42,7 +59,8 @@ final class FileOperations {
     this.ids = ids;
     this.kernel = kernel;
     this.durability = durability;
-    this.files = new OpenFiles(kernel.pages(), cachesWriters);
+    this.cachesWriters = cachesWriters;
+    this.files = new OpenFiles(new PageUsers());
     this.ranges = new RangeLocks(client);
     this.unflushed = new UnflushedWrites(files, kernel.inodes(), durability.writesBack());
   }
@@ -172,7 +190,7 @@ final class FileOperations {
     if (truncates) {
       kernel.pages().truncated(file.inode(), 0);
     }
-    if (truncates || !files.usesPageCache(file)) {
+    if (truncates || !usesPageCache(file)) {
       return Replies.opened(handle, flagsOf(file));
     }
     try {
@@ -202,9 +220,14 @@ final class FileOperations {
     return client.open(file.inode(), how);
   }
 
+  /** The kernel does not know where an append lands, so it must not cache one. */
+  private boolean usesPageCache(SandFile file) {
+    return !file.appends() && (cachesWriters || !file.isWritable());
+  }
+
   /** With these flags the kernel drops the pages that it has. */
   private int flagsOf(SandFile file) {
-    return files.usesPageCache(file) ? 0 : Fuse.FOPEN_DIRECT_IO | Fuse.FOPEN_PARALLEL_DIRECT_WRITES;
+    return usesPageCache(file) ? 0 : Fuse.FOPEN_DIRECT_IO | Fuse.FOPEN_PARALLEL_DIRECT_WRITES;
   }
 
   private ByteBuffer create(FuseRequest request) throws IOException {
@@ -277,7 +300,7 @@ final class FileOperations {
       ranges.check(file.inode(), process);
     }
     boolean append = (flags & Fuse.O_APPEND) != 0;
-    boolean direct = (writeFlags & Fuse.WRITE_CACHE) == 0 && !files.usesPageCache(file.file());
+    boolean direct = (writeFlags & Fuse.WRITE_CACHE) == 0 && !usesPageCache(file.file());
     if (!direct) {
       kernel.pages().filled(file.inode());
     }

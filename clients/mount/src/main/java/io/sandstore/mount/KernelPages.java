@@ -2,6 +2,7 @@ package io.sandstore.mount;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
+import io.sandstore.mount.internal.files.UnflushedWrites;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -21,16 +22,6 @@ import java.util.function.Consumer;
  * it drops the last page, which ends in zeros.
  */
 final class KernelPages {
-
-  /** Fetches an inode without the unflushed writes of this mount. */
-  interface Committed {
-    InodeCache.Inode fetch() throws IOException;
-  }
-
-  /** Returns an inode with the unflushed writes of this mount. */
-  interface Overlay {
-    InodeCache.Inode over(long inode, Committed source) throws IOException;
-  }
 
   /** Inodes are numbered consecutively, so this many files do not displace each other. 8 MiB. */
   private static final int VERSIONS = 1 << 20;
@@ -120,7 +111,7 @@ final class KernelPages {
   // --- Updating. These methods wait as KernelNotifier.dropPages does. ---
 
   /** Returns an inode's attributes for a response, after updating the kernel's pages and size. */
-  InodeCache.Inode stat(long inode, Overlay local) throws IOException {
+  InodeCache.Inode stat(long inode, UnflushedWrites local) throws IOException {
     KernelFile file = open.get(inode);
     if (file == null) {
       return local.over(inode, () -> inodes.stat(inode));
@@ -144,7 +135,8 @@ final class KernelPages {
    * @param size the size that the request has found
    * @param beforeWait releases everything that the request holds
    */
-  void validate(long inode, long size, Overlay local, Runnable beforeWait) throws IOException {
+  void validate(long inode, long size, UnflushedWrites local, Runnable beforeWait)
+      throws IOException {
     KernelFile file = open.get(inode);
     if (file == null || (!file.usesPages() && size <= file.size().bytes())) {
       return;

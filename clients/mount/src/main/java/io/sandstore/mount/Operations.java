@@ -10,6 +10,7 @@ import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.mount.DirectoryEntries.Entry;
+import io.sandstore.mount.internal.files.UnflushedWrites;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;

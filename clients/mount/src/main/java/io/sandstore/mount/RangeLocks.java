@@ -4,6 +4,7 @@ import io.sandstore.client.LockHolder;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.mount.internal.files.OpenFile;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.EnumSet;

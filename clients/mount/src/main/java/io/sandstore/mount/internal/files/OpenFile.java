@@ -1,9 +1,11 @@
-package io.sandstore.mount;
+package io.sandstore.mount.internal.files;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -12,15 +14,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** A file that a program has open. What it wrote is part of the file after a flush. */
-final class OpenFile {
+public final class OpenFile {
 
   /** Opens the file once more, with O_APPEND or without. */
-  interface Again {
+  public interface Again {
     SandFile open(SandFile file, boolean append) throws IOException;
   }
 
   /** Marks what a program has open; with the request that opened it, or a completed append. */
-  static final long OPENED = 1;
+  public static final long OPENED = 1;
 
   /** Marks a second one of the same file, with the first one's id. */
   private static final long OTHER = 2;
@@ -49,7 +51,7 @@ final class OpenFile {
   /**
    * @param opener the identity that the file was opened as; null if that is not known
    */
-  OpenFile(SandFile file, @Nullable SandstoreClient opener, Again again) {
+  public OpenFile(SandFile file, @Nullable SandstoreClient opener, Again again) {
     this.opener = opener;
     this.file = file;
     this.appends = file.appends();
@@ -57,11 +59,11 @@ final class OpenFile {
     file.finishDespiteInterrupts(); // what a program was told to be written must not be lost
   }
 
-  long inode() {
+  public long inode() {
     return file.inode();
   }
 
-  SandFile file() {
+  public SandFile file() {
     return file;
   }
 
@@ -70,7 +72,7 @@ final class OpenFile {
   }
 
   /** Returns true if closing a descriptor has something to commit or to report. */
-  boolean needsFlush() {
+  public boolean needsFlush() {
     return isDirty() || borrowed || hasFailed();
   }
 
@@ -95,11 +97,11 @@ final class OpenFile {
   }
 
   /** What the process before this one had opened once more. */
-  static boolean isOther(SandFile file) {
+  public static boolean isOther(SandFile file) {
     return file.markedKind() == OTHER;
   }
 
-  synchronized void inheritOther(SandFile opened) {
+  public synchronized void inheritOther(SandFile opened) {
     opened.finishDespiteInterrupts();
     other = opened;
   }
@@ -111,7 +113,7 @@ final class OpenFile {
    *     closed: whatever a program starts does that, and listens to no error
    * @throws KernelException EIO
    */
-  void tellLoss(boolean once) throws IOException {
+  public void tellLoss(boolean once) throws IOException {
     SandFile opened;
     synchronized (this) {
       opened = other;
@@ -119,13 +121,13 @@ final class OpenFile {
     boolean here = once ? file.takeLoss() : file.hasLoss(); // both are told, if both lost something
     boolean there = opened != null && (once ? opened.takeLoss() : opened.hasLoss());
     if (here || there) {
-      throw new KernelException(
-          KernelException.EIO, "buffered writes were lost when the mount process exited");
+      throw new PosixException(
+          Errno.EIO, "buffered writes were lost when the mount process exited");
     }
   }
 
   /** True if something is lost of which each later write, flush and close says so. */
-  boolean hasFailed() {
+  public boolean hasFailed() {
     SandFile opened = other;
     return file.hasFailed() || (opened != null && opened.hasFailed());
   }
@@ -154,7 +156,7 @@ final class OpenFile {
     return owed.getAndSet(false);
   }
 
-  void write(ByteBuffer from, long offset, boolean append) throws IOException {
+  public void write(ByteBuffer from, long offset, boolean append) throws IOException {
     SandFile to = append == appends ? afterOther() : other(append);
     int bytes = from.remaining();
     try {
@@ -203,7 +205,7 @@ final class OpenFile {
    *
    * @param writer the open file whose unflushed writes are included; may be this one
    */
-  void read(ByteBuffer into, long offset, OpenFile writer) throws IOException {
+  public void read(ByteBuffer into, long offset, OpenFile writer) throws IOException {
     flushOther();
     long at = offset;
     while (into.hasRemaining()) {
@@ -216,7 +218,7 @@ final class OpenFile {
   }
 
   /** Returns {@link #file} for a call that must follow all writes of this descriptor. */
-  SandFile afterOther() throws IOException {
+  public SandFile afterOther() throws IOException {
     flushOther();
     return file;
   }
@@ -229,7 +231,7 @@ final class OpenFile {
   }
 
   /** Makes what was written visible to all, and durable unless it is written back. */
-  void flush() throws IOException {
+  public void flush() throws IOException {
     long before = taken.get();
     file.flush();
     flushOther();
@@ -250,11 +252,11 @@ final class OpenFile {
     return stat;
   }
 
-  boolean flock(boolean shared, boolean wait) throws IOException {
+  public boolean flock(boolean shared, boolean wait) throws IOException {
     return file.flock(shared, wait ? SandFile.FOREVER : Duration.ZERO);
   }
 
-  synchronized void close() throws IOException {
+  public synchronized void close() throws IOException {
     SandFile opened = other;
     try {
       file.close();

@@ -1,4 +1,4 @@
-package io.sandstore.mount;
+package io.sandstore.mount.internal.files;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;

@@ -1,6 +1,8 @@
-package io.sandstore.mount;
+package io.sandstore.mount.internal.files;
 
 import io.sandstore.client.SandFile;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
@@ -16,7 +18,17 @@ import org.slf4j.LoggerFactory;
  * All files that are open through a mount. Flushes them periodically, so that other machines see a
  * write after a second at the latest, and tells each open file of lost writes. Thread-safe.
  */
-final class OpenFiles {
+public final class OpenFiles {
+
+  /** Observes files as they are added and closed. Its methods must not block. */
+  public interface Listener {
+
+    Listener NONE = new Listener() {};
+
+    default void opened(SandFile file) {}
+
+    default void closed(SandFile file) {}
+  }
 
   private static final Logger LOG = LoggerFactory.getLogger(OpenFiles.class);
   private static final Duration VISIBLE_AFTER = Duration.ofMillis(500);
@@ -40,31 +52,21 @@ final class OpenFiles {
 
   private final Thread flusher = Thread.ofVirtual().name("flush").unstarted(this::flushOld);
 
-  private final KernelPages pages;
-  private final boolean cachesWriters;
+  private final Listener listener;
 
-  /**
-   * @param cachesWriters whether files that are open for writing use the page cache too
-   */
-  OpenFiles(KernelPages pages, boolean cachesWriters) {
-    this.pages = pages;
-    this.cachesWriters = cachesWriters;
+  public OpenFiles(Listener listener) {
+    this.listener = listener;
   }
 
-  /** The kernel does not know where an append lands, so it must not cache one. */
-  boolean usesPageCache(SandFile file) {
-    return !file.appends() && (cachesWriters || !file.isWritable());
-  }
-
-  void start() {
+  public void start() {
     flusher.start();
   }
 
   /** The handle by which the kernel knows it from now on. */
-  long add(OpenFile file) {
+  public long add(OpenFile file) {
     long handle = file.file().id();
     byHandle.put(handle, file);
-    pages.opened(file.file().statWhenOpened(), usesPageCache(file.file()));
+    listener.opened(file.file());
     byInode.compute(
         file.inode(),
         (inode, files) -> {
@@ -78,20 +80,20 @@ final class OpenFiles {
     return handle;
   }
 
-  OpenFile get(long handle) throws KernelException {
+  public OpenFile get(long handle) throws PosixException {
     OpenFile file = byHandle.get(handle);
     if (file == null) {
-      throw new KernelException(KernelException.EBADF, "unknown file handle " + handle);
+      throw new PosixException(Errno.EBADF, "unknown file handle " + handle);
     }
     return file;
   }
 
-  void close(long handle) throws IOException {
+  public void close(long handle) throws IOException {
     OpenFile file = byHandle.remove(handle);
     if (file == null) {
       return;
     }
-    pages.closed(file.inode(), usesPageCache(file.file()));
+    listener.closed(file.file());
     if (file.isUnseen()) {
       flushOne(file);
     }
@@ -111,7 +113,7 @@ final class OpenFiles {
   }
 
   /** Of a request that the kernel sends again: nobody heard of what it opened before. */
-  void closeOpenedBy(long request) throws IOException {
+  public void closeOpenedBy(long request) throws IOException {
     for (Map.Entry<Long, OpenFile> entry : byHandle.entrySet()) {
       if (entry.getValue().file().markedValue() == request) {
         close(entry.getKey());
@@ -125,7 +127,7 @@ final class OpenFiles {
    *
    * @param except whoever asks, who sees its own writes as they are
    */
-  void settle(long inode, @Nullable OpenFile except) {
+  public void settle(long inode, @Nullable OpenFile except) {
     for (OpenFile file : byInode.getOrDefault(inode, Set.of())) {
       if (file != except && file.isUnseen()) {
         try {
@@ -137,11 +139,11 @@ final class OpenFiles {
     }
   }
 
-  boolean hasUnflushed() {
+  public boolean hasUnflushed() {
     return byHandle.values().stream().anyMatch(OpenFile::isUnseen);
   }
 
-  boolean hasUnflushed(long inode) {
+  public boolean hasUnflushed(long inode) {
     Set<OpenFile> open = byInode.get(inode);
     return open != null && open.stream().anyMatch(OpenFile::isUnseen);
   }
@@ -161,7 +163,7 @@ final class OpenFiles {
   }
 
   /** Flushes all files, and then throws the last failure, if there was one. */
-  void flushAll() throws IOException {
+  public void flushAll() throws IOException {
     IOException failure = null;
     for (OpenFile file : byHandle.values()) {
       try {
@@ -181,7 +183,7 @@ final class OpenFiles {
    * Makes durable what any program here wrote to a file. As Linux does, it tells each open file
    * once of what is lost, whoever wrote it: that one may have ended, and heard nothing.
    */
-  void sync(OpenFile asks) throws IOException {
+  public void sync(OpenFile asks) throws IOException {
     settle(asks.inode(), asks);
     for (OpenFile file : byInode.getOrDefault(asks.inode(), Set.of())) {
       if (file.hasLoss()) {
@@ -201,8 +203,8 @@ final class OpenFiles {
     }
     if (asks.takeOwedLoss()) {
       lost.remove(asks.inode());
-      throw new KernelException(
-          KernelException.EIO, "buffered writes of another process to this file were lost");
+      throw new PosixException(
+          Errno.EIO, "buffered writes of another process to this file were lost");
     }
   }
 
@@ -258,7 +260,7 @@ final class OpenFiles {
   }
 
   /** Closes what programs left open, because the mount ends. */
-  void closeAll() {
+  public void closeAll() {
     flusher.interrupt();
     for (long handle : byHandle.keySet()) {
       try {

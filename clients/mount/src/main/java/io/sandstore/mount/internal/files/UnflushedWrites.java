@@ -1,4 +1,4 @@
-package io.sandstore.mount;
+package io.sandstore.mount.internal.files;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
@@ -16,14 +16,19 @@ import org.jspecify.annotations.Nullable;
  * all of an inode's, the others read, write and stat through its buffer. Otherwise they are flushed
  * first. Thread-safe.
  */
-final class UnflushedWrites implements KernelPages.Overlay {
+public final class UnflushedWrites {
+
+  /** Fetches an inode without the unflushed writes of this mount. */
+  public interface Committed {
+    InodeCache.Inode fetch() throws IOException;
+  }
 
   private final OpenFiles files;
   private final InodeCache inodes;
   private final RedundantChanges redundant;
   private final boolean writesBack;
 
-  UnflushedWrites(OpenFiles files, InodeCache inodes, boolean writesBack) {
+  public UnflushedWrites(OpenFiles files, InodeCache inodes, boolean writesBack) {
     this.files = files;
     this.inodes = inodes;
     this.redundant = new RedundantChanges(inodes);
@@ -42,7 +47,7 @@ final class UnflushedWrites implements KernelPages.Overlay {
   // --- Bytes ---
 
   /** Reads up to the end of the buffer or of the file, and returns the size that it has found. */
-  long read(OpenFile file, ByteBuffer into, long offset) throws IOException {
+  public long read(OpenFile file, ByteBuffer into, long offset) throws IOException {
     OpenFile writer = writerOrFlush(file.inode(), file);
     if (writer != null && writer != file) {
       try {
@@ -63,7 +68,7 @@ final class UnflushedWrites implements KernelPages.Overlay {
    * @param request the name of the request
    * @param flushes whether a flush follows immediately
    */
-  void write(
+  public void write(
       OpenFile file, ByteBuffer data, long offset, boolean append, boolean flushes, long request)
       throws IOException {
     OpenFile writer = writerOrFlush(file.inode(), file);
@@ -79,14 +84,16 @@ final class UnflushedWrites implements KernelPages.Overlay {
   // --- Attributes ---
 
   /** Returns the result of a lookup, with the unflushed writes. */
-  InodeCache.Inode overLookup(InodeCache.Inode found) throws IOException {
+  public InodeCache.Inode overLookup(InodeCache.Inode found) throws IOException {
     long inode = found.stat().inode();
     return files.hasUnflushed(inode) ? over(inode, () -> inodes.stat(inode)) : found;
   }
 
-  /** The version changes with each write, as it would with the commit of that write. */
-  @Override
-  public InodeCache.Inode over(long inode, KernelPages.Committed source) throws IOException {
+  /**
+   * Returns an inode with the unflushed writes. The version changes with each write, as it would
+   * with the commit of that write.
+   */
+  public InodeCache.Inode over(long inode, Committed source) throws IOException {
     OpenFile writer = writesBack ? null : files.onlyWriter(inode);
     if (writer != null) {
       long written = writer.writtenBytes();
@@ -115,12 +122,12 @@ final class UnflushedWrites implements KernelPages.Overlay {
   }
 
   /** Records a new file that belongs to the caller. */
-  void created(SandstoreClient caller, FileStat file) {
+  public void created(SandstoreClient caller, FileStat file) {
     redundant.created(caller, file);
   }
 
   /** Changes attributes after the unflushed writes, as tar and cp -p do, and in their commit. */
-  FileStat setAttributes(SandstoreClient caller, long inode, AttributeChange change)
+  public FileStat setAttributes(SandstoreClient caller, long inode, AttributeChange change)
       throws IOException {
     OpenFile writer = files.onlyWriter(inode);
     FileStat stat = null;
@@ -147,7 +154,7 @@ final class UnflushedWrites implements KernelPages.Overlay {
    * Sets a file's size. Growth leaves unflushed writes in their buffer if they lie inside the file,
    * because it neither affects nor exposes them.
    */
-  FileStat resize(SandstoreClient caller, long inode, AttributeChange change, long size)
+  public FileStat resize(SandstoreClient caller, long inode, AttributeChange change, long size)
       throws IOException {
     if (!change.equals(AttributeChange.NONE) || !growsBeyondUnflushed(inode, size)) {
       files.settle(inode, null);
@@ -177,12 +184,12 @@ final class UnflushedWrites implements KernelPages.Overlay {
 
   // --- Flushing ---
 
-  void flush(long inode) {
+  public void flush(long inode) {
     files.settle(inode, null);
   }
 
   /** Flushes the file that is about to be renamed, so that its new name never lacks its data. */
-  void flushEntry(SandstoreClient caller, long directory, String name) throws IOException {
+  public void flushEntry(SandstoreClient caller, long directory, String name) throws IOException {
     if (!files.hasUnflushed()) {
       return;
     }
