@@ -72,6 +72,26 @@ record FileOpener(LeasePolicy policy, Semaphore readAheadPermits, OpenFileTable 
         });
   }
 
+  SandFile openAsOwner(MetadataClient metadata, long inode, int uid, Set<OpenFlag> flags)
+      throws IOException {
+    String name = "inode " + inode;
+    checkFlags(name, flags);
+    if (flags.size() > 1) {
+      throw invalidFlags(name, flags, "give only the access mode");
+    }
+    return openFiles.open(
+        metadata,
+        name,
+        flags,
+        () -> {
+          FileStat stat = metadata.lookup(Lookup.newBuilder().setInode(inode));
+          if (stat.uid() != uid) {
+            throw new PosixException(Errno.EACCES, "cannot open " + name + ": permission denied");
+          }
+          return checkType(name, flags, stat);
+        });
+  }
+
   SandFile createUnnamed(MetadataClient metadata, Location directory, int mode) throws IOException {
     CreateUnnamed.Builder op =
         CreateUnnamed.newBuilder().setDirectory(directory).setMode(metadata.applyUmask(mode));

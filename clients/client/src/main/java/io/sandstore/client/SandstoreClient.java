@@ -220,6 +220,16 @@ public final class SandstoreClient implements Closeable {
   }
 
   /**
+   * Returns the uid and gid that own the files that this client creates: a user's are those of its
+   * account. The result has no other groups. Nodes before release 0.4.0 always report root.
+   */
+  public Identity effectiveIdentity() throws IOException {
+    Credentials caller =
+        metadata.query(Query.newBuilder().setStatFs(StatFs.getDefaultInstance())).getCaller();
+    return Identity.of(caller.getUid(), caller.getGid());
+  }
+
+  /**
    * Makes this client and all its identities read file data through a disk cache. Call this before
    * the first read. The caller closes the cache after the client.
    */
@@ -253,6 +263,18 @@ public final class SandstoreClient implements Closeable {
    */
   public SandFile open(long inode, Set<OpenFlag> flags) throws IOException {
     return opener.open(metadata, inode, flags);
+  }
+
+  /**
+   * Opens a file by inode regardless of its mode, if it belongs to {@code uid}. A server that gets
+   * no open calls needs this for a program that creates a read-only file and then writes to it. The
+   * cluster still applies a user's role and grants to every request.
+   *
+   * @param flags exactly one of O_RDONLY, O_WRONLY and O_RDWR
+   * @throws PosixException EACCES if the file has another owner; see also {@link #open(long, Set)}
+   */
+  public SandFile openAsOwner(long inode, int uid, Set<OpenFlag> flags) throws IOException {
+    return opener.openAsOwner(metadata, inode, uid, flags);
   }
 
   /**

@@ -18,6 +18,7 @@ import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Attributes;
+import io.sandstore.wire.Credentials;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
@@ -336,7 +337,9 @@ public final class Queries {
 
   private Answer statFs(StatFs op, Access caller) {
     Tree tree = namespace.tree;
+    Access.Checked ids = Callers.ids(caller);
     return Answer.newBuilder()
+        .setCaller(Credentials.newBuilder().setUid(ids.uid()).setGid(ids.gid()))
         .addAllQuotas(new QuotaCommands(namespace).at(op, caller))
         .setStats(
             FileSystemStats.newBuilder()
