@@ -1,0 +1,20 @@
+package io.sandstore.mount.internal.rpc;
+
+import java.nio.ByteBuffer;
+import java.util.function.Supplier;
+
+/** The programs behind an {@link RpcListener}. Implementations are thread-safe. */
+public interface RpcService {
+
+  /** The way in which a call gets its reply. */
+  sealed interface Response {}
+
+  /** A reply that took no work. Unauthenticated peers get no other kind. */
+  record Immediate(ByteBuffer reply) implements Response {}
+
+  /** The work for an authenticated call. It may block, and must be run exactly once. */
+  record Deferred(Supplier<ByteBuffer> work) implements Response {}
+
+  /** Examines a record without blocking. A connection's records arrive in their order. */
+  Response accept(byte[] record);
+}
