@@ -4,7 +4,7 @@
   <parent><groupId>io.sandstore</groupId><artifactId>sandstore</artifactId><version>0.4.0</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>sandstore-mount</artifactId>
   <name>Sand Store: mount</name>
-  <description>A cluster as a directory of Linux: the protocol of FUSE on /dev/fuse.</description>
+  <description>A cluster as a directory: FUSE on Linux, and an NFSv3 server on loopback for macOS.</description>
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>

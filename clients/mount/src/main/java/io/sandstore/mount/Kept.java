@@ -25,6 +25,7 @@ public final class Kept {
   static final int DEVICE = 3;
 
   private static final Path NOTES = Path.of("/proc/self/fd/4");
+  private static final Path PORTABLE_NOTES = Path.of("/dev/fd/4");
   private static final Path MEMORY = Path.of("/dev/shm");
   private static final int HEADER_BYTES = 8;
   private static final int WRITE_BACK = HEADER_BYTES + Handover.BYTES + ShownPlaces.BYTES;
@@ -54,17 +55,33 @@ public final class Kept {
    * @throws IOException if there is no room for the notes
    */
   public static List<String> keeper(List<String> server) throws IOException {
+    return keeper(server, "/dev/fuse", BYTES);
+  }
+
+  /**
+   * As {@link #keeper(List)}, for a server that needs no device.
+   *
+   * @param stateBytes the size of the file that {@link #openState} returns
+   */
+  public static List<String> keeperWithoutDevice(List<String> server, int stateBytes)
+      throws IOException {
+    return keeper(server, "/dev/null", stateBytes);
+  }
+
+  private static List<String> keeper(List<String> server, String device, int bytes)
+      throws IOException {
     Path directory =
         Files.isWritable(MEMORY) ? MEMORY : Path.of(System.getProperty("java.io.tmpdir"));
     Path notes = Files.createTempFile(directory, "sandstore-mount-", "");
     try (RandomAccessFile file = new RandomAccessFile(notes.toFile(), "rw")) {
-      file.write(new byte[BYTES]); // all of it: where there is no room, here and not later
+      file.write(new byte[bytes]); // all of it: where there is no room, here and not later
     } catch (IOException e) {
       Files.delete(notes);
       throw e;
     }
     List<String> command = new ArrayList<>(List.of("sh", "-c", script(), "sandstore-mount"));
     command.add(notes.toString());
+    command.add(device);
     command.addAll(server);
     return command;
   }
@@ -78,10 +95,15 @@ public final class Kept {
     }
   }
 
+  /** Opens the private, unnamed file of the keeper that started this process. */
+  public static FileChannel openState() throws IOException {
+    Path notes = Files.exists(NOTES) ? NOTES : PORTABLE_NOTES;
+    return FileChannel.open(notes, StandardOpenOption.READ, StandardOpenOption.WRITE);
+  }
+
   /** What the keeper that started this process holds. */
   public static Kept open() throws IOException {
-    try (FileChannel notes =
-        FileChannel.open(NOTES, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+    try (FileChannel notes = openState()) {
       return new Kept(notes.map(FileChannel.MapMode.READ_WRITE, 0, BYTES));
     }
   }

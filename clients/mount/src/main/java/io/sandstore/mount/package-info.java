@@ -1,4 +1,4 @@
-/** A cluster as a directory of Linux: the kernel's FUSE protocol, spoken on /dev/fuse. */
+/** A cluster as a directory: Linux's FUSE protocol on /dev/fuse. NFS is in {@code internal}. */
 @NullMarked
 package io.sandstore.mount;
 

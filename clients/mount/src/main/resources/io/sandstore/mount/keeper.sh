@@ -1,15 +1,15 @@
-# keeper.sh NOTES COMMAND... : has a mount served. Holds the mount's device (descriptor 3) and what is noted of
+# keeper.sh NOTES DEVICE COMMAND... : has a mount served. Holds the mount's device (descriptor 3) and what is noted of
 # it (4), so that both outlive COMMAND: when that is ended by force, another one goes on. Needs a megabyte.
-notes=$1
-shift
+notes=$1 device=$2
+shift 2
 exec 4<>"$notes"
 rm -f "$notes" # before anything can fail: nobody else would
-exec 3<>/dev/fuse
+exec 3<>"$device"
 trap '' HUP INT
 trap 'kill "$server"' TERM
 trap 'stuck=yes' USR1
 # A killed process is not reaped while one of its threads waits in the kernel for a page, which only its
-# successor can read. Its main thread is then a zombie.
+# successor can read. Its main thread is then a zombie. Without /proc, as on macOS, this ends after one round.
 watch() {
   exec 3>&- 4>&- >/dev/null 2>&1
   before=

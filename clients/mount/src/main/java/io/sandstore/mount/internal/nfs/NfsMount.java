@@ -1,0 +1,155 @@
+package io.sandstore.mount.internal.nfs;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
+import io.sandstore.mount.internal.rpc.RpcListener;
+import java.io.Closeable;
+import java.io.IOException;
+import java.net.BindException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A cluster that this process serves to the operating system's NFS client. Thread-safe. */
+public final class NfsMount implements Closeable {
+
+  /** The size of the file in which a supervised server saves its state. */
+  public static final int STATE_BYTES = SavedMount.BYTES;
+
+  private static final Logger LOG = LoggerFactory.getLogger(NfsMount.class);
+  private static final SystemMounts SYSTEM = SystemMounts.current();
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+
+  private final MountSecret secret;
+  private final NfsService service;
+  private final RpcListener listener;
+
+  private NfsMount(MountSecret secret, NfsService service, int port) throws IOException {
+    this.secret = secret;
+    this.service = service;
+    this.listener = RpcListener.start(port, service, NfsService.RECORD_BYTES_MAX);
+  }
+
+  /**
+   * Mounts a cluster, or continues the mount of a predecessor that was killed.
+   *
+   * @param client the caller closes it after the result
+   * @param state a private file of {@link #STATE_BYTES} zeros, or what a predecessor left in it;
+   *     empty if no process will follow this one
+   */
+  public static NfsMount start(
+      Host host,
+      SandstoreClient client,
+      Path directory,
+      boolean readOnly,
+      Optional<FileChannel> state)
+      throws IOException {
+    NfsOptions options = new NfsOptions(id("-u"), id("-g"), readOnly, SYSTEM == SystemMounts.MACOS);
+    Optional<SavedMount> saved =
+        state.isPresent() ? SavedMount.readFrom(state.get()) : Optional.empty();
+    MountSecret secret = saved.map(SavedMount::secret).orElseGet(MountSecret::random);
+    NfsService service = new NfsService(host, client, secret, options);
+    if (saved.isPresent()) {
+      return resume(saved.get(), service);
+    }
+
+    checkMountPoint(directory);
+    if (SYSTEM == SystemMounts.LINUX && options.uid() != 0) {
+      throw new IOException("on Linux only root can mount NFS: use sudo, or omit --nfs");
+    }
+    client.inode(FileHandles.ROOT).stat(); // Fails with the reason if the cluster is unreachable.
+    NfsMount mount = new NfsMount(secret, service, 0);
+    try {
+      int port = mount.listener.port();
+      if (state.isPresent()) {
+        new SavedMount(port, secret).writeTo(state.get());
+      }
+      // If another user was faster with the export path, this fails and the key is discarded.
+      SystemCommand.run(SYSTEM.mountCommand(secret, port, directory, readOnly));
+    } catch (IOException e) {
+      mount.close();
+      throw new IOException("cannot mount on %s: %s".formatted(directory, e.getMessage()), e);
+    }
+    service.confirmMount();
+    return mount;
+  }
+
+  /** Rejects a path that is no directory, or has a cluster mounted through NFS. */
+  public static void checkMountPoint(Path directory) throws IOException {
+    if (SYSTEM.isMounted(directory)) {
+      throw new IOException(
+          "cannot mount on %s: a cluster is mounted there; run 'sandstore umount' first"
+              .formatted(directory));
+    }
+    if (!Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
+      throw new IOException(
+          "cannot mount on %s: it is not a directory; create one with mkdir".formatted(directory));
+    }
+  }
+
+  private static NfsMount resume(SavedMount saved, NfsService service) throws IOException {
+    Path directory =
+        SYSTEM
+            .directoryOf(saved.secret())
+            .orElseThrow(() -> new IOException("cannot restart the server: its mount is gone"));
+    service.confirmMount();
+    try {
+      return new NfsMount(saved.secret(), service, saved.port());
+    } catch (BindException e) {
+      // The kernel must not continue with whichever program has the port now.
+      SYSTEM.unmount(directory, true, true);
+      throw new IOException(
+          "unmounted %s, because another program took its port %d; mount it again"
+              .formatted(directory, saved.port()),
+          e);
+    }
+  }
+
+  private static int id(String option) throws IOException {
+    return Integer.parseUnsignedInt(SystemCommand.run(List.of("id", option)));
+  }
+
+  /** Waits until the directory is unmounted and no program uses it any more. */
+  public void awaitUnmount() throws InterruptedException {
+    // The kernel disconnects when it unmounts, but also when it is idle.
+    while (listener.hasAuthenticatedPeer() || mayBeMounted()) {
+      Thread.sleep(POLL_INTERVAL);
+    }
+  }
+
+  private boolean mayBeMounted() {
+    try {
+      return SYSTEM.directoryOf(secret).isPresent();
+    } catch (IOException e) {
+      LOG.debug("cannot read the mount table: {}", e.getMessage());
+      return true;
+    }
+  }
+
+  /** Unmounts the directory, by force if it is in use, and stops the server. */
+  @Override
+  public synchronized void close() throws IOException {
+    try (service;
+        listener) {
+      Optional<Path> directory = SYSTEM.directoryOf(secret);
+      if (directory.isPresent()) {
+        unmount(directory.get());
+      }
+    }
+  }
+
+  private static void unmount(Path directory) throws IOException {
+    try {
+      SYSTEM.unmount(directory, false, false);
+    } catch (IOException e) {
+      LOG.warn("unmounting by force, so unsynced writes may be lost: {}", e.getMessage());
+      SYSTEM.unmount(directory, true, true);
+    }
+  }
+}

@@ -1,0 +1,10 @@
+package io.sandstore.mount.internal.nfs;
+
+/**
+ * The settings of an NFS server.
+ *
+ * @param uid the local user who mounts; calls of other users, except root, are denied
+ * @param gid that user's group
+ * @param matchesUnicodeForms whether a name also finds its composed and decomposed forms
+ */
+public record NfsOptions(int uid, int gid, boolean readOnly, boolean matchesUnicodeForms) {}

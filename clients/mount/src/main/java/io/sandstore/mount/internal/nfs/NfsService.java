@@ -1,0 +1,145 @@
+package io.sandstore.mount.internal.nfs;
+
+import io.sandstore.client.InodeCache;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
+import io.sandstore.mount.internal.rpc.ReplyCache;
+import io.sandstore.mount.internal.rpc.RpcCall;
+import io.sandstore.mount.internal.rpc.RpcReplies;
+import io.sandstore.mount.internal.rpc.RpcService;
+import io.sandstore.mount.internal.rpc.XdrException;
+import io.sandstore.mount.internal.rpc.XdrReader;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+/**
+ * The NFS and MOUNT programs, without a transport. Thread-safe.
+ *
+ * <p>Any local user can connect and claim any uid, so a call counts as authenticated only if it has
+ * a signed file handle. The first handle goes to the first caller who names the export path. Until
+ * {@link #confirmMount} states that this was the kernel, it gives access to no file.
+ */
+public final class NfsService implements RpcService, Closeable {
+
+  /** The most bytes of one READ or WRITE. */
+  public static final int IO_BYTES_MAX = 1 << 20;
+
+  public static final int RECORD_BYTES_MAX = IO_BYTES_MAX + 4096;
+
+  private static final int PROGRAM = 100003;
+  private static final int VERSION = 3;
+
+  /** The position of the status in the reply to an accepted call. */
+  private static final int STATUS_AT = RpcReplies.success(0).size();
+
+  private final NfsOptions options;
+  private final FileHandles handles;
+  private final MountProgram mountProgram;
+  private final Backend backend;
+  private final ReplyCache replies = new ReplyCache(NfsService::isFinal);
+  private final ReadOrder reads = new ReadOrder();
+
+  /** Completes with false if the service is closed first. */
+  private final CompletableFuture<Boolean> confirmed = new CompletableFuture<>();
+
+  /**
+   * Creates a service. Sends no request.
+   *
+   * @param client must have no {@link InodeCache}; the caller closes it after this service
+   */
+  public NfsService(Host host, SandstoreClient client, MountSecret secret, NfsOptions options) {
+    this.options = options;
+    this.handles = new FileHandles(secret);
+    this.mountProgram = new MountProgram(secret, handles);
+    this.backend = new Backend(host, client, handles, options);
+  }
+
+  /** States that the kernel has the root's handle, from this process or from a predecessor. */
+  public void confirmMount() {
+    mountProgram.close();
+    confirmed.complete(true);
+  }
+
+  @Override
+  public Response accept(byte[] record) {
+    RpcCall call;
+    try {
+      call = RpcCall.parse(record);
+    } catch (RpcCall.RejectedException e) {
+      return new Immediate(e.reply());
+    }
+    try {
+      return route(call);
+    } catch (XdrException e) {
+      return new Immediate(RpcReplies.garbage(call.xid()));
+    }
+  }
+
+  private Response route(RpcCall call) throws XdrException {
+    if (call.program() != PROGRAM && call.program() != MountProgram.NUMBER) {
+      return new Immediate(RpcReplies.unknownProgram(call.xid()));
+    }
+    if (call.version() != VERSION) {
+      return new Immediate(RpcReplies.unknownVersion(call.xid(), VERSION));
+    }
+    if (call.program() == MountProgram.NUMBER) {
+      return new Immediate(mountProgram.reply(call));
+    }
+    Procedure procedure = Procedure.of(call.procedure()).orElse(null);
+    if (procedure == null) {
+      return new Immediate(RpcReplies.unknownProcedure(call.xid()));
+    }
+    if (procedure == Procedure.NULL) {
+      return new Immediate(RpcReplies.success(call.xid()).toBuffer());
+    }
+    try {
+      return new Deferred(admit(procedure, call));
+    } catch (NfsException e) {
+      return new Immediate(procedure.failure(call.xid(), e.status()));
+    }
+  }
+
+  private Supplier<ByteBuffer> admit(Procedure procedure, RpcCall call)
+      throws XdrException, NfsException {
+    XdrReader in = call.arguments();
+    long inode = handles.read(in).inode(); // Every procedure's first argument.
+    // The kernel sends the calls of all local users, with their true uids.
+    if (call.uid().stream().noneMatch(uid -> uid == options.uid() || uid == 0)) {
+      throw new NfsException(Status.ACCES, "the mount belongs to another user");
+    }
+    if (procedure.writes() && options.readOnly()) {
+      throw new NfsException(Status.ROFS, "the mount is read-only");
+    }
+    Supplier<ByteBuffer> work = () -> run(procedure, call);
+    if (procedure == Procedure.READ) {
+      return reads.enqueue(inode, in.int64(), in.uint32(), work);
+    }
+    // A repeated WRITE could undo a later one. A repeated COMMIT is harmless.
+    if (procedure.kind == Procedure.Kind.CHANGE || procedure == Procedure.WRITE) {
+      return () -> replies.once(call, work);
+    }
+    return work;
+  }
+
+  private ByteBuffer run(Procedure procedure, RpcCall call) {
+    if (procedure.kind != Procedure.Kind.PROBE && !confirmed.join()) {
+      return procedure.failure(call.xid(), Status.ACCES);
+    }
+    return backend.run(procedure, call);
+  }
+
+  private static boolean isFinal(ByteBuffer reply) {
+    return reply.limit() <= STATUS_AT || reply.getInt(STATUS_AT) != Status.JUKEBOX.code;
+  }
+
+  /** Flushes and closes the files in use. */
+  @Override
+  public void close() throws IOException {
+    mountProgram.close();
+    confirmed.complete(false);
+    backend.close();
+  }
+}

@@ -1,0 +1,125 @@
+package io.sandstore.mount.internal.nfs;
+
+import io.sandstore.host.internal.MountEntry;
+import io.sandstore.mount.internal.rpc.RpcListener;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** The operating system's commands and table for NFS mounts. It never accesses a mount point. */
+public enum SystemMounts {
+  LINUX,
+  MACOS;
+
+  /** An NFS mount of a cluster. Its source has the export path, and so is unique. */
+  record Entry(String source, Path directory) {}
+
+  private static final String SOURCE_PREFIX = RpcListener.ADDRESS + ":" + MountSecret.EXPORT_PREFIX;
+  private static final Pattern LINUX_LINE = Pattern.compile("(\\S+) (\\S+) nfs .*");
+  private static final Pattern MACOS_LINE = Pattern.compile("(\\S+) on (.+) \\(nfs[,)].*");
+
+  /** The volume of macOS that has the users' files. The mount table may show paths below it. */
+  private static final String DATA_VOLUME = "/System/Volumes/Data";
+
+  public static SystemMounts current() {
+    return System.getProperty("os.name", "").startsWith("Mac") ? MACOS : LINUX;
+  }
+
+  static String source(MountSecret secret) {
+    return RpcListener.ADDRESS + ":" + secret.exportPath();
+  }
+
+  // --- The table ---
+
+  /** Returns true if a cluster is mounted on a directory through NFS. */
+  public boolean isMounted(Path directory) throws IOException {
+    Path onDataVolume = Path.of(DATA_VOLUME + directory);
+    return table().stream()
+        .map(Entry::directory)
+        .anyMatch(listed -> listed.equals(directory) || listed.equals(onDataVolume));
+  }
+
+  /** Returns where the mount with this secret is, if it still exists. */
+  Optional<Path> directoryOf(MountSecret secret) throws IOException {
+    return table().stream()
+        .filter(entry -> entry.source().equals(source(secret)))
+        .map(Entry::directory)
+        .findFirst();
+  }
+
+  private List<Entry> table() throws IOException {
+    // Other mount points may have names that are not UTF-8.
+    return parse(
+        this == MACOS
+            ? SystemCommand.run(List.of("/sbin/mount"))
+            : new String(Files.readAllBytes(Path.of("/proc/self/mounts")), StandardCharsets.UTF_8));
+  }
+
+  List<Entry> parse(String table) {
+    return table
+        .lines()
+        .filter(line -> line.startsWith(SOURCE_PREFIX))
+        .map((this == MACOS ? MACOS_LINE : LINUX_LINE)::matcher)
+        .filter(Matcher::matches)
+        .map(line -> new Entry(line.group(1), directory(line.group(2))))
+        .toList();
+  }
+
+  private Path directory(String field) {
+    return Path.of(this == MACOS ? field : MountEntry.unescape(field));
+  }
+
+  // --- Commands ---
+
+  List<String> mountCommand(MountSecret secret, int port, Path directory, boolean readOnly) {
+    String common =
+        "vers=3,port=%s,mountport=%s,hard,actimeo=1,rsize=%s,wsize=%s,nosuid,nodev%s,"
+            .formatted(
+                port, port, NfsService.IO_BYTES_MAX, NfsService.IO_BYTES_MAX, readOnly ? ",ro" : "");
+    String source = source(secret);
+    if (this == MACOS) {
+      // With nolocks instead of locallocks, every lock would fail.
+      String own = "tcp,intr,locallocks,nfc,noquota,nonegnamecache,deadtimeout=120";
+      return List.of("/sbin/mount_nfs", "-o", common + own, source, directory.toString());
+    }
+    // With -i and addr, the kernel needs neither mount.nfs nor rpcbind.
+    String own = "proto=tcp,mountproto=tcp,nolock,noacl,lookupcache=positive,addr=";
+    String options = common + own + RpcListener.ADDRESS;
+    return List.of("mount", "-i", "-t", "nfs", "-o", options, source, directory.toString());
+  }
+
+  /**
+   * Unmounts a directory. The kernel first commits what programs have written.
+   *
+   * @param lazily also while programs use it, which can continue; on macOS only with {@code force}
+   * @param force also while programs use it, whose pending calls fail
+   */
+  public void unmount(Path directory, boolean lazily, boolean force) throws IOException {
+    if (this == MACOS && lazily && !force) {
+      throw new IllegalArgumentException("macOS has no lazy unmount: use --force, or omit --lazy");
+    }
+    List<String> command =
+        new ArrayList<>(this == MACOS ? List.of("/sbin/umount") : List.of("umount", "-i", "-c"));
+    if (force) {
+      command.add("-f");
+    }
+    if (this == LINUX && (lazily || force)) {
+      command.add("-l");
+    }
+    command.add(directory.toString());
+    try {
+      SystemCommand.run(command);
+    } catch (IOException e) {
+      throw new IOException(
+          "cannot unmount %s: %s; if it is in use, stop the programs that use it or pass --force"
+              .formatted(directory, e.getMessage()),
+          e);
+    }
+  }
+}
