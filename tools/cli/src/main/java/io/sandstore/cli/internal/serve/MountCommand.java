@@ -11,9 +11,12 @@ import io.sandstore.host.jvm.Certificates;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.Kept;
 import io.sandstore.mount.MountPoint;
+import io.sandstore.mount.internal.nfs.NfsMount;
+import io.sandstore.mount.internal.nfs.SystemMounts;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -35,9 +38,10 @@ import picocli.CommandLine.Parameters;
 
 @Command(
     description =
-        "Mount the cluster with FUSE and return when the mount is ready. A background "
+        "Mount the cluster and return when the mount is ready. A background "
             + "process serves it until 'sandstore umount DIR' and is restarted if it is killed. "
-            + "Requires Linux, and fusermount3 unless run as root. See docs/guides/mount.md.")
+            + "Linux uses FUSE, which needs fusermount3 unless run as root; see "
+            + "docs/guides/mount.md. macOS uses its built-in NFS client; see docs/guides/macos.md.")
 public final class MountCommand implements Callable<Integer> {
 
   private static final Duration LOOK_EVERY = Duration.ofMillis(20);
@@ -64,13 +68,20 @@ public final class MountCommand implements Callable<Integer> {
       converter = Quantity.Seconds.class,
       description =
           "seconds that a system call waits for an unresponsive cluster before it fails "
-              + "with EIO (default: 60)")
+              + "with EIO; with NFS, reads and writes keep waiting (default: 60)")
   int timeoutSeconds = 60;
 
   @Option(
       names = "--foreground",
       description = "serve in this process, without automatic restart, until Ctrl-C or umount")
   boolean foreground;
+
+  @Option(
+      names = "--nfs",
+      description =
+          "mount through an NFS server on loopback instead of FUSE, as macOS always does; "
+              + "needs root on Linux")
+  boolean nfs;
 
   @Option(names = "--allow-other", description = "allow other users to access the mount")
   boolean allowOther;
@@ -108,14 +119,21 @@ public final class MountCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
+    nfs |= SystemMounts.current() == SystemMounts.MACOS;
+    if (nfs && (allowOther || cache || writeBack)) {
+      throw new IllegalArgumentException(
+          "--allow-other, --cache and --writeback need FUSE on Linux: omit them for an NFS mount");
+    }
     MountPoint point = mountPoint();
     if (!kept) { // A restarted mount does not respond yet, so no path may be resolved.
       diskCache.requireOutside(point.directory());
     }
-    if (foreground || kept) {
-      serve(point);
-    } else {
+    if (!foreground && !kept) {
       startInBackground(point);
+    } else if (nfs) {
+      serveNfs(point.directory());
+    } else {
+      serve(point);
     }
     return 0;
   }
@@ -129,11 +147,47 @@ public final class MountCommand implements Callable<Integer> {
     }
   }
 
+  private ClientConfig clientConfig() {
+    return ClientConfig.of(seeds.text())
+        .withTimeout(Duration.ofSeconds(timeoutSeconds))
+        .withBlocksInFlight(BLOCKS_IN_FLIGHT);
+  }
+
+  private void serveNfs(Path point) throws IOException, InterruptedException {
+    Host host = seeds.host(32);
+    try (CacheOptions.Opened disk = diskCache.open(host);
+        SandstoreClient client = new SandstoreClient(host, clientConfig());
+        FileChannel state = kept ? Kept.openState() : null) {
+      disk.cache().ifPresent(client::useDiskCache);
+      // Registered first: a signal may arrive as soon as the mount is visible.
+      CompletableFuture<NfsMount> mounted = new CompletableFuture<>();
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> endNfs(mounted, disk), "end"));
+      try (NfsMount mount =
+          NfsMount.start(host, client, point, readOnly, Optional.ofNullable(state))) {
+        mounted.complete(mount);
+        Doors.show(client, "mount", point, () -> 1);
+        mount.awaitUnmount();
+      } finally {
+        mounted.cancel(false);
+      }
+    }
+  }
+
+  /** Unmounts before the process exits, because the kernel would wait for its server forever. */
+  private static void endNfs(Future<NfsMount> mounted, CacheOptions.Opened disk) {
+    try (disk) {
+      mounted.get(ENDS_WITHIN.toSeconds(), TimeUnit.SECONDS).close();
+    } catch (IOException e) {
+      Output.error(ErrorText.of(e));
+    } catch (CancellationException | ExecutionException | TimeoutException e) {
+      // Nothing was mounted.
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
   private void serve(MountPoint point) throws IOException, InterruptedException {
-    ClientConfig config =
-        ClientConfig.of(seeds.text())
-            .withTimeout(Duration.ofSeconds(timeoutSeconds))
-            .withBlocksInFlight(BLOCKS_IN_FLIGHT);
+    ClientConfig config = clientConfig();
     FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
@@ -177,13 +231,18 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   private void startInBackground(MountPoint point) throws IOException, InterruptedException {
-    OptionalLong before = point.mounted();
+    if (nfs) {
+      NfsMount.checkMountPoint(point.directory());
+    }
+    OptionalLong before = nfs ? OptionalLong.empty() : point.mounted();
     Path output =
         log.isEmpty()
             ? Files.createTempFile("sandstore-mount-", ".log")
             : Path.of(log).toAbsolutePath();
+    List<String> server = command(point.directory());
     ProcessBuilder keeper =
-        new ProcessBuilder(Kept.keeper(command(point.directory())))
+        new ProcessBuilder(
+                nfs ? Kept.keeperWithoutDevice(server, NfsMount.STATE_BYTES) : Kept.keeper(server))
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()));
     seeds
@@ -210,7 +269,7 @@ public final class MountCommand implements Callable<Integer> {
       throws IOException, InterruptedException {
     Duration limit = STARTS_WITHIN.plusSeconds(timeoutSeconds);
     long begin = System.nanoTime();
-    while (point.mounted().equals(before) || point.mounted().isEmpty()) {
+    while (!isMounted(point, before)) {
       if (process.waitFor(LOOK_EVERY)) {
         throw new IOException("mount failed: " + Files.readString(output).strip());
       }
@@ -222,11 +281,20 @@ public final class MountCommand implements Callable<Integer> {
     }
   }
 
+  private boolean isMounted(MountPoint point, OptionalLong before) throws IOException {
+    return nfs
+        ? SystemMounts.current().isMounted(point.directory())
+        : !point.mounted().equals(before) && point.mounted().isPresent();
+  }
+
   private List<String> command(Path mountPoint) {
     List<String> options = JvmOptions.of("jvm_client_heap", "jvm_supervised");
     List<String> command = JvmOptions.command(options, System.getProperty("java.class.path"));
     command.addAll(List.of("mount", "--kept", mountPoint.toString()));
     command.addAll(List.of("--target", seeds.text(), "--timeout", "" + timeoutSeconds));
+    if (nfs) {
+      command.add("--nfs");
+    }
     if (allowOther) {
       command.add("--allow-other");
     }

@@ -2,6 +2,7 @@ package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.mount.MountPoint;
+import io.sandstore.mount.internal.nfs.SystemMounts;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -18,8 +19,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     description =
         "Unmount DIR. Files that were written and closed are already stored, so this does not "
-            + "wait for the cluster, except to sync a mount with --writeback. Also removes a stale "
-            + "mount left by a killed process.")
+            + "wait for the cluster, except to sync an NFS mount or one with --writeback. Also "
+            + "removes a stale mount left by a killed process.")
 public final class UmountCommand implements Callable<Integer> {
 
   @Parameters(paramLabel = "DIR", description = "mount point")
@@ -38,6 +39,14 @@ public final class UmountCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException {
     MountPoint point = MountPoint.of(Path.of(directory));
+    SystemMounts system = SystemMounts.current();
+    if (system.isMounted(point.directory())) {
+      system.unmount(point.directory(), lazy, force);
+      return 0;
+    }
+    if (system == SystemMounts.MACOS) {
+      throw new IOException("no cluster is mounted on " + point.directory());
+    }
     boolean synced = force || !writesBack(point.directory()) || sync(point.directory());
     point.unmount(lazy || force, force);
     return synced ? 0 : 1;

@@ -53,7 +53,7 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
           new TrainingCluster(directory, sockets.stream().map(ServerSocket::getLocalPort).toList());
       PrivateFiles.open(cluster.keys()).close();
       Files.writeString(cluster.keys(), ACCESS_KEY + " " + UUID.randomUUID());
-      if (withMount) {
+      if (withMount && Platform.usesLinuxInterfaces()) { // A build must not mount NFS on a Mac.
         Files.createDirectory(directory.resolve("mount"));
       }
       Authority authority = Authority.create(cluster.certificates(""), "training");
