@@ -1,0 +1,172 @@
+package io.sandstore.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.client.AccountBook;
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.ClientConfig;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
+import io.sandstore.host.Proof;
+import io.sandstore.host.Subject;
+import io.sandstore.mount.internal.nfs.MountSecret;
+import io.sandstore.mount.internal.nfs.NfsOptions;
+import io.sandstore.mount.internal.nfs.NfsService;
+import io.sandstore.mount.internal.rpc.RpcService;
+import io.sandstore.testkit.NfsClient;
+import io.sandstore.testkit.RpcMessage;
+import io.sandstore.wire.Account;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** An NFS server in a simulated process, and a client that has mounted it. */
+final class SimulatedNfs {
+
+  static final int UID = 501;
+  static final NfsOptions OPTIONS = new NfsOptions(UID, 20, false, false);
+
+  // nfsstat3
+  static final int NOENT = 2;
+  static final int IO = 5;
+  static final int ACCES = 13;
+  static final int EXIST = 17;
+  static final int INVAL = 22;
+  static final int FBIG = 27;
+  static final int ROFS = 30;
+  static final int NAMETOOLONG = 63;
+  static final int DQUOT = 69;
+  static final int STALE = 70;
+  static final int BADHANDLE = 10001;
+  static final int NOT_SYNC = 10002;
+  static final int BAD_COOKIE = 10003;
+  static final int TOOSMALL = 10005;
+  static final int JUKEBOX = 10008;
+
+  interface Scenario {
+    void run(SimulatedNfs nfs) throws Exception;
+  }
+
+  interface Action {
+    void run() throws Exception;
+  }
+
+  final CalmCluster cluster;
+  final Host host;
+
+  /** A client of the cluster that does not use NFS. */
+  final SandstoreClient admin;
+
+  final MountSecret secret = MountSecret.random();
+  final NfsClient client = new NfsClient(this::exchange, UID);
+
+  NfsService service;
+  NfsClient.Handle root;
+
+  private NfsOptions options = OPTIONS;
+  private Optional<String> user = Optional.empty();
+  private int starts;
+
+  private SimulatedNfs(CalmCluster cluster, Host host) {
+    this.cluster = cluster;
+    this.host = host;
+    this.admin = CalmCluster.client(host);
+  }
+
+  /** Runs a scenario with a server that nobody has mounted yet. */
+  static void unmounted(Scenario scenario) throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of());
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          SimulatedNfs nfs = new SimulatedNfs(cluster, host);
+          nfs.start();
+          scenario.run(nfs);
+        });
+  }
+
+  static void mounted(Scenario scenario) throws Exception {
+    unmounted(
+        nfs -> {
+          nfs.root = nfs.client.mount(nfs.secret.exportPath());
+          nfs.service.confirmMount();
+          scenario.run(nfs);
+        });
+  }
+
+  static void assertStatus(int status, Action action) {
+    assertThatThrownBy(action::run)
+        .isInstanceOfSatisfying(
+            NfsClient.StatusException.class, e -> assertThat(e.status()).isEqualTo(status));
+  }
+
+  /** Returns the name of the server's process. */
+  String process() {
+    return "nfs-" + starts;
+  }
+
+  private void start() {
+    starts++;
+    Host server =
+        user.map(name -> new Proof.Certified(new Subject("sand", Subject.Role.USER, name)))
+            .map(proof -> cluster.begin(process(), proof))
+            .orElseGet(() -> cluster.begin(process()));
+    SandstoreClient connected = new SandstoreClient(server, ClientConfig.of(CalmCluster.seeds()));
+    service = new NfsService(server, connected, secret, options);
+  }
+
+  /** Kills the server and starts its successor. */
+  void restart() {
+    cluster.end(process());
+    start();
+    service.confirmMount();
+  }
+
+  void restartWith(NfsOptions other) {
+    options = other;
+    restart();
+  }
+
+  /** Continues with the certificate of a new user, who may write to the root. */
+  void restartAsUser(int uid) throws IOException {
+    new AccountBook(admin).addUser("ann", Account.User.newBuilder().setRole("user").setUid(uid));
+    admin.setattr("/", AttributeChange.NONE.withMode(0777));
+    user = Optional.of("ann");
+    restart();
+  }
+
+  void disconnect() {
+    cluster.cutOff(process(), cluster.names());
+  }
+
+  void sleep(Duration time) throws InterruptedException {
+    host.clock().sleep(time);
+  }
+
+  void put(String path, byte[] bytes) throws IOException {
+    try (SandFile file = admin.open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+      file.write(ByteBuffer.wrap(bytes));
+    }
+  }
+
+  ByteBuffer exchange(byte[] call) {
+    return switch (service.accept(call)) {
+      case RpcService.Immediate immediate -> immediate.reply();
+      case RpcService.Deferred deferred -> deferred.work().get();
+    };
+  }
+
+  /** Sends a call on another thread. */
+  CompletableFuture<ByteBuffer> begin(RpcMessage call) {
+    CompletableFuture<ByteBuffer> reply = new CompletableFuture<>();
+    host.threads().start("call", () -> reply.complete(exchange(call.toBytes())));
+    return reply;
+  }
+}
