@@ -68,7 +68,8 @@ class NfsAccessTest {
             altered[i] = (byte) (altered[i] ^ 1);
             Handle handle = new Handle(HexFormat.of().formatHex(altered));
             assertStatus(SimulatedNfs.BADHANDLE, () -> nfs.client.stat(handle));
-            assertStatus(SimulatedNfs.BADHANDLE, () -> nfs.client.rename(nfs.root, "f", handle, "g"));
+            assertStatus(
+                SimulatedNfs.BADHANDLE, () -> nfs.client.rename(nfs.root, "f", handle, "g"));
           }
           NfsClient other = new NfsClient(nfs::exchange, SimulatedNfs.UID + 1);
           assertStatus(SimulatedNfs.ACCES, () -> other.read(file, 0, 1));
@@ -83,7 +84,8 @@ class NfsAccessTest {
     SimulatedNfs.unmounted(
         nfs -> {
           int acl = 100227;
-          assertThat(words(nfs, RpcMessage.call(7, acl, 3, 0, 0))).containsExactly(7, 1, 0, 0, 0, 1);
+          assertThat(words(nfs, RpcMessage.call(7, acl, 3, 0, 0)))
+              .containsExactly(7, 1, 0, 0, 0, 1);
           assertThat(words(nfs, RpcMessage.call(7, RpcMessage.NFS, 4, 0, 0))).endsWith(2, 3, 3);
           assertThat(words(nfs, RpcMessage.call(7, RpcMessage.NFS, 3, 22, 0))).endsWith(3);
           assertThat(words(nfs, RpcMessage.call(7, RpcMessage.NFS, 3, -1, 0))).endsWith(3);
@@ -100,10 +102,12 @@ class NfsAccessTest {
           Handle file = nfs.client.create(nfs.root, "f", 0644);
           byte[] call = nfs.client.writeCall(file, 0, new byte[10], true).toBytes();
           for (int length = 0; length < call.length; length++) {
-            assertThat(nfs.exchange(Arrays.copyOf(call, length)).getInt(20)).isEqualTo(GARBAGE_ARGS);
+            assertThat(nfs.exchange(Arrays.copyOf(call, length)).getInt(20))
+                .isEqualTo(GARBAGE_ARGS);
           }
           byte[] tooLong = new byte[NfsService.IO_BYTES_MAX + 1];
-          assertThat(words(nfs, nfs.client.writeCall(file, 0, tooLong, true))).endsWith(GARBAGE_ARGS);
+          assertThat(words(nfs, nfs.client.writeCall(file, 0, tooLong, true)))
+              .endsWith(GARBAGE_ARGS);
           assertStatus(SimulatedNfs.FBIG, () -> nfs.client.write(file, -1, new byte[1], true));
           assertThat(nfs.client.stat(file).size()).isZero();
         });
@@ -137,7 +141,8 @@ class NfsAccessTest {
           }
           RpcMessage latin1 = nfs.client.call(NfsClient.LOOKUP, directory).opaque(new byte[] {-4});
           assertStatus(SimulatedNfs.INVAL, () -> nfs.client.send(latin1));
-          assertStatus(SimulatedNfs.NAMETOOLONG, () -> nfs.client.mkdir(directory, "x".repeat(256)));
+          assertStatus(
+              SimulatedNfs.NAMETOOLONG, () -> nfs.client.mkdir(directory, "x".repeat(256)));
           nfs.client.mkdir(directory, "x".repeat(255));
           assertThat(nfs.admin.readdir("/d")).hasSize(1);
         });

@@ -78,10 +78,10 @@ public enum SystemMounts {
   // --- Commands ---
 
   List<String> mountCommand(MountSecret secret, int port, Path directory, boolean readOnly) {
+    int bytes = NfsService.IO_BYTES_MAX;
     String common =
         "vers=3,port=%s,mountport=%s,hard,actimeo=1,rsize=%s,wsize=%s,nosuid,nodev%s,"
-            .formatted(
-                port, port, NfsService.IO_BYTES_MAX, NfsService.IO_BYTES_MAX, readOnly ? ",ro" : "");
+            .formatted(port, port, bytes, bytes, readOnly ? ",ro" : "");
     String source = source(secret);
     if (this == MACOS) {
       // With nolocks instead of locallocks, every lock would fail.
