@@ -17,7 +17,7 @@ cp -R tools/cli/target/lib "$home/lib/jars"
 cp tools/devcluster/src/main/resources/jvm-options.env "$home/lib"
 cp -R profiles docs LICENSE CHANGELOG.md "$home"
 cp -R target/man "$home/share/man"
-cp bin/sandstore bin/mount.sandstore deploy/dist/install-service "$home/bin"
+cp bin/sandstore bin/mount.sandstore bin/check-mount deploy/dist/install-service "$home/bin"
 cp deploy/dist/sandstore.service "$home/share/systemd"
 find extensions -name '*.jar' -exec cp {} "$home/extensions" \;
 

@@ -1,0 +1,8 @@
+#!/usr/bin/env bash
+# The NFS mount with the kernel's client in a guest: the file exerciser, git, SQLite, rm -r and a killed server (PROFILE=raft).
+# Needs: root linux.uml modprobe ip mkfs.ext4 git sqlite3 perl pgrep setpriv
+. testing/suites/lib.sh
+
+make --no-print-directory build
+JAVA_HOME=$(bin/find-jdk) mvn -B -ntp -q -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl testing/testkit -am compile
+testing/guest.sh testing/in-guest/nfs.sh "${PROFILE:-raft}"
