@@ -25,18 +25,21 @@ public final class Kept {
   static final int DEVICE = 3;
 
   private static final Path NOTES = Path.of("/proc/self/fd/4");
-  private static final Path PORTABLE_NOTES = Path.of("/dev/fd/4");
+  private static final Path NOTES_WITHOUT_PROC = Path.of("/dev/fd/4");
   private static final Path MEMORY = Path.of("/dev/shm");
   private static final int HEADER_BYTES = 8;
   private static final int WRITE_BACK = HEADER_BYTES + Handover.BYTES + ShownPlaces.BYTES;
   private static final int CLUSTER = WRITE_BACK + WriteBack.memoryBytes();
   private static final int LOCKS = CLUSTER + Handover.clusterBytes();
-  private static final int BYTES = LOCKS + Handover.lockBytes();
+  private static final int NFS = LOCKS + Handover.lockBytes();
+  private static final int NFS_BYTES = 64;
+  private static final int BYTES = NFS + NFS_BYTES;
 
   private final ByteBuffer header;
   private final Handover handover;
   private final ShownPlaces places;
   private final ByteBuffer writeBack;
+  private final ByteBuffer nfs;
 
   private Kept(ByteBuffer all) {
     header = all.slice(0, HEADER_BYTES);
@@ -47,6 +50,7 @@ public final class Kept {
             all.slice(LOCKS, Handover.lockBytes()));
     places = new ShownPlaces(all.slice(HEADER_BYTES + Handover.BYTES, ShownPlaces.BYTES));
     writeBack = all.slice(WRITE_BACK, WriteBack.memoryBytes());
+    nfs = all.slice(NFS, NFS_BYTES);
   }
 
   /**
@@ -55,26 +59,20 @@ public final class Kept {
    * @throws IOException if there is no room for the notes
    */
   public static List<String> keeper(List<String> server) throws IOException {
-    return keeper(server, "/dev/fuse", BYTES);
+    return keeper(server, "/dev/fuse");
   }
 
-  /**
-   * As {@link #keeper(List)}, for a server that needs no device.
-   *
-   * @param stateBytes the size of the file that {@link #openState} returns
-   */
-  public static List<String> keeperWithoutDevice(List<String> server, int stateBytes)
-      throws IOException {
-    return keeper(server, "/dev/null", stateBytes);
+  /** As {@link #keeper(List)}, for an NFS server, which needs no device. */
+  public static List<String> keeperWithoutDevice(List<String> server) throws IOException {
+    return keeper(server, "/dev/null");
   }
 
-  private static List<String> keeper(List<String> server, String device, int bytes)
-      throws IOException {
+  private static List<String> keeper(List<String> server, String device) throws IOException {
     Path directory =
         Files.isWritable(MEMORY) ? MEMORY : Path.of(System.getProperty("java.io.tmpdir"));
     Path notes = Files.createTempFile(directory, "sandstore-mount-", "");
     try (RandomAccessFile file = new RandomAccessFile(notes.toFile(), "rw")) {
-      file.write(new byte[bytes]); // all of it: where there is no room, here and not later
+      file.write(new byte[BYTES]); // all of it: where there is no room, here and not later
     } catch (IOException e) {
       Files.delete(notes);
       throw e;
@@ -95,15 +93,11 @@ public final class Kept {
     }
   }
 
-  /** Opens the private, unnamed file of the keeper that started this process. */
-  public static FileChannel openState() throws IOException {
-    Path notes = Files.exists(NOTES) ? NOTES : PORTABLE_NOTES;
-    return FileChannel.open(notes, StandardOpenOption.READ, StandardOpenOption.WRITE);
-  }
-
   /** What the keeper that started this process holds. */
   public static Kept open() throws IOException {
-    try (FileChannel notes = openState()) {
+    Path path = Files.exists(NOTES) ? NOTES : NOTES_WITHOUT_PROC;
+    try (FileChannel notes =
+        FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
       return new Kept(notes.map(FileChannel.MapMode.READ_WRITE, 0, BYTES));
     }
   }
@@ -111,6 +105,11 @@ public final class Kept {
   /** For the client that serves it. */
   public Handover handover() {
     return handover;
+  }
+
+  /** Returns the memory for an NFS server's port and key: zeros, or what a predecessor left. */
+  public ByteBuffer nfs() {
+    return nfs;
   }
 
   /** True if a process before this one has mounted it. */

@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import static io.sandstore.sim.SimulatedNfs.assertStatus;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.AttributeChange;
 import io.sandstore.mount.internal.nfs.MountSecret;
 import io.sandstore.mount.internal.nfs.NfsOptions;
 import io.sandstore.mount.internal.nfs.NfsService;
@@ -73,9 +74,23 @@ class NfsAccessTest {
           }
           NfsClient other = new NfsClient(nfs::exchange, SimulatedNfs.UID + 1);
           assertStatus(SimulatedNfs.ACCES, () -> other.read(file, 0, 1));
-          assertThat(nfs.service.accept(other.call(NfsClient.GETATTR, file).toBytes()))
+          assertThat(nfs.service.accept(other.call(NfsClient.GETATTR, file).toBytes(), () -> true))
               .isInstanceOf(RpcService.Immediate.class);
           assertThat(new NfsClient(nfs::exchange, 0).stat(file).size()).isZero();
+        });
+  }
+
+  @Test
+  void genuineHandleGivesNoAccessOnAConnectionThatIsNotAdmitted() throws Exception {
+    SimulatedNfs.mounted(
+        nfs -> {
+          byte[] mkdir =
+              nfs.client.call(NfsClient.MKDIR, nfs.root).string("d").mode(0755).toBytes();
+          assertThat(nfs.service.accept(mkdir, () -> false))
+              .isInstanceOfSatisfying(
+                  RpcService.Immediate.class,
+                  denial -> assertThat(denial.reply().getInt(24)).isEqualTo(SimulatedNfs.ACCES));
+          assertThat(nfs.admin.readdir("/")).isEmpty();
         });
   }
 
@@ -163,6 +178,8 @@ class NfsAccessTest {
           assertThat(nfs.client.access(own)).isEqualTo(0x0d);
           assertThat(nfs.client.stat(ofAdmin).uid()).isZero();
           assertThat(nfs.client.access(ofAdmin)).isZero();
+          nfs.admin.setattr("/admin", AttributeChange.NONE.withUid(SimulatedNfs.UID));
+          assertThat(nfs.client.stat(ofAdmin).uid()).isEqualTo(7000);
           assertStatus(SimulatedNfs.ACCES, () -> nfs.client.read(ofAdmin, 0, 1));
           assertStatus(SimulatedNfs.ACCES, () -> nfs.client.write(ofAdmin, 0, new byte[1], false));
           assertStatus(SimulatedNfs.ACCES, () -> nfs.client.truncate(ofAdmin, 0));

@@ -228,6 +228,30 @@ class NfsNamesTest {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void handlesOfAReplacedClusterAreStaleExceptTheRoot(boolean serverRestarts) throws Exception {
+    SimulatedNfs.mounted(
+        Map.of("SANDSTORE_PROFILE", "chain"),
+        nfs -> {
+          Handle old = nfs.client.create(nfs.root, "old", 0644);
+          long inode = nfs.client.stat(old).inode();
+          nfs.client.write(old, 0, new byte[3], false);
+          nfs.cluster.restartAll();
+          if (serverRestarts) {
+            nfs.restart();
+          }
+          nfs.cluster.awaitAll(nfs.host);
+          nfs.sleep(Duration.ofSeconds(10));
+
+          Handle file = nfs.client.create(nfs.root, "new", 0644);
+          assertThat(nfs.client.stat(file).inode()).isEqualTo(inode);
+          assertStatus(SimulatedNfs.STALE, () -> nfs.client.commit(old));
+          assertStatus(SimulatedNfs.STALE, () -> nfs.client.write(old, 0, new byte[3], true));
+          assertThat(nfs.client.stat(file).size()).isZero();
+        });
+  }
+
   /** Creates empty files in the root, and returns their names in order. */
   private static List<String> populate(SimulatedNfs nfs, int count) throws IOException {
     List<String> names = IntStream.range(100, 100 + count).mapToObj(i -> "file-" + i).toList();

@@ -51,6 +51,21 @@ class NfsWritesTest {
   }
 
   @Test
+  void delayedCommandOfAKilledServerDoesNotUndoALaterWrite() throws Exception {
+    SimulatedNfs.mounted(
+        nfs -> {
+          Handle file = nfs.client.create(nfs.root, "f", 0644);
+          nfs.client.write(file, 0, new byte[3], false);
+          nfs.cluster.pause(nfs.cluster.primary(nfs.host), Duration.ofSeconds(20));
+          nfs.sleep(Duration.ofMillis(1100)); // The background flush has sent its command.
+          nfs.restart();
+          nfs.client.write(file, 0, DATA, true);
+          nfs.sleep(Duration.ofSeconds(30));
+          assertThat(nfs.admin.readAll("/f")).isEqualTo(DATA);
+        });
+  }
+
+  @Test
   void failedBackgroundFlushChangesTheVerifier() throws Exception {
     SimulatedNfs.mounted(
         nfs -> {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ClientConfig;
+import io.sandstore.client.Handover;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -72,6 +73,8 @@ final class SimulatedNfs {
 
   private NfsOptions options = OPTIONS;
   private Optional<String> user = Optional.empty();
+  private ByteBuffer memory = ByteBuffer.allocateDirect(Handover.BYTES);
+  private ByteBuffer clusterMemory = ByteBuffer.allocate(Handover.clusterBytes());
   private int starts;
 
   private SimulatedNfs(CalmCluster cluster, Host host) {
@@ -82,7 +85,11 @@ final class SimulatedNfs {
 
   /** Runs a scenario with a server that nobody has mounted yet. */
   static void unmounted(Scenario scenario) throws Exception {
-    CalmCluster cluster = new CalmCluster(Map.of());
+    unmounted(Map.of(), scenario);
+  }
+
+  private static void unmounted(Map<String, String> settings, Scenario scenario) throws Exception {
+    CalmCluster cluster = new CalmCluster(settings);
     cluster.run(
         host -> {
           cluster.awaitAll(host);
@@ -93,7 +100,12 @@ final class SimulatedNfs {
   }
 
   static void mounted(Scenario scenario) throws Exception {
+    mounted(Map.of(), scenario);
+  }
+
+  static void mounted(Map<String, String> settings, Scenario scenario) throws Exception {
     unmounted(
+        settings,
         nfs -> {
           nfs.root = nfs.client.mount(nfs.secret.exportPath());
           nfs.service.confirmMount();
@@ -118,8 +130,16 @@ final class SimulatedNfs {
         user.map(name -> new Proof.Certified(new Subject("sand", Subject.Role.USER, name)))
             .map(proof -> cluster.begin(process(), proof))
             .orElseGet(() -> cluster.begin(process()));
-    SandstoreClient connected = new SandstoreClient(server, ClientConfig.of(CalmCluster.seeds()));
+    SandstoreClient connected =
+        SandstoreClient.continued(server, ClientConfig.of(CalmCluster.seeds()), handover());
     service = new NfsService(server, connected, secret, options);
+  }
+
+  /** Returns a copy, because threads of the test may still use the client of a killed server. */
+  private Handover handover() {
+    memory = ByteBuffer.allocateDirect(Handover.BYTES).put(0, memory, 0, Handover.BYTES);
+    clusterMemory = ByteBuffer.wrap(clusterMemory.array().clone());
+    return new Handover(memory, clusterMemory);
   }
 
   /** Kills the server and starts its successor. */
@@ -139,6 +159,7 @@ final class SimulatedNfs {
     new AccountBook(admin).addUser("ann", Account.User.newBuilder().setRole("user").setUid(uid));
     admin.setattr("/", AttributeChange.NONE.withMode(0777));
     user = Optional.of("ann");
+    memory = ByteBuffer.allocateDirect(Handover.BYTES); // A session belongs to one certificate.
     restart();
   }
 
@@ -157,7 +178,7 @@ final class SimulatedNfs {
   }
 
   ByteBuffer exchange(byte[] call) {
-    return switch (service.accept(call)) {
+    return switch (service.accept(call, () -> true)) {
       case RpcService.Immediate immediate -> immediate.reply();
       case RpcService.Deferred deferred -> deferred.work().get();
     };

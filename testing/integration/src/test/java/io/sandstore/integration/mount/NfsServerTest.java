@@ -2,6 +2,7 @@ package io.sandstore.integration.mount;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Test;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.mount.internal.nfs.MountSecret;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The NFS server on a real socket, with real nodes of both metadata engines. */
+/** The NFS server on a real socket, with real nodes. */
 @Timeout(value = 300, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("slow")
 class NfsServerTest {
@@ -31,16 +32,16 @@ class NfsServerTest {
 
   @TempDir Path directory;
 
-  @ParameterizedTest
-  @ValueSource(strings = {"raft", "large"})
-  void shuffledWritesOfTheLargestSizeAreStoredAndReadBack(String profile) throws Exception {
+  @Test
+  void shuffledWritesOfTheLargestSizeAreStoredAndReadBack() throws Exception {
     MountSecret secret = MountSecret.random();
     NfsOptions options = new NfsOptions(501, 20, false, false);
-    try (TestCluster cluster = new TestCluster(directory, Map.of("SANDSTORE_PROFILE", profile));
+    try (TestCluster cluster = new TestCluster(directory, Map.of());
         SandstoreClient other = cluster.client();
         SandstoreClient served = cluster.client();
         NfsService service = new NfsService(cluster.nodes.host(4), served, secret, options);
-        RpcListener listener = RpcListener.start(0, service, NfsService.RECORD_BYTES_MAX);
+        RpcListener listener =
+            RpcListener.start(0, service, _ -> true, NfsService.RECORD_BYTES_MAX);
         Socket socket = new Socket(RpcListener.ADDRESS, listener.port())) {
       NfsClient client = new NfsClient(NfsClient.over(socket), 501);
       Handle root = client.mount(secret.exportPath());

@@ -197,9 +197,9 @@ final class ActiveFile {
       if (open != null) {
         step.run(open);
       }
-    } catch (IOException e) {
+    } catch (IOException | RuntimeException e) {
       verifier.change();
-      unreported = e;
+      unreported = e instanceof IOException failure ? failure : new IOException(e);
       gatherer.discard();
       writer = null;
       uncommitted = false;

@@ -1,5 +1,7 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.client.Identity;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.client.internal.ScopedLock;
@@ -12,6 +14,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,29 +28,70 @@ final class Backend implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(Backend.class);
 
   private final Host host;
-  private final SandstoreClient client;
   private final FileHandles handles;
   private final NfsOptions options;
   private final WriteVerifier verifier = new WriteVerifier();
   private final LogLimit warnings;
-  private final ScopedLock connecting = new ScopedLock();
-  private volatile @Nullable ClusterTracker<Procedures> cluster;
+  private final ClusterTracker<Connection> cluster;
   private volatile boolean closed;
+
+  /** The state for one cluster, which is created when that cluster first responds. */
+  private final class Connection {
+    private final SandstoreClient client;
+    private final ScopedLock creating = new ScopedLock();
+    private volatile @Nullable Procedures procedures;
+
+    Connection(SandstoreClient client) {
+      this.client = client;
+    }
+
+    Procedures procedures() throws IOException {
+      Procedures known = procedures;
+      // The query runs outside the lock, so that calls time out concurrently.
+      return known != null ? known : create(client.effectiveIdentity());
+    }
+
+    private Procedures create(Identity identity) throws IOException {
+      try (var _ = creating.hold()) {
+        Procedures known = procedures;
+        if (known == null) {
+          for (SandFile file : client.inherited()) {
+            file.close(); // The kernel sends again what a predecessor had buffered.
+          }
+          Owners owners = new Owners(identity, options.uid(), options.gid());
+          known = new Procedures(new Export(client, owners, handles, verifier), options);
+          procedures = known;
+        }
+        return known;
+      }
+    }
+
+    Optional<FileTable> table() {
+      return Optional.ofNullable(procedures).map(Procedures::table);
+    }
+
+    void closeFiles() {
+      table().ifPresent(FileTable::closeAll);
+    }
+  }
 
   Backend(Host host, SandstoreClient client, FileHandles handles, NfsOptions options) {
     this.host = host;
-    this.client = client;
     this.handles = handles;
     this.options = options;
     this.warnings = new LogLimit(Duration.ofSeconds(10), host.clock()::nanos);
+    this.cluster =
+        new ClusterTracker<>(
+            client, new Connection(client), Connection::new, Connection::closeFiles);
+    host.threads().start("sweep NFS files", this::sweep);
   }
 
   ByteBuffer run(Procedure procedure, RpcCall call) {
     boolean started = false;
     try {
-      ClusterTracker<Procedures> current = connect();
+      cluster.call(Connection::procedures);
       started = true;
-      return current.call(procedures -> procedures.run(procedure, call));
+      return cluster.call(connection -> connection.procedures().run(procedure, call));
     } catch (XdrException e) {
       return RpcReplies.garbage(call.xid());
     } catch (IOException e) {
@@ -65,45 +109,10 @@ final class Backend implements Closeable {
     }
   }
 
-  private ClusterTracker<Procedures> connect() throws IOException {
-    ClusterTracker<Procedures> known = cluster;
-    if (known != null) {
-      return known;
-    }
-    Owners owners = ownersOf(client); // Outside the lock, so that calls time out concurrently.
-    try (var _ = connecting.hold()) {
-      known = cluster;
-      if (known == null) {
-        known = follow(owners);
-        cluster = known;
-      }
-      return known;
-    }
-  }
-
-  private ClusterTracker<Procedures> follow(Owners owners) {
-    ClusterTracker<Procedures> tracker =
-        new ClusterTracker<>(
-            client,
-            procedures(client, owners),
-            next -> procedures(next, ownersOf(next)),
-            old -> old.table().closeAll());
-    host.threads().start("sweep NFS files", () -> sweep(tracker));
-    return tracker;
-  }
-
-  private Owners ownersOf(SandstoreClient connected) throws IOException {
-    return new Owners(connected.effectiveIdentity(), options.uid(), options.gid());
-  }
-
-  private Procedures procedures(SandstoreClient connected, Owners owners) {
-    return new Procedures(new Export(connected, owners, handles, verifier), options);
-  }
-
-  private void sweep(ClusterTracker<Procedures> tracker) {
+  private void sweep() {
     try {
       while (!closed) {
-        tracker.latest().table().sweep();
+        cluster.latest().table().ifPresent(FileTable::sweep);
         host.clock().sleep(FileTable.FLUSH_AFTER);
       }
     } catch (InterruptedException e) {
@@ -115,10 +124,7 @@ final class Backend implements Closeable {
   @Override
   public void close() throws IOException {
     closed = true;
-    ClusterTracker<Procedures> known = cluster;
-    if (known != null) {
-      known.latest().table().closeAll();
-      known.close();
-    }
+    cluster.latest().closeFiles();
+    cluster.close();
   }
 }

@@ -14,7 +14,7 @@ public final class MountSecret {
   private static final int KEY_BYTES = 32;
   private static final int TOKEN_BYTES = 16;
 
-  static final int BYTES = KEY_BYTES + TOKEN_BYTES;
+  private static final int BYTES = KEY_BYTES + TOKEN_BYTES;
 
   private final byte[] bytes = new byte[BYTES];
 

@@ -6,57 +6,71 @@ import io.sandstore.mount.internal.rpc.RpcListener;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.BindException;
-import java.nio.channels.FileChannel;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.IntPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A cluster that this process serves to the operating system's NFS client. Thread-safe. */
 public final class NfsMount implements Closeable {
 
-  /** The size of the file in which a supervised server saves its state. */
-  public static final int STATE_BYTES = SavedMount.BYTES;
-
   private static final Logger LOG = LoggerFactory.getLogger(NfsMount.class);
   private static final SystemMounts SYSTEM = SystemMounts.current();
   private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+
+  /** Only root can connect from a port below this one. */
+  private static final int PRIVILEGED_PORTS = 1024;
 
   private final MountSecret secret;
   private final NfsService service;
   private final RpcListener listener;
 
-  private NfsMount(MountSecret secret, NfsService service, int port) throws IOException {
+  private NfsMount(MountSecret secret, NfsService service, Path directory, int port)
+      throws IOException {
     this.secret = secret;
     this.service = service;
-    this.listener = RpcListener.start(port, service, NfsService.RECORD_BYTES_MAX);
+    IntPredicate mayBeKernel =
+        SYSTEM == SystemMounts.LINUX
+            ? source -> source < PRIVILEGED_PORTS
+            : _ -> !service.isConfirmed() || isMounted(directory); // A user's mount has any port.
+    this.listener = RpcListener.start(port, service, mayBeKernel, NfsService.RECORD_BYTES_MAX);
+  }
+
+  private static boolean isMounted(Path directory) {
+    try {
+      return SYSTEM.isMounted(directory);
+    } catch (IOException e) {
+      LOG.warn("cannot read the mount table: {}", e.getMessage());
+      return false;
+    }
   }
 
   /**
    * Mounts a cluster, or continues the mount of a predecessor that was killed.
    *
    * @param client the caller closes it after the result
-   * @param state a private file of {@link #STATE_BYTES} zeros, or what a predecessor left in it;
-   *     empty if no process will follow this one
+   * @param state private memory with zeros, or what a predecessor left in it; empty if no process
+   *     will follow this one
    */
   public static NfsMount start(
       Host host,
       SandstoreClient client,
       Path directory,
       boolean readOnly,
-      Optional<FileChannel> state)
+      Optional<ByteBuffer> state)
       throws IOException {
     NfsOptions options = new NfsOptions(id("-u"), id("-g"), readOnly, SYSTEM == SystemMounts.MACOS);
-    Optional<SavedMount> saved =
-        state.isPresent() ? SavedMount.readFrom(state.get()) : Optional.empty();
+    Optional<SavedMount> saved = state.flatMap(SavedMount::readFrom);
     MountSecret secret = saved.map(SavedMount::secret).orElseGet(MountSecret::random);
     NfsService service = new NfsService(host, client, secret, options);
     if (saved.isPresent()) {
-      return resume(saved.get(), service);
+      return resume(saved.get(), service, directory);
     }
 
     checkMountPoint(directory);
@@ -64,12 +78,10 @@ public final class NfsMount implements Closeable {
       throw new IOException("on Linux only root can mount NFS: use sudo, or omit --nfs");
     }
     client.inode(FileHandles.ROOT).stat(); // Fails with the reason if the cluster is unreachable.
-    NfsMount mount = new NfsMount(secret, service, 0);
+    NfsMount mount = new NfsMount(secret, service, directory, 0);
     try {
       int port = mount.listener.port();
-      if (state.isPresent()) {
-        new SavedMount(port, secret).writeTo(state.get());
-      }
+      state.ifPresent(new SavedMount(port, secret)::writeTo);
       // If another user was faster with the export path, this fails and the key is discarded.
       SystemCommand.run(SYSTEM.mountCommand(secret, port, directory, readOnly));
     } catch (IOException e) {
@@ -91,16 +103,21 @@ public final class NfsMount implements Closeable {
       throw new IOException(
           "cannot mount on %s: it is not a directory; create one with mkdir".formatted(directory));
     }
+    Path listed = directory.toRealPath(); // macOS ignores case, but its mount table does not.
+    if (!listed.equals(directory)) {
+      throw new IOException("cannot mount on %s: spell it as %s".formatted(directory, listed));
+    }
   }
 
-  private static NfsMount resume(SavedMount saved, NfsService service) throws IOException {
+  private static NfsMount resume(SavedMount saved, NfsService service, Path point)
+      throws IOException {
     Path directory =
         SYSTEM
             .directoryOf(saved.secret())
             .orElseThrow(() -> new IOException("cannot restart the server: its mount is gone"));
     service.confirmMount();
     try {
-      return new NfsMount(saved.secret(), service, saved.port());
+      return new NfsMount(saved.secret(), service, point, saved.port());
     } catch (BindException e) {
       // The kernel must not continue with whichever program has the port now.
       SYSTEM.unmount(directory, true, true);
@@ -118,7 +135,7 @@ public final class NfsMount implements Closeable {
   /** Waits until the directory is unmounted and no program uses it any more. */
   public void awaitUnmount() throws InterruptedException {
     // The kernel disconnects when it unmounts, but also when it is idle.
-    while (listener.hasAuthenticatedPeer() || mayBeMounted()) {
+    while (listener.hasAdmittedPeer() || mayBeMounted()) {
       Thread.sleep(POLL_INTERVAL);
     }
   }

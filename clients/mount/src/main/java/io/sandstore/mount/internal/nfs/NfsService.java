@@ -18,9 +18,10 @@ import java.util.function.Supplier;
 /**
  * The NFS and MOUNT programs, without a transport. Thread-safe.
  *
- * <p>Any local user can connect and claim any uid, so a call counts as authenticated only if it has
- * a signed file handle. The first handle goes to the first caller who names the export path. Until
- * {@link #confirmMount} states that this was the kernel, it gives access to no file.
+ * <p>Any local user can connect and claim any uid, so a call needs a signed file handle. The first
+ * handle goes to the first caller who names the export path. Until {@link #confirmMount} states
+ * that this was the kernel, it gives access to no file. Afterwards the kernel shows that handle to
+ * every local user, so a call must also arrive on the {@linkplain Peer#admit admitted} connection.
  */
 public final class NfsService implements RpcService, Closeable {
 
@@ -46,9 +47,10 @@ public final class NfsService implements RpcService, Closeable {
   private final CompletableFuture<Boolean> confirmed = new CompletableFuture<>();
 
   /**
-   * Creates a service. Sends no request.
+   * Creates a service. Waits for no request.
    *
-   * @param client must have no {@link InodeCache}; the caller closes it after this service
+   * @param client must have no {@link InodeCache}. If it continues a killed server's client, no
+   *     command of that one is applied after a later one. The caller closes it after this service
    */
   public NfsService(Host host, SandstoreClient client, MountSecret secret, NfsOptions options) {
     this.options = options;
@@ -63,8 +65,12 @@ public final class NfsService implements RpcService, Closeable {
     confirmed.complete(true);
   }
 
+  boolean isConfirmed() {
+    return confirmed.getNow(false);
+  }
+
   @Override
-  public Response accept(byte[] record) {
+  public Response accept(byte[] record, Peer peer) {
     RpcCall call;
     try {
       call = RpcCall.parse(record);
@@ -72,13 +78,13 @@ public final class NfsService implements RpcService, Closeable {
       return new Immediate(e.reply());
     }
     try {
-      return route(call);
+      return route(call, peer);
     } catch (XdrException e) {
       return new Immediate(RpcReplies.garbage(call.xid()));
     }
   }
 
-  private Response route(RpcCall call) throws XdrException {
+  private Response route(RpcCall call, Peer peer) throws XdrException {
     if (call.program() != PROGRAM && call.program() != MountProgram.NUMBER) {
       return new Immediate(RpcReplies.unknownProgram(call.xid()));
     }
@@ -96,16 +102,19 @@ public final class NfsService implements RpcService, Closeable {
       return new Immediate(RpcReplies.success(call.xid()).toBuffer());
     }
     try {
-      return new Deferred(admit(procedure, call));
+      return new Deferred(authorize(procedure, call, peer));
     } catch (NfsException e) {
       return new Immediate(procedure.failure(call.xid(), e.status()));
     }
   }
 
-  private Supplier<ByteBuffer> admit(Procedure procedure, RpcCall call)
+  private Supplier<ByteBuffer> authorize(Procedure procedure, RpcCall call, Peer peer)
       throws XdrException, NfsException {
     XdrReader in = call.arguments();
     long inode = handles.read(in).inode(); // Every procedure's first argument.
+    if (!peer.admit()) {
+      throw new NfsException(Status.ACCES, "the connection is not the kernel's");
+    }
     // The kernel sends the calls of all local users, with their true uids.
     if (call.uid().stream().noneMatch(uid -> uid == options.uid() || uid == 0)) {
       throw new NfsException(Status.ACCES, "the mount belongs to another user");

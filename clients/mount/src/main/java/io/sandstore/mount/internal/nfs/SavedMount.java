@@ -1,8 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
-import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.util.Optional;
 
 /**
@@ -11,25 +9,18 @@ import java.util.Optional;
  */
 record SavedMount(int port, MountSecret secret) {
 
-  static final int BYTES = Integer.BYTES + MountSecret.BYTES;
-
-  /** Returns the saved state, or empty if the file has only zeros. */
-  static Optional<SavedMount> readFrom(FileChannel file) throws IOException {
-    ByteBuffer bytes = ByteBuffer.allocate(BYTES);
-    if (file.read(bytes, 0) != BYTES) {
-      throw new IOException("the saved state of the mount is truncated");
-    }
-    int port = bytes.flip().getInt();
+  /** Returns the saved state, or empty if there is none. */
+  static Optional<SavedMount> readFrom(ByteBuffer memory) {
+    ByteBuffer in = memory.duplicate();
+    int port = in.getInt();
     return port == 0
         ? Optional.empty()
-        : Optional.of(new SavedMount(port, MountSecret.readFrom(bytes)));
+        : Optional.of(new SavedMount(port, MountSecret.readFrom(in)));
   }
 
-  void writeTo(FileChannel file) throws IOException {
-    ByteBuffer bytes = ByteBuffer.allocate(BYTES).putInt(port);
-    secret.writeTo(bytes);
-    if (file.write(bytes.flip(), 0) != BYTES) {
-      throw new IOException("cannot save the state of the mount: the disk is full");
-    }
+  /** Writes the port last, so that a kill never leaves a part of the key in use. */
+  void writeTo(ByteBuffer memory) {
+    secret.writeTo(memory.duplicate().position(Integer.BYTES));
+    memory.putInt(0, port);
   }
 }

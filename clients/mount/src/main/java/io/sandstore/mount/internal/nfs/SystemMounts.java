@@ -39,10 +39,8 @@ public enum SystemMounts {
 
   /** Returns true if a cluster is mounted on a directory through NFS. */
   public boolean isMounted(Path directory) throws IOException {
-    Path onDataVolume = Path.of(DATA_VOLUME + directory);
-    return table().stream()
-        .map(Entry::directory)
-        .anyMatch(listed -> listed.equals(directory) || listed.equals(onDataVolume));
+    List<String> names = List.of(directory.toString(), DATA_VOLUME + directory);
+    return table().stream().anyMatch(entry -> names.contains(entry.directory().toString()));
   }
 
   /** Returns where the mount with this secret is, if it still exists. */
@@ -89,7 +87,7 @@ public enum SystemMounts {
       return List.of("/sbin/mount_nfs", "-o", common + own, source, directory.toString());
     }
     // With -i and addr, the kernel needs neither mount.nfs nor rpcbind.
-    String own = "proto=tcp,mountproto=tcp,nolock,noacl,lookupcache=positive,addr=";
+    String own = "proto=tcp,mountproto=tcp,resvport,nolock,noacl,lookupcache=positive,addr=";
     String options = common + own + RpcListener.ADDRESS;
     return List.of("mount", "-i", "-t", "nfs", "-o", options, source, directory.toString());
   }

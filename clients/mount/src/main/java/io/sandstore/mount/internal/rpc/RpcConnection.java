@@ -23,22 +23,30 @@ final class RpcConnection {
 
   private final Socket socket;
   private final RpcService service;
+  private final Admission admission;
   private final Semaphore inFlight;
   private final ScopedLock sending = new ScopedLock();
-  private volatile boolean authenticated;
 
   /**
    * @param inFlight one permit for each authenticated call, from its start until its reply is sent
    */
-  RpcConnection(Socket socket, RpcService service, Semaphore inFlight) {
+  RpcConnection(Socket socket, RpcService service, Admission admission, Semaphore inFlight) {
     this.socket = socket;
     this.service = service;
+    this.admission = admission;
     this.inFlight = inFlight;
   }
 
-  /** Returns true once the peer has sent an authenticated call. */
-  boolean isAuthenticated() {
-    return authenticated;
+  boolean isAdmitted() {
+    return admission.isAdmitted(socket);
+  }
+
+  private boolean admit() {
+    boolean admitted = admission.admit(socket);
+    if (!admitted) {
+      close(); // If it is the kernel, it reconnects and sends the call again.
+    }
+    return admitted;
   }
 
   /** Returns when either side has closed the connection. */
@@ -46,14 +54,15 @@ final class RpcConnection {
     try {
       socket.setTcpNoDelay(true);
       RecordReader records = new RecordReader(socket.getInputStream(), recordBytesMax);
-      while (true) {
-        dispatch(service.accept(records.next()));
+      while (!socket.isClosed()) {
+        dispatch(service.accept(records.next(), this::admit));
       }
     } catch (RecordReader.OversizedException e) {
       rejectAndDrain(e.xid());
     } catch (IOException e) {
       LOG.debug("connection closed: {}", e.toString());
     } finally {
+      admission.release(socket);
       close();
     }
   }
@@ -62,7 +71,6 @@ final class RpcConnection {
     switch (response) {
       case RpcService.Immediate immediate -> send(immediate.reply());
       case RpcService.Deferred deferred -> {
-        authenticated = true;
         inFlight.acquireUninterruptibly();
         Thread.startVirtualThread(() -> run(deferred));
       }

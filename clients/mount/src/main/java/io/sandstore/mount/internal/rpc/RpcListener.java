@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
+import java.util.function.IntPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,15 +33,18 @@ public final class RpcListener implements Closeable {
 
   private final ServerSocket socket;
   private final RpcService service;
+  private final Admission admission;
   private final int recordBytesMax;
   private final Semaphore inFlight = new Semaphore(CALLS_MAX, true);
 
   /** The oldest is first. */
   private final List<RpcConnection> connections = new CopyOnWriteArrayList<>();
 
-  private RpcListener(ServerSocket socket, RpcService service, int recordBytesMax) {
+  private RpcListener(
+      ServerSocket socket, RpcService service, Admission admission, int recordBytesMax) {
     this.socket = socket;
     this.service = service;
+    this.admission = admission;
     this.recordBytesMax = recordBytesMax;
   }
 
@@ -48,9 +52,12 @@ public final class RpcListener implements Closeable {
    * Starts to accept connections.
    *
    * @param port 0 for any free port
+   * @param allowsPort decides by its source port whether a connection may be {@linkplain
+   *     RpcService.Peer#admit admitted}
    * @throws BindException if the port is in use
    */
-  public static RpcListener start(int port, RpcService service, int recordBytesMax)
+  public static RpcListener start(
+      int port, RpcService service, IntPredicate allowsPort, int recordBytesMax)
       throws IOException {
     ServerSocket socket = new ServerSocket();
     try {
@@ -60,7 +67,8 @@ public final class RpcListener implements Closeable {
       socket.close();
       throw e;
     }
-    RpcListener listener = new RpcListener(socket, service, recordBytesMax);
+    RpcListener listener =
+        new RpcListener(socket, service, new Admission(allowsPort), recordBytesMax);
     Thread.ofVirtual().name("accept RPC").start(listener::acceptAll);
     return listener;
   }
@@ -69,15 +77,15 @@ public final class RpcListener implements Closeable {
     return socket.getLocalPort();
   }
 
-  public boolean hasAuthenticatedPeer() {
-    return connections.stream().anyMatch(RpcConnection::isAuthenticated);
+  public boolean hasAdmittedPeer() {
+    return admission.isTaken();
   }
 
   private void acceptAll() {
     try {
       while (!socket.isClosed()) {
         try {
-          admit(new RpcConnection(socket.accept(), service, inFlight));
+          serve(new RpcConnection(socket.accept(), service, admission, inFlight));
         } catch (IOException e) {
           LOG.debug("cannot accept a connection: {}", e.toString());
           Thread.sleep(ACCEPT_RETRY);
@@ -90,11 +98,11 @@ public final class RpcListener implements Closeable {
     }
   }
 
-  private void admit(RpcConnection connection) {
+  private void serve(RpcConnection connection) {
     List<RpcConnection> open = List.copyOf(connections);
     if (open.size() >= CONNECTIONS_MAX) {
       RpcConnection evicted =
-          open.stream().filter(each -> !each.isAuthenticated()).findFirst().orElse(open.getFirst());
+          open.stream().filter(each -> !each.isAdmitted()).findFirst().orElse(open.getFirst());
       connections.remove(evicted);
       evicted.close();
     }

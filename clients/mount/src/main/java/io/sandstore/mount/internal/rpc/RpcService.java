@@ -15,6 +15,20 @@ public interface RpcService {
   /** The work for an authenticated call. It may block, and must be run exactly once. */
   record Deferred(Supplier<ByteBuffer> work) implements Response {}
 
-  /** Examines a record without blocking. A connection's records arrive in their order. */
-  Response accept(byte[] record);
+  /** The connection on which a record has arrived. */
+  interface Peer {
+
+    /**
+     * Makes this the one connection that is served, for a call with valid credentials.
+     *
+     * @return false if it may not be; it is then closed
+     */
+    boolean admit();
+  }
+
+  /**
+   * Examines a record without waiting for its work. A connection's records arrive in their order.
+   * The result is {@link Deferred} only if the peer was admitted.
+   */
+  Response accept(byte[] record, Peer peer);
 }

@@ -19,7 +19,7 @@ class ReadOrderTest {
   void onlyAContinuationWaitsForTheReadBeforeIt() throws InterruptedException {
     Supplier<ByteBuffer> first = enqueue(1, 0, "first");
     Supplier<ByteBuffer> continuation = enqueue(1, 10, "continuation");
-    Thread waiting = Thread.ofPlatform().start(continuation::get);
+    Thread waiting = Thread.ofPlatform().start(() -> assertThat(continuation.get()).isNotNull());
     while (waiting.isAlive() && waiting.getState() != Thread.State.WAITING) {
       Thread.sleep(1);
     }

@@ -33,11 +33,12 @@ class RpcListenerTest {
   private final Semaphore accepted = new Semaphore(0);
   private final Semaphore started = new Semaphore(0);
   private final CompletableFuture<Boolean> unblocked = new CompletableFuture<>();
+  private volatile boolean allowsPorts = true;
   private RpcListener listener;
 
   @BeforeEach
   void listen() throws IOException {
-    listener = RpcListener.start(0, this::echo, RECORD_BYTES_MAX);
+    listener = RpcListener.start(0, this::echo, _ -> allowsPorts, RECORD_BYTES_MAX);
   }
 
   @AfterEach
@@ -90,7 +91,32 @@ class RpcListenerTest {
     }
     assertThat(oldest.getInputStream().read()).isEqualTo(-1);
     assertThat(exchange(kernel, 2, DEFERRED)).isEqualTo(2);
-    assertThat(listener.hasAuthenticatedPeer()).isTrue();
+    assertThat(listener.hasAdmittedPeer()).isTrue();
+  }
+
+  @Test
+  void secondConnectionIsServedOnlyAfterTheFirstIsClosed() throws IOException {
+    Socket kernel = connect();
+    exchange(kernel, 1, DEFERRED);
+    assertRejected(connect());
+    assertThat(exchange(kernel, 2, DEFERRED)).isEqualTo(2);
+
+    kernel.shutdownOutput();
+    assertThat(kernel.getInputStream().read()).isEqualTo(-1);
+    assertThat(exchange(connect(), 3, DEFERRED)).isEqualTo(3);
+  }
+
+  @Test
+  void connectionFromADisallowedPortIsNotServed() throws IOException {
+    allowsPorts = false;
+    assertRejected(connect());
+    assertThat(listener.hasAdmittedPeer()).isFalse();
+  }
+
+  private void assertRejected(Socket socket) throws IOException {
+    send(socket, 9, BLOCKED);
+    assertThat(socket.getInputStream().read()).isEqualTo(-1);
+    assertThat(started.availablePermits()).isZero();
   }
 
   @Test
@@ -113,10 +139,10 @@ class RpcListenerTest {
     assertThat(answered).hasSize(calls);
   }
 
-  private RpcService.Response echo(byte[] record) {
+  private RpcService.Response echo(byte[] record, RpcService.Peer peer) {
     accepted.release();
     ByteBuffer reply = ByteBuffer.wrap(record);
-    return switch (reply.getInt(4)) {
+    return switch (reply.getInt(4) == IMMEDIATE || !peer.admit() ? IMMEDIATE : reply.getInt(4)) {
       case IMMEDIATE -> new RpcService.Immediate(reply);
       case DEFERRED -> new RpcService.Deferred(() -> reply);
       default ->

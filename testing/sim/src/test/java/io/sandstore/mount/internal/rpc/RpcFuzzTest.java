@@ -59,7 +59,7 @@ class RpcFuzzTest {
         new RecordReader(new ByteArrayInputStream(data), NfsService.RECORD_BYTES_MAX);
     try {
       while (true) {
-        assertThat(SERVICE.accept(records.next()))
+        assertThat(SERVICE.accept(records.next(), () -> true))
             .isInstanceOfSatisfying(
                 RpcService.Immediate.class,
                 response -> assertThat(response.reply().remaining()).isBetween(20, 64));

@@ -16,7 +16,6 @@ import io.sandstore.mount.internal.nfs.SystemMounts;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -147,23 +146,26 @@ public final class MountCommand implements Callable<Integer> {
     }
   }
 
-  private ClientConfig clientConfig() {
-    return ClientConfig.of(seeds.text())
-        .withTimeout(Duration.ofSeconds(timeoutSeconds))
-        .withBlocksInFlight(BLOCKS_IN_FLIGHT);
+  private SandstoreClient client(Host host, Optional<Kept> keeps) {
+    ClientConfig config =
+        ClientConfig.of(seeds.text())
+            .withTimeout(Duration.ofSeconds(timeoutSeconds))
+            .withBlocksInFlight(BLOCKS_IN_FLIGHT);
+    return keeps.isPresent()
+        ? SandstoreClient.continued(host, config, keeps.get().handover())
+        : new SandstoreClient(host, config);
   }
 
   private void serveNfs(Path point) throws IOException, InterruptedException {
+    Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
     try (CacheOptions.Opened disk = diskCache.open(host);
-        SandstoreClient client = new SandstoreClient(host, clientConfig());
-        FileChannel state = kept ? Kept.openState() : null) {
+        SandstoreClient client = client(host, keeps)) {
       disk.cache().ifPresent(client::useDiskCache);
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<NfsMount> mounted = new CompletableFuture<>();
       Runtime.getRuntime().addShutdownHook(new Thread(() -> endNfs(mounted, disk), "end"));
-      try (NfsMount mount =
-          NfsMount.start(host, client, point, readOnly, Optional.ofNullable(state))) {
+      try (NfsMount mount = NfsMount.start(host, client, point, readOnly, keeps.map(Kept::nfs))) {
         mounted.complete(mount);
         Doors.show(client, "mount", point, () -> 1);
         mount.awaitUnmount();
@@ -187,15 +189,11 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   private void serve(MountPoint point) throws IOException, InterruptedException {
-    ClientConfig config = clientConfig();
     FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
     try (CacheOptions.Opened disk = diskCache.open(host);
-        SandstoreClient client =
-            keeps.isPresent()
-                ? SandstoreClient.continued(host, config, keeps.get().handover())
-                : new SandstoreClient(host, config)) {
+        SandstoreClient client = client(host, keeps)) {
       disk.cache().ifPresent(client::useDiskCache);
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<FuseMount> mounted = new CompletableFuture<>();
@@ -241,8 +239,7 @@ public final class MountCommand implements Callable<Integer> {
             : Path.of(log).toAbsolutePath();
     List<String> server = command(point.directory());
     ProcessBuilder keeper =
-        new ProcessBuilder(
-                nfs ? Kept.keeperWithoutDevice(server, NfsMount.STATE_BYTES) : Kept.keeper(server))
+        new ProcessBuilder(nfs ? Kept.keeperWithoutDevice(server) : Kept.keeper(server))
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()));
     seeds

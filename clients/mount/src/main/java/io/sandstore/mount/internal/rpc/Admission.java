@@ -1,0 +1,54 @@
+package io.sandstore.mount.internal.rpc;
+
+import io.sandstore.host.LogLimit;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Selects the one connection that is served. A kernel uses one at a time, so a second connection
+ * with valid credentials has copied them. Thread-safe.
+ */
+final class Admission {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Admission.class);
+
+  private final IntPredicate allowsPort;
+  private final AtomicReference<@Nullable Socket> admitted = new AtomicReference<>();
+  private final LogLimit warnings = new LogLimit(Duration.ofSeconds(10), System::nanoTime);
+
+  Admission(IntPredicate allowsPort) {
+    this.allowsPort = allowsPort;
+  }
+
+  /** Returns true if a socket is the admitted one, or has now become that. */
+  boolean admit(Socket socket) {
+    if (isAdmitted(socket)) {
+      return true;
+    }
+    int port = socket.getPort();
+    if (!isTaken() && allowsPort.test(port) && admitted.compareAndSet(null, socket)) {
+      return true;
+    }
+    String reason = isTaken() ? "another one is open" : "it cannot be the kernel's";
+    warnings.say(more -> LOG.warn("closed a connection from port {}: {}{}", port, reason, more));
+    return false;
+  }
+
+  boolean isAdmitted(Socket socket) {
+    return socket.equals(admitted.get());
+  }
+
+  boolean isTaken() {
+    return admitted.get() != null;
+  }
+
+  /** Lets another connection follow, if this was the admitted one. */
+  void release(Socket socket) {
+    admitted.compareAndSet(socket, null);
+  }
+}
