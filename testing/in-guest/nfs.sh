@@ -1,21 +1,9 @@
 #!/usr/bin/env bash
-# The body of the suite nfs. It runs as root in the guest of testing/guest.sh, whose disk is at /mnt.
-set -euo pipefail
-export AWS_EC2_METADATA_DISABLED=true GIT_CONFIG_NOSYSTEM=1
-export SANDSTORE_SEEDS=127.0.0.1:9071,127.0.0.1:9072,127.0.0.1:9073
-cluster=/mnt/cluster point=/mnt/nfs
-export SANDSTORE_CERTS=$cluster/certs/client
+# nfs.sh PROFILE [STEP...]: the body of the suite nfs; the steps are functions below.
+# shellcheck disable=SC2317,SC2329 # the steps are called by name
+. testing/in-guest/nfs-lib.sh
+export GIT_CONFIG_NOSYSTEM=1 JAVA_TOOL_OPTIONS="$JAVA_TOOL_OPTIONS -XX:TieredStopAtLevel=1"
 
-step() { echo "nfs: $1, at $SECONDS s"; }
-fail() { echo "nfs: $1" >&2 && exit 1; }
-start() {
-  supervisor=$(bin/sandstore mount --nfs --timeout 300 --log /mnt/mount.log $point | sed -E 's/.* process ([0-9]+),.*/\1/')
-}
-drop_caches() { sync && echo 3 >/proc/sys/vm/drop_caches; }
-signal_nodes() {
-  local file
-  for file in "$cluster"/*/pid; do kill "-$1" "$(cut -d ' ' -f 1 "$file")"; done
-}
 # completed PROCEDURE: prints how many calls of it the kernel has completed on this mount.
 completed() { awk -v name="$1:" '$1 == name { print $2 }' /proc/self/mountstats; }
 
@@ -61,13 +49,13 @@ large_directory() {
   [ ! -e $point/many ] || fail "rm -r left the directory"
 }
 
-# The nodes are stopped, so the acknowledged writes exist only in the server when it is killed.
+# The node is stopped, so the acknowledged writes exist only in the server when it is killed.
 kill_before_commit() {
   local writes commits writer deadline=$((SECONDS + 120))
   dd if=/dev/urandom of=/mnt/data bs=1M count=3 status=none
   writes=$(completed WRITE) commits=$(completed COMMIT)
-  # One process opens and writes, because a stat in between would wait for the nodes.
-  # shellcheck disable=SC2016,SC2046 # Perl's variables; the process IDs are words
+  # One process opens and writes, because a stat in between would wait for the node.
+  # shellcheck disable=SC2016 # Perl's variables
   perl -MIO::Handle -e '
     my $target = shift;
     read STDIN, my $data, 3 << 20;
@@ -75,7 +63,7 @@ kill_before_commit() {
     kill STOP => @ARGV;
     syswrite($file, $data) == length $data or die "write: $!";
     $file->sync or die "fsync: $!";
-  ' $point/killed $(cut -d ' ' -f 1 "$cluster"/*/pid) </mnt/data &
+  ' $point/killed "$node" </mnt/data &
   writer=$!
   until [ "$(completed WRITE)" -ge $((writes + 3)) ]; do
     [ $SECONDS -lt $deadline ] || fail "the server did not acknowledge the writes"
@@ -84,7 +72,7 @@ kill_before_commit() {
   [ "$(completed COMMIT)" = "$commits" ] || fail "a COMMIT completed without the cluster"
   writes=$(completed WRITE)
   kill -KILL "$(pgrep -P "$supervisor" java)"
-  signal_nodes CONT
+  kill -CONT "$node"
   wait $writer
   [ "$(completed WRITE)" -ge $((writes + 3)) ] || fail "the kernel did not send the lost writes again"
   bin/sandstore cat /killed | cmp - /mnt/data
@@ -101,11 +89,25 @@ other_user() {
   ! mount -i -t nfs -o "vers=3,proto=tcp,mountproto=tcp,addr=127.0.0.1,port=$port,mountport=$port,nolock" \
     "$source" /mnt/second 2>/mnt/second.log || fail "the export path worked twice"
   grep -Eqi 'denied|cannot mount' /mnt/second.log || fail "the second mount failed otherwise: $(cat /mnt/second.log)"
+  # The kernel gives the root's handle to any user. A GETATTR with it, in root's name, must get no reply.
+  # shellcheck disable=SC2016 # Perl's variables
+  setpriv --reuid 1234 --regid 1234 --clear-groups perl -MIO::Socket::INET -e '
+    my ($point, $port) = @ARGV;
+    my ($buffer, $mount) = (pack("L x132", 128), pack("x4"));
+    syscall(303, -100, $point, $buffer, $mount, 0) == 0 or die "name_to_handle_at: $!";
+    my $handle = unpack "x20 S/a", $buffer;
+    my $call = pack "N15 N/a", 1, 0, 2, 100003, 3, 1, 1, 20, (0) x 7, $handle;
+    my $socket = IO::Socket::INET->new("127.0.0.1:$port") or die "connect: $!";
+    print $socket pack("N", 1 << 31 | length $call), $call;
+    read $socket, my $reply, 4 and die "the server replied";
+  ' $point "$port" || fail "a copied handle was not rejected"
+  [ "$(cat $point/file)" = private ] || fail "the mount no longer works"
 }
 
 unmounting() {
   local deadline=$((SECONDS + 60))
-  exec 5<$point/file
+  echo text >$point/open
+  exec 5<$point/open
   ! bin/sandstore umount $point 5<&- 2>/dev/null || fail "a busy mount was unmounted"
   exec 5<&-
   bin/sandstore umount $point
@@ -113,28 +115,24 @@ unmounting() {
     [ $SECONDS -lt $deadline ] || fail "the server outlived its mount"
     sleep 1
   done
+  start_mount
+  kill -TERM "$supervisor"
+  while grep -q " $point " /proc/self/mounts; do
+    [ $SECONDS -lt $((deadline + 120)) ] || fail "SIGTERM did not unmount"
+    sleep 1
+  done
+  start_mount
 }
 
-trap '[ $? = 0 ] || cat /mnt/mount.log >&2' EXIT
-modprobe nfsv3
-mkdir $point
-bin/sandstore cluster up --dir $cluster --profile "${1:-raft}"
-start
-step "the file exerciser"
-exerciser
-step "git"
-git_repository
-step "SQLite"
-sqlite_writers
-step "rm -r of 10,000 files"
-large_directory
-step "a kill between WRITE and COMMIT"
-kill_before_commit
-step "another user"
-other_user
-step "unmounting"
-unmounting
-step "bin/check-mount"
-bin/check-mount
-bin/sandstore cluster down --dir $cluster
+check_mount() { bin/check-mount; }
+
+start_node "$1"
+step "mounting"
+shift
+[ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_before_commit other_user unmounting check_mount
+start_mount
+for name in "$@"; do
+  step "$name"
+  "$name"
+done
 step "passed"
