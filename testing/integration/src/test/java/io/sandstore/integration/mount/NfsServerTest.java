@@ -2,7 +2,6 @@ package io.sandstore.integration.mount;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Test;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.mount.internal.nfs.MountSecret;
@@ -18,10 +17,9 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** The NFS server on a real socket, with real nodes. */
 @Timeout(value = 300, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
