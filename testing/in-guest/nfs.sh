@@ -44,7 +44,9 @@ large_directory() {
   mkdir /mnt/many
   (cd /mnt/many && seq -f 'file-%05g' 10000 | xargs touch)
   bin/sandstore put -q /mnt/many /many
+  step "listing"
   [ "$(find $point/many -type f | sort -u | wc -l)" = 10000 ] || fail "the listing is not complete"
+  step "removing"
   rm -r $point/many
   [ ! -e $point/many ] || fail "rm -r left the directory"
 }
