@@ -18,6 +18,9 @@ public interface Telemetry {
   @Deprecated(since = "0.2.0")
   record Load(double operationsPerSecond, double p50Millis, double p99Millis) {}
 
+  /** The bytes that this process has transferred over all connections since it started. */
+  record Traffic(long sentBytes, long receivedBytes) {}
+
   /** A change of state, as it was logged. */
   record Event(long timeMs, String text) {}
 
@@ -73,6 +76,10 @@ public interface Telemetry {
 
   /** Something was dropped or refused because a queue was full. */
   default void rejected(String queue) {}
+
+  default Traffic traffic() {
+    return new Traffic(0, 0);
+  }
 
   default Rates rates() {
     Load load = load();

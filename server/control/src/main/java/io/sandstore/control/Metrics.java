@@ -269,6 +269,11 @@ public final class Metrics implements Telemetry {
   }
 
   @Override
+  public Traffic traffic() {
+    return new Traffic(sentBytes.getLongValue(), receivedBytes.getLongValue());
+  }
+
+  @Override
   public synchronized Rates rates() {
     long now = System.nanoTime();
     if (now - windowBegan > WINDOW_NANOS) {

@@ -115,6 +115,10 @@ public final class StatusReport {
         .setOperationsPerSecond(rates.operationsPerSecond())
         .setP50Ms(rates.p50Millis())
         .setP99Ms(rates.p99Millis());
+    Telemetry.Traffic traffic = host.telemetry().traffic();
+    status
+        .setNetworkSentBytes(traffic.sentBytes())
+        .setNetworkReceivedBytes(traffic.receivedBytes());
     for (Telemetry.Event event : host.telemetry().events()) {
       status.addEventsBuilder().setTimeMs(event.timeMs()).setText(event.text());
     }
