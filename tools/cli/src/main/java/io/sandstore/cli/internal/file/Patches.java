@@ -13,28 +13,46 @@ import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.util.Optional;
 
 /** Prints the contents that differ between two directories, for {@code diff --patch}. */
-final class Patches {
+public final class Patches {
   static final int FILE_BYTES_MAX = 1 << 20;
 
   private final SandstoreClient client;
   private final String before;
   private final String now;
+  private final PrintStream out;
 
   /** A patch must be exact to apply, but a terminal must not interpret it. */
-  private final boolean escapes = StandardOutput.mayBeTerminal();
+  private final boolean escapes;
 
   private long omitted;
 
   Patches(SandstoreClient client, String before, String now) {
+    this(client, before, now, System.out, StandardOutput.mayBeTerminal());
+  }
+
+  private Patches(
+      SandstoreClient client, String before, String now, PrintStream out, boolean escapes) {
     this.client = client;
     this.before = before;
     this.now = now;
+    this.out = out;
+    this.escapes = escapes;
+  }
+
+  /** Returns the patch of one entry, or a line that explains why it has none. Not escaped. */
+  public static String text(SandstoreClient client, String before, String now, TreeDiff.Entry entry)
+      throws IOException {
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
+    new Patches(client, before, now, new PrintStream(text, true, UTF_8), false).print(entry);
+    return text.toString(UTF_8);
   }
 
   void print(TreeDiff.Entry entry) throws IOException {
@@ -66,7 +84,7 @@ final class Patches {
   }
 
   private void omit(String line) {
-    System.out.println(line);
+    out.println(line);
     omitted++;
   }
 
@@ -80,7 +98,7 @@ final class Patches {
   private void printLink(String side, String name, String path, Optional<FileStat> stat)
       throws IOException {
     if (stat.filter(FileStat::isSymlink).isPresent()) {
-      System.out.println(side + " link " + name + " -> " + Escapes.value(client.readlink(path)));
+      out.println(side + " link " + name + " -> " + Escapes.value(client.readlink(path)));
     }
   }
 
@@ -108,7 +126,7 @@ final class Patches {
             oldText.get(),
             newFile.map(_ -> "b/" + path),
             newText.get());
-    System.out.writeBytes((escapes ? Escapes.text(patch) : patch).getBytes(UTF_8));
+    out.writeBytes((escapes ? Escapes.text(patch) : patch).getBytes(UTF_8));
   }
 
   /** Reads at most one byte more than the limit. */

@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
@@ -11,26 +11,63 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.time.temporal.ChronoUnit;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /**
- * Copies files and directories out of a snapshot with the caller's rights, and prints their new
+ * Copies files and directories out of a snapshot with the caller's rights, and reports their new
  * paths. A regular file or a directory appears atomically, and only if its name is free. A
  * directory with unreadable contents is instead filled entry by entry, and those are skipped.
  */
-final class Restoration {
+public final class Restoration {
   private static final int SET_IDS = 06000;
 
   private final SandstoreClient client;
+  private final Consumer<String> restored;
+  private final Consumer<String> notes;
   private final Set<String> skipped = new HashSet<>();
 
-  Restoration(SandstoreClient client) {
+  /**
+   * @param restored gets the path of each copy
+   * @param notes gets a sentence, not escaped, about each thing that was kept or skipped
+   */
+  public Restoration(SandstoreClient client, Consumer<String> restored, Consumer<String> notes) {
     this.client = client;
+    this.restored = restored;
+    this.notes = notes;
+  }
+
+  /**
+   * Brings a version back without replacing anything. An existing directory gets its missing
+   * entries, and an existing file gets the version next to it.
+   */
+  public void restore(Version version, String live) throws IOException {
+    Optional<FileStat> present =
+        Attempts.get(() -> client.lstat(live), Errno.ENOENT, Errno.ENOTDIR);
+    if (present.isEmpty()) {
+      createParents(version.path(), live);
+      copy(version.path(), live);
+    } else if (present.get().isDirectory() && version.stat().isDirectory()) {
+      long kept = copyMissing(version.path(), live);
+      if (kept > 0) {
+        notes.accept(
+            "kept %d existing file(s) with other contents: undelete each by its own path"
+                .formatted(kept));
+      }
+    } else {
+      String time = version.time().truncatedTo(ChronoUnit.SECONDS).toString();
+      String beside = live + ".undeleted-" + time.replace("-", "").replace(":", "");
+      copy(version.path(), beside);
+      notes.accept(
+          "%s exists and was kept; to replace it: sandstore mv %s %s"
+              .formatted(live, Text.shellWord(beside), Text.shellWord(live)));
+    }
   }
 
   /**
@@ -50,7 +87,7 @@ final class Restoration {
         keepOwner(stat, change -> client.lsetattr(target, change));
       }
     }
-    System.out.println(Escapes.value(target));
+    restored.accept(target);
   }
 
   private void copyDirectory(String source, FileStat stat, String target) throws IOException {
@@ -110,7 +147,7 @@ final class Restoration {
   }
 
   /** Creates the target's missing parents, no more open to others than they were. */
-  void createParents(String source, String target) throws IOException {
+  private void createParents(String source, String target) throws IOException {
     String parent = Version.parent(target);
     if (ClusterFiles.find(client, parent, true).isEmpty()) {
       createParents(Version.parent(source), parent);
@@ -126,7 +163,7 @@ final class Restoration {
    *
    * @return the number of paths that exist in both with different contents
    */
-  long copyMissing(String source, String target) throws IOException {
+  private long copyMissing(String source, String target) throws IOException {
     MissingEntries entries = new MissingEntries(client, this::copyOrSkip, this::skip);
     entries.search(source, target);
     return entries.different();
@@ -143,14 +180,14 @@ final class Restoration {
 
   private void skip(String target) {
     if (skipped.add(target)) {
-      Output.error(Escapes.value("skipped " + target + ": permission denied"));
+      notes.accept("skipped " + target + ": permission denied");
     }
   }
 
   /**
    * @throws PosixException EACCES if anything was skipped
    */
-  void requireComplete() throws PosixException {
+  public void requireComplete() throws PosixException {
     if (!skipped.isEmpty()) {
       throw new PosixException(
           Errno.EACCES,

@@ -12,7 +12,6 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneId;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -65,8 +64,14 @@ public final class UndeleteCommand extends FileCommand {
     index = index < 0 ? versions.size() - 1 : index;
     Version version = versions.get(index);
     note("restoring from " + version.path() + " of " + version.time());
-    Restoration restoration = new Restoration(client);
-    restore(restoration, version, live, present);
+    Restoration restoration =
+        new Restoration(
+            client, copy -> System.out.println(Escapes.value(copy)), UndeleteCommand::note);
+    if (to == null) {
+      restoration.restore(version, live);
+    } else {
+      restoration.copy(version.path(), absolute(to));
+    }
     pointToOlder(client, versions.subList(0, index), version, live);
     restoration.requireComplete();
   }
@@ -99,31 +104,6 @@ public final class UndeleteCommand extends FileCommand {
     return !new MissingEntries(client, (_, _) -> false, _ -> {}).search(version.path(), live);
   }
 
-  private void restore(
-      Restoration restoration, Version version, String live, Optional<FileStat> present)
-      throws IOException {
-    if (to != null) {
-      restoration.copy(version.path(), absolute(to));
-    } else if (present.isEmpty()) {
-      restoration.createParents(version.path(), live);
-      restoration.copy(version.path(), live);
-    } else if (present.get().isDirectory() && version.stat().isDirectory()) {
-      long kept = restoration.copyMissing(version.path(), live);
-      if (kept > 0) {
-        note(
-            "kept %d existing file(s) with other contents: undelete each by its own path"
-                .formatted(kept));
-      }
-    } else {
-      String time = version.time().truncatedTo(ChronoUnit.SECONDS).toString();
-      String beside = live + ".undeleted-" + time.replace("-", "").replace(":", "");
-      restoration.copy(version.path(), beside);
-      note(
-          "%s exists and was kept; to replace it: sandstore mv %s %s"
-              .formatted(live, Text.shellWord(beside), Text.shellWord(live)));
-    }
-  }
-
   /** A snapshot can be from the middle of a deletion, or from between a truncation and one. */
   private static void pointToOlder(
       SandstoreClient client, List<Version> older, Version restored, String live)
@@ -131,7 +111,7 @@ public final class UndeleteCommand extends FileCommand {
     for (Version version : older.reversed()) {
       boolean hasMore;
       if (restored.stat().isDirectory()) {
-        HistoryCommand.Changes changes = HistoryCommand.Changes.between(client, version, restored);
+        FileHistory.Changes changes = FileHistory.Changes.between(client, version, restored);
         if (changes.isEmpty()) {
           continue;
         }

@@ -20,7 +20,7 @@ import java.util.Optional;
  * @param time when the snapshot was taken
  * @param path where it can be read
  */
-record Version(Instant time, String path, FileStat stat) {
+public record Version(Instant time, String path, FileStat stat) {
   private static final int SYMLINKS_MAX = 40;
   private static final Errno[] UNREACHABLE = {
     Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES, Errno.ESTALE, Errno.ELOOP
@@ -30,7 +30,7 @@ record Version(Instant time, String path, FileStat stat) {
    * Looks a path up in its own snapshots and those of its ancestors, as far as the caller may read
    * them. Returns the versions oldest first.
    */
-  static List<Version> all(SandstoreClient client, String given) throws IOException {
+  public static List<Version> all(SandstoreClient client, String given) throws IOException {
     String path = withRealParent(client, given);
     long live = find(client, path).map(FileStat::inode).orElse(0L);
     List<Version> versions = new ArrayList<>();

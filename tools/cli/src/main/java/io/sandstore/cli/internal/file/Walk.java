@@ -15,20 +15,72 @@ import java.util.Optional;
 /**
  * Goes through trees of the cluster, of any depth, in the order of names; links are not followed.
  */
-final class Walk {
+public final class Walk {
 
   /**
    * @param path for people: it may be longer than the cluster takes
    * @param name by which it is reached from {@code parent}
    * @param depth 0 for what was named
    */
-  record Found(String path, SandDirectory parent, String name, FileStat stat, int depth) {}
+  public record Found(String path, SandDirectory parent, String name, FileStat stat, int depth) {}
 
   interface Visitor {
     void visit(Found found) throws IOException;
   }
 
+  /** How {@link #explore} continues after an entry. */
+  public enum Step {
+    /** With the entry's contents, if it is a directory. */
+    ENTER,
+    SKIP,
+    STOP
+  }
+
+  /** A visitor that steers the walk. */
+  public interface Explorer {
+    Step visit(Found found) throws IOException;
+  }
+
+  /**
+   * How {@link #explore} ended.
+   *
+   * @param unreadable the number of directories that the caller may not list
+   */
+  public record Coverage(boolean stopped, int unreadable) {}
+
   private Walk() {}
+
+  /** Visits what is below a directory, parents first, and skips unreadable subdirectories. */
+  public static Coverage explore(SandstoreClient client, String path, Explorer explorer)
+      throws IOException {
+    SandDirectory top = client.openDirectory(path);
+    ArrayDeque<Level> levels = new ArrayDeque<>();
+    levels.push(Level.inside(client, new Found(path, top, path, top.stat(""), 0)));
+    int unreadable = 0;
+    while (!levels.isEmpty()) {
+      Optional<Found> next = Optional.empty();
+      try {
+        next = levels.getFirst().next();
+      } catch (PosixException e) {
+        if (e.errno() != Errno.EACCES || levels.size() == 1) {
+          throw e;
+        }
+        unreadable++;
+      }
+      if (next.isEmpty()) {
+        levels.pop();
+        continue;
+      }
+      Step step = explorer.visit(next.get());
+      if (step == Step.STOP) {
+        return new Coverage(true, unreadable);
+      }
+      if (step == Step.ENTER && next.get().stat.isDirectory()) {
+        levels.push(Level.inside(client, next.get()));
+      }
+    }
+    return new Coverage(false, unreadable);
+  }
 
   /**
    * Visits a path and what is below it.
@@ -68,6 +120,11 @@ final class Walk {
   /** An entry on the way down, and the position in it if it is entered. */
   private record Level(
       Found found, SandDirectory directory, DirectoryCursor entries, boolean enter) {
+    static Level inside(SandstoreClient client, Found found) {
+      SandDirectory directory = client.directory(found.stat.inode());
+      return new Level(found, directory, new DirectoryCursor(directory::readdir), true);
+    }
+
     Optional<Found> next() throws IOException {
       try {
         return enter ? Optional.ofNullable(entries.next()).map(this::child) : Optional.empty();
