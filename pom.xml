@@ -20,6 +20,7 @@
     <module>server/rocksdb</module>
     <module>server/profiles</module>
     <module>server/node</module>
+    <module>server/web</module>
     <module>server/control</module>
     <module>clients/client</module>
     <module>clients/mount</module>

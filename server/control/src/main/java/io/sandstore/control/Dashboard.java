@@ -2,18 +2,16 @@ package io.sandstore.control;
 
 import com.sun.net.httpserver.HttpExchange;
 import io.sandstore.config.NodeConfig;
-import io.sandstore.host.internal.Digests;
 import io.sandstore.node.Node;
+import io.sandstore.web.WebAssets;
 import io.sandstore.wire.ClusterStatus;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
 
 /** A page that shows the cluster as this node sees it, live by server-sent events. */
@@ -27,34 +25,31 @@ final class Dashboard {
   private final Map<String, String> settings;
   private final HttpLogin login;
   private final Semaphore watchers = new Semaphore(WATCHERS_MAX);
-  private final byte[] page;
-  private final String policy;
 
-  Dashboard(Node node, NodeConfig config, Map<String, String> settings, HttpLogin login)
-      throws IOException {
+  Dashboard(Node node, NodeConfig config, Map<String, String> settings, HttpLogin login) {
     this.settings = settings;
     this.login = login;
     this.node = node;
     this.config = config;
-    try (InputStream in = Dashboard.class.getResourceAsStream("ui.html")) {
-      page = Objects.requireNonNull(in, "ui.html is missing").readAllBytes();
-    }
-    policy =
-        "default-src 'none'; style-src %s; script-src %s; ".formatted(own("style"), own("script"))
-            + "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
-            + "frame-ancestors 'none'";
   }
 
-  /** Names the page's one element of a kind by its digest: a browser heeds no other. */
-  private String own(String tag) {
-    String content = new String(page, StandardCharsets.UTF_8).split("</?" + tag + ">", -1)[1];
-    return "'sha256-" + Base64.getEncoder().encodeToString(Digests.sha256(content)) + "'";
-  }
-
-  /** The page; it needs nothing else from anywhere. */
+  /** Serves the page, which loads nothing but {@link #asset assets} and {@link #events}. */
   void page(HttpExchange exchange) throws IOException {
-    exchange.getResponseHeaders().set("Content-Security-Policy", policy);
-    HttpEndpoint.answer(exchange, 200, "text/html; charset=utf-8", page);
+    send(exchange, WebAssets.dashboard());
+  }
+
+  void asset(HttpExchange exchange) throws IOException {
+    Optional<WebAssets.Asset> asset = WebAssets.find(exchange.getRequestURI().getPath());
+    if (asset.isPresent()) {
+      send(exchange, asset.get());
+    } else {
+      HttpEndpoint.text(exchange, 404, "no such page\n");
+    }
+  }
+
+  private static void send(HttpExchange exchange, WebAssets.Asset asset) throws IOException {
+    exchange.getResponseHeaders().set("Content-Security-Policy", WebAssets.POLICY);
+    HttpEndpoint.answer(exchange, 200, asset.type(), asset.text().getBytes(StandardCharsets.UTF_8));
   }
 
   /** The status of all nodes, again and again until the reader goes. */
@@ -88,9 +83,7 @@ final class Dashboard {
     Map<String, Object> message = new LinkedHashMap<>();
     message.put("from", config.name());
     message.put("time_ms", System.currentTimeMillis());
-    message.put("nodes", StatusJson.nodes(all));
-    message.put("bytes_to_move", new MemberView(all).bytesToMove());
-    message.put("health", StatusJson.health(all));
+    message.putAll(StatusJson.overview(all));
     message.put("configuration", NodeConfig.values(settings));
     return message;
   }

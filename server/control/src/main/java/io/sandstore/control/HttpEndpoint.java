@@ -14,6 +14,7 @@ import io.sandstore.node.Audit;
 import io.sandstore.node.Node;
 import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.web.WebAssets;
 import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -98,6 +100,7 @@ final class HttpEndpoint implements Closeable {
         });
     serve("/ui", dashboard::page);
     serve("/ui/events", dashboard::events);
+    serve(WebAssets.PREFIX, _ -> true, dashboard::asset);
     serve("/log-level", exchange -> logLevel(exchange, login.caller(exchange)));
     serve("/", HttpEndpoint::home);
     server.setExecutor(NoReverseLookups.in(threads));
@@ -122,12 +125,17 @@ final class HttpEndpoint implements Closeable {
   }
 
   private void serve(String path, Page page) {
+    serve(path, path::equals, page);
+  }
+
+  /** Serves those of the paths with a prefix that exist. */
+  private void serve(String prefix, Predicate<String> exists, Page page) {
     server.createContext(
-        path,
+        prefix,
         exchange -> {
           try (exchange) {
             HEADERS.forEach(exchange.getResponseHeaders()::set);
-            if (!exchange.getRequestURI().getPath().equals(path)) {
+            if (!exists.test(exchange.getRequestURI().getPath())) {
               text(exchange, 404, "no such page\n");
             } else {
               answerOrRefuse(page, exchange);

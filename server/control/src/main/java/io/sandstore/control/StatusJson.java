@@ -34,6 +34,15 @@ public final class StatusJson {
     return JSON.writer(SerializationFeature.INDENT_OUTPUT).writeValueAsString(nodes);
   }
 
+  /** Returns the fields that the overview of the dashboard and the console shows. */
+  public static Map<String, Object> overview(ClusterStatus all) {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("nodes", nodes(all));
+    fields.put("bytes_to_move", new MemberView(all).bytesToMove());
+    fields.put("health", health(all));
+    return fields;
+  }
+
   static Map<String, Object> health(ClusterStatus all) {
     Health health = Health.of(all);
     Map<String, Object> fields = new LinkedHashMap<>();

@@ -161,6 +161,8 @@ class NodeServicesTest {
       assertThat(node.get("/readyz/x").statusCode()).isEqualTo(404);
       assertThat(node.get("/").headers().firstValue("Location")).contains("/ui");
       assertThat(node.get("/ui").body()).contains("<title>Sand Store</title>");
+      assertThat(node.get("/ui/assets/dashboard/main.js").statusCode()).isEqualTo(200);
+      assertThat(node.get("/ui/assets/dashboard/none.js").statusCode()).isEqualTo(404);
     }
   }
 

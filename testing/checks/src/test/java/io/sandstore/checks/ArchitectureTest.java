@@ -74,6 +74,7 @@ class ArchitectureTest {
           "server/blocks",
           "server/control",
           "server/node",
+          "server/web/src",
           "testing",
           "tools",
           "Dockerfile",

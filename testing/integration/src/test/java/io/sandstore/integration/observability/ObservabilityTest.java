@@ -229,15 +229,9 @@ class ObservabilityTest {
       TestCluster.await(() -> state(browser).contains("3 of 3 nodes are ready"));
       assertThat(conditions(browser)).contains("warning: INSECURE", "sandstore certs create");
       gateway.showAsDoor("s3", "<b>there</b>:9000", () -> 7);
-      TestCluster.await(
-          () ->
-              browser
-                  .evaluate("$('doors').textContent")
-                  .asText()
-                  .contains("clients: 7<b>there</b>"));
+      TestCluster.await(() -> text(browser, "doors").contains("clients: 7<b>there</b>"));
       writer.awaitMore(50);
-      TestCluster.await(
-          () -> browser.evaluate("+document.getElementById('ops').textContent").asInt() > 0);
+      TestCluster.await(() -> text(browser, "ops").matches("[1-9].*"));
       browser.screenshot(SCREENSHOTS.resolve("healthy-light.png"));
 
       cluster.nodes.kill(primary);
@@ -276,10 +270,14 @@ class ObservabilityTest {
   }
 
   private static String conditions(Browser browser) throws Exception {
-    return browser.evaluate("$('conditions').textContent").asText();
+    return text(browser, "conditions");
   }
 
   private static String state(Browser browser) throws Exception {
-    return browser.evaluate("document.getElementById('state').textContent").asText();
+    return text(browser, "state");
+  }
+
+  private static String text(Browser browser, String id) throws Exception {
+    return browser.evaluate("document.getElementById('" + id + "')?.textContent ?? ''").asText();
   }
 }

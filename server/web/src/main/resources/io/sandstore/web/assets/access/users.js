@@ -1,0 +1,79 @@
+import { h } from "preact";
+import { hasCode, post } from "../console/api.js";
+import { ask } from "../console/dialog.js";
+import { loaded, useQuery } from "../console/load.js";
+import { pageHeader } from "../console/parts.js";
+import { visible } from "../lib/format.js";
+import { absolute } from "../lib/paths.js";
+import { div } from "../lib/tags.js";
+import { action, badge, dataTable, iconAction, notice, panel } from "../lib/widgets.js";
+import { Keys } from "./keys.js";
+
+/** @import { User } from "../console/types.js" */
+
+export function UsersPage() {
+  const users = useQuery("users/list");
+  return div(
+    pageHeader("Users and keys"),
+    hasCode(users.error, "EACCES", "EPERM")
+      ? notice("plain", "Only an admin can see users and keys.")
+      : loaded(users, (rows) => [
+          panel("Users", action("New user", create), userTable(rows)),
+          h(Keys, { users: rows.map((user) => user.name) }),
+        ]),
+  );
+}
+
+/** @param {User[]} rows */
+function userTable(rows) {
+  return dataTable({
+    rows,
+    key: (user) => user.name,
+    empty: "No users.",
+    columns: [
+      { title: "Name", cell: (user) => user.name },
+      { title: "Role", cell: (user) => badge(user.role) },
+      { title: "User ID", kind: "number", cell: (user) => user.uid },
+      { title: "Groups", kind: "minor", cell: (user) => user.groups.join(", ") },
+      { title: "Confined to", kind: "wide", cell: (user) => visible(user.trees.join(", ")) },
+      {
+        title: "Actions",
+        kind: "actions",
+        cell: (user) => iconAction("trash", `Revoke ${user.name}`, () => revoke(user)),
+      },
+    ],
+  });
+}
+
+function create() {
+  return ask({
+    title: "New user",
+    verb: "Create",
+    fields: [
+      { name: "name", title: "Name" },
+      { name: "role", title: "Role", choices: ["user", "reader", "operator", "admin"] },
+      { name: "tree", title: "Confine to a directory", hint: "optional", optional: true },
+    ],
+    run: (value) =>
+      post("users/create", {
+        name: value("name"),
+        role: value("role"),
+        tree: value("tree") && absolute(value("tree")),
+      }),
+  });
+}
+
+/** @param {User} user */
+function revoke({ name, role }) {
+  const keepsCertificate = role === "admin" || role === "operator";
+  return ask({
+    title: `Revoke the user ${name}?`,
+    body: [
+      "Its tokens and keys are revoked too. Its files stay. ",
+      keepsCertificate && "Its certificate stays valid until you run 'sandstore certs revoke'.",
+    ],
+    verb: "Revoke",
+    destructive: true,
+    run: () => post("users/revoke", { name }),
+  });
+}

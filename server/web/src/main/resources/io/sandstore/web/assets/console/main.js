@@ -1,0 +1,28 @@
+// The page of `sandstore ui`.
+
+import { h, render } from "preact";
+import { errorText } from "../lib/format.js";
+import { div, h1, p } from "../lib/tags.js";
+import { brand } from "../lib/widgets.js";
+import { get } from "./api.js";
+import { installShortcuts } from "./keyboard.js";
+import { adoptToken, cluster } from "./session.js";
+import { Shell } from "./shell.js";
+import { applyTheme } from "./theme.js";
+
+const root = /** @type {HTMLElement} */ (document.getElementById("app"));
+
+async function signIn() {
+  try {
+    cluster.name = (await get("cluster")).name;
+    render(h(Shell, {}), root);
+  } catch (failure) {
+    render(div({ class: "card login" }, brand(), h1("Not signed in"), p(errorText(failure))), root);
+  }
+}
+
+applyTheme();
+installShortcuts();
+adoptToken();
+signIn();
+addEventListener("hashchange", () => adoptToken() && location.reload());

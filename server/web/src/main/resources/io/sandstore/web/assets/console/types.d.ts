@@ -1,0 +1,145 @@
+// The JSON of the routes in io.sandstore.cli.internal.console. Times are milliseconds since 1970.
+
+import type { Status } from "../overview/types.js";
+
+export type Params = Record<string, string | number | boolean | undefined>;
+
+/** The result of each GET route. */
+export interface Queries {
+  cluster: { name: string };
+  status: Status;
+  "files/stat": FileInfo;
+  "files/list": Page<FileInfo>;
+  "files/search": { entries: FileInfo[]; scan: Scan };
+  "files/shard": { members: ShardMember[]; next: number };
+  "space/capacity": { availableBytes: number; fileBytes: number; files: number; snapshotBytes: number };
+  "space/usage": { bytes: number; largest: Share[]; scan: Scan };
+  "quotas/list": Quota[];
+  "buckets/list": Page<FileInfo> & { root: string };
+  "users/list": User[];
+  "keys/list": Key[];
+  "snapshots/list": Snapshot[];
+  "history/versions": Version[];
+  "history/deleted": { entries: Version[]; complete: boolean };
+  "workspaces/list": { entries: Workspace[]; scan: Scan };
+  "workspaces/review": Review;
+  "workspaces/diff": Page<Difference>;
+  "workspaces/patch": { text: string };
+}
+
+/** The result of each POST route. */
+export interface Changes {
+  "files/download": { url: string };
+  "files/mkdir": unknown;
+  "files/rename": unknown;
+  "files/delete": unknown;
+  "quotas/set": unknown;
+  "buckets/create": unknown;
+  "buckets/delete": unknown;
+  "users/create": unknown;
+  "users/revoke": unknown;
+  "keys/create": { name: string; secret: string };
+  "keys/revoke": unknown;
+  "snapshots/create": unknown;
+  "snapshots/restore": unknown;
+  "snapshots/delete": unknown;
+  "history/undelete": { count: number; notes: string[] };
+  "workspaces/create": unknown;
+  "workspaces/promote": unknown;
+  "workspaces/discard": unknown;
+}
+
+/** A request of the page: pending while it has neither data nor an error. */
+export interface Load<Data> {
+  data?: Data;
+  error?: unknown;
+}
+
+export interface Page<Entry> {
+  entries: Entry[];
+  more: boolean;
+}
+
+export interface Scan {
+  entries: number;
+  complete: boolean;
+  unreadable: number;
+}
+
+export interface FileInfo {
+  path: string;
+  type: "FILE" | "DIRECTORY" | "SYMLINK" | "FIFO" | "SOCKET" | "CHARACTER_DEVICE" | "BLOCK_DEVICE";
+  size: number;
+  mode: number;
+  uid: number;
+  modified: number;
+}
+
+export interface ShardMember {
+  name: string;
+  offset: number;
+  size: number;
+}
+
+export interface Share {
+  file: FileInfo;
+  bytes: number;
+  entries: number;
+}
+
+export interface Quota {
+  /** Its inode; empty for the quota of a user. */
+  directory: string;
+  path: string;
+  uid: number;
+  bytes: number;
+  bytesMax: number;
+  files: number;
+  filesMax: number;
+}
+
+export interface User {
+  name: string;
+  role: string;
+  uid: number;
+  groups: string[];
+  trees: string[];
+}
+
+export interface Key {
+  name: string;
+  user: string;
+}
+
+export interface Snapshot {
+  name: string;
+  created: number;
+  expires: number;
+  heldBytes: number;
+  scheduled: boolean;
+}
+
+export interface Version {
+  path: string;
+  time: number;
+  file: FileInfo;
+  changes: string;
+}
+
+export interface Workspace {
+  path: string;
+  source: string;
+  created: number;
+}
+
+export interface Review {
+  source: string;
+  version: string;
+  sourceChanged: boolean;
+}
+
+export interface Difference {
+  kind: "ADDED" | "REMOVED" | "CHANGED" | "ATTRIBUTES";
+  file: FileInfo;
+  attributes: string[];
+}

@@ -1,0 +1,85 @@
+import { post } from "../console/api.js";
+import { ask } from "../console/dialog.js";
+import { loaded, useQuery } from "../console/load.js";
+import { href } from "../console/router.js";
+import { notify } from "../console/toasts.js";
+import { bytes, date, visible } from "../lib/format.js";
+import { snapshotPath } from "../lib/paths.js";
+import { a } from "../lib/tags.js";
+import { action, badge, dataTable, iconAction, panel } from "../lib/widgets.js";
+
+/** @import { Snapshot } from "../console/types.js" */
+
+/** @param {{ path: string }} props */
+export function Snapshots({ path }) {
+  /** @param {Snapshot} snapshot */
+  const link = ({ name, scheduled }) => [
+    a({ href: href("files", { path: snapshotPath(path, name) }) }, visible(name)),
+    scheduled && badge("scheduled"),
+  ];
+  /** @param {Snapshot} snapshot */
+  const rowActions = ({ name }) => [
+    action("Roll back", () => rollBack(path, name)),
+    iconAction("trash", `Delete ${visible(name)}`, () => remove(path, name)),
+  ];
+  return panel(
+    "Snapshots",
+    action("Take a snapshot", () => create(path), "accent"),
+    loaded(useQuery("snapshots/list", { path }), (rows) =>
+      dataTable({
+        rows,
+        key: (snapshot) => snapshot.name,
+        empty: "This directory has no snapshots of its own.",
+        columns: [
+          { title: "Name", kind: "wide", cell: link },
+          { title: "Taken", kind: "minor", cell: ({ created }) => date(created) },
+          { title: "Expires", kind: "minor", cell: ({ expires }) => (expires ? date(expires) : "never") },
+          { title: "Holds", kind: "number", cell: ({ heldBytes }) => bytes(heldBytes) },
+          { title: "Actions", kind: "actions", cell: rowActions },
+        ],
+      }),
+    ),
+  );
+}
+
+/** @param {string} path */
+function create(path) {
+  const now = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
+  return ask({
+    title: `Take a snapshot of ${path}`,
+    verb: "Create",
+    fields: [{ name: "name", title: "Name", value: now }],
+    run: (value) => post("snapshots/create", { path, name: value("name") }),
+  });
+}
+
+/**
+ * @param {string} path
+ * @param {string} name
+ */
+function rollBack(path, name) {
+  return ask({
+    title: `Roll ${path} back to ${name}?`,
+    body: "Everything that was created or changed in the directory since then is lost.",
+    verb: "Roll back",
+    destructive: true,
+    run: async () => {
+      await post("snapshots/restore", { path, name });
+      notify(`Rolled ${visible(path)} back to ${visible(name)}.`);
+    },
+  });
+}
+
+/**
+ * @param {string} path
+ * @param {string} name
+ */
+function remove(path, name) {
+  return ask({
+    title: `Delete the snapshot ${name} of ${path}?`,
+    body: "Versions that only this snapshot has are lost.",
+    verb: "Delete",
+    destructive: true,
+    run: () => post("snapshots/delete", { path, name }),
+  });
+}

@@ -1,0 +1,41 @@
+/**
+ * @param {string} directory
+ * @param {string} name
+ */
+export function join(directory, name) {
+  return directory === "/" ? `/${name}` : `${directory}/${name}`;
+}
+
+/** @param {string} path */
+export function nameOf(path) {
+  return path.slice(path.lastIndexOf("/") + 1);
+}
+
+/**
+ * Adds the first slash, and drops repeated and final ones.
+ * @param {string} typed
+ */
+export function absolute(typed) {
+  return `/${typed.split("/").filter(Boolean).join("/")}`;
+}
+
+/**
+ * @param {string} path below the directory
+ * @param {string} directory
+ */
+export function relative(path, directory) {
+  return path.slice(join(directory, "").length);
+}
+
+/**
+ * @param {string} directory
+ * @param {string} name
+ */
+export function snapshotPath(directory, name) {
+  return join(directory, `.snapshots/${name}`);
+}
+
+/** @param {string} path */
+export function isInSnapshot(path) {
+  return path.split("/").includes(".snapshots");
+}

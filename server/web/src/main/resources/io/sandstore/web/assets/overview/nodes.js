@@ -1,0 +1,74 @@
+import { bytes, count, duration } from "../lib/format.js";
+import { div, h3 } from "../lib/tags.js";
+import { badge, facts, meter } from "../lib/widgets.js";
+import { highest, liveNodes, primaryOf } from "./feed.js";
+
+/** @import { ClusterNode, LiveNode, Status } from "./types.js" */
+
+/** @param {Status} status */
+export function nodeCards(status) {
+  const live = liveNodes(status);
+  const committed = highest(live, (node) => node.commit_index);
+  /** @param {LiveNode} node */
+  const lag = (node) =>
+    primaryOf(live)?.behind[node.name] ?? Math.max(0, committed - node.applied_index);
+  return div(
+    { class: "grid", id: "nodes" },
+    status.nodes.map((node) => (node.answers ? liveCard(node, lag(node)) : silentCard(node))),
+  );
+}
+
+/**
+ * @param {LiveNode} node
+ * @param {number} lag
+ */
+function liveCard(node, lag) {
+  const isPrimary = node.primary === node.name;
+  const toRepair = node.under_replicated_blocks - node.lost_blocks;
+  return div(
+    { key: node.address, class: isPrimary ? "card primary" : "card", tabIndex: 0 },
+    h3(
+      node.name,
+      !node.ready && badge("not ready", "warning"),
+      badge(node.role.toLowerCase(), isPrimary ? "ok" : "plain"),
+    ),
+    facts({
+      ...membership(node),
+      log: `term ${node.term}, applied ${count(node.applied_index)}`,
+      lag: `${count(lag)} entries`,
+      blocks: count(node.blocks) + (toRepair > 0 ? `, ${count(toRepair)} to repair` : ""),
+      operations: `${count(node.operations_per_second)}/s`,
+      uptime: duration(node.uptime_ms),
+      fill: `${(100 * node.fill).toFixed(0)} %`,
+      disk: `${bytes(node.disk_free_bytes)} free of ${bytes(node.disk_total_bytes)}`,
+    }),
+    meter(1 - node.disk_free_bytes / node.disk_total_bytes),
+  );
+}
+
+/** @param {ClusterNode} node */
+function silentCard(node) {
+  return div(
+    { key: node.address, class: "card silent", tabIndex: 0 },
+    h3(node.name, badge("unresponsive", "critical")),
+    facts({ address: node.address, ...membership(node) }),
+  );
+}
+
+/**
+ * @param {ClusterNode} node
+ * @returns {Record<string, string>}
+ */
+function membership(node) {
+  const { member } = node;
+  if (!member) return {};
+  const toMove = Math.max(member.bytes_to_drain, node.answers ? node.bytes_to_move : 0);
+  return {
+    member: `${member.role}, ${member.state}`,
+    zone: member.zone,
+    host: member.host,
+    stored: bytes(member.bytes),
+    "to move": toMove > 0 ? bytes(toMove) : "",
+    "waiting for": member.waiting_for,
+  };
+}
