@@ -13,6 +13,7 @@ import io.sandstore.cli.internal.bench.BenchCommand;
 import io.sandstore.cli.internal.bench.MachineCommand;
 import io.sandstore.cli.internal.bench.RatiosCommand;
 import io.sandstore.cli.internal.bench.SmokeCommand;
+import io.sandstore.cli.internal.console.UiCommand;
 import io.sandstore.cli.internal.file.AttributeCommands;
 import io.sandstore.cli.internal.file.FileCommands;
 import io.sandstore.cli.internal.file.FsckCommand;
@@ -163,7 +164,12 @@ final class Commands {
                   "mcp",
                   "Run a Model Context Protocol server for an AI agent.",
                   "sandstore mcp --certs certs/agent --root /agents/a --allow-write",
-                  "sandstore mcp --certs certs/agent --http 9100 --token-file mcp.token")),
+                  "sandstore mcp --certs certs/agent --http 9100 --token-file mcp.token"),
+              new Entry(
+                  "ui",
+                  "Open the web console: health, files, snapshots, workspaces and users.",
+                  "sandstore ui",
+                  "sandstore ui --port 9200 --no-open --keys ~/.s3-keys")),
           new Group(
               "Read and search files",
               new Entry(
@@ -396,6 +402,7 @@ final class Commands {
       case "watch" -> new WatchCommand();
       case "mount" -> new MountCommand();
       case "mcp" -> new McpCommand();
+      case "ui" -> new UiCommand();
       case "s3" -> new S3Command();
       case "csi" -> new CsiCommand();
       case "umount" -> new UmountCommand();

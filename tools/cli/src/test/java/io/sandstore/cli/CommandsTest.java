@@ -128,6 +128,7 @@ class CommandsTest {
           Map.entry("recover", List.of("--anew")),
           Map.entry("finalize", List.of()),
           Map.entry("df", List.of()),
+          Map.entry("ui", List.of("--no-open")),
           Map.entry("status", List.of()),
           Map.entry("smoke", List.of()));
 

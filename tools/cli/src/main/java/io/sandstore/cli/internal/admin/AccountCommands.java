@@ -255,7 +255,8 @@ public final class AccountCommands {
     System.out.printf("%-20s %s%n", account.getName(), Escapes.value(rest));
   }
 
-  private static Map<String, Object> fields(Account account) {
+  /** Returns the JSON fields of an account, without secrets. */
+  public static Map<String, Object> fields(Account account) {
     Map<String, Object> fields = new LinkedHashMap<>(Map.of("name", account.getName()));
     switch (account.getKindCase()) {
       case USER -> {

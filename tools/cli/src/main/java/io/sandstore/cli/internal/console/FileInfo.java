@@ -1,0 +1,15 @@
+package io.sandstore.cli.internal.console;
+
+import io.sandstore.client.FileStat;
+
+/**
+ * A file of any type, as the front end shows it.
+ *
+ * @param modified milliseconds since 1970
+ */
+record FileInfo(String path, FileStat.Type type, long size, int mode, long uid, long modified) {
+  static FileInfo of(String path, FileStat stat) {
+    long uid = Integer.toUnsignedLong(stat.uid());
+    return new FileInfo(path, stat.type(), stat.size(), stat.mode(), uid, stat.mtimeMs());
+  }
+}

@@ -1,0 +1,72 @@
+package io.sandstore.cli.internal.console;
+
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.file.Walk;
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.TreeRemoval;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+
+/** Lists, finds, creates, renames and deletes directory entries. */
+record FileRoutes(SandstoreClient client) {
+  static final int PAGE_ENTRIES = 200;
+  static final int MATCHES_MAX = 200;
+
+  record Listing(List<FileInfo> entries, boolean more) {}
+
+  record Matches(List<FileInfo> entries, Scan scan) {}
+
+  void addTo(Routes routes) {
+    routes.get("files/stat", call -> FileInfo.of(call.path(), client.stat(call.path())));
+    routes.get("files/list", this::list);
+    routes.get("files/search", this::search);
+    routes.change("files/mkdir", call -> client.mkdir(call.path(), 0755));
+    routes.change("files/rename", call -> client.rename(call.path(), call.path("to"), true));
+    routes.change("files/delete", this::delete);
+  }
+
+  /** Reads one page with one query, whatever the size of the directory. */
+  private Listing list(Call call) throws IOException {
+    String directory = call.path();
+    DirectoryPage page = client.readdir(directory, call.optional("after"), PAGE_ENTRIES);
+    List<FileInfo> entries =
+        page.entries().stream()
+            .map(entry -> FileInfo.of(ClusterFiles.join(directory, entry.name()), entry.stat()))
+            .toList();
+    return new Listing(entries, page.more());
+  }
+
+  /** Finds the names at any depth that contain a text, ignoring case. */
+  private Matches search(Call call) throws IOException {
+    String wanted = call.text("text").toLowerCase(Locale.ROOT);
+    List<FileInfo> matches = new ArrayList<>();
+    Walk.Explorer collect =
+        found -> {
+          if (found.name().toLowerCase(Locale.ROOT).contains(wanted)) {
+            if (matches.size() == MATCHES_MAX) {
+              return Walk.Step.STOP;
+            }
+            matches.add(FileInfo.of(found.path(), found.stat()));
+          }
+          return Walk.Step.ENTER;
+        };
+    Scan scan = Scan.of(client, call.path(), collect);
+    return new Matches(matches, scan);
+  }
+
+  /** Removes a directory only if the user was asked about a directory. */
+  private void delete(Call call) throws IOException {
+    String path = call.path();
+    if (path.equals("/")) {
+      throw new IllegalArgumentException("the root directory cannot be deleted");
+    }
+    if (call.flag("recursive")) {
+      TreeRemoval.remove(client, path);
+    } else {
+      client.unlink(path);
+    }
+  }
+}

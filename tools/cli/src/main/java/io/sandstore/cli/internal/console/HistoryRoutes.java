@@ -1,0 +1,100 @@
+package io.sandstore.cli.internal.console;
+
+import io.sandstore.cli.internal.file.FileHistory;
+import io.sandstore.cli.internal.file.Restoration;
+import io.sandstore.cli.internal.file.Version;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** Manages snapshots, and finds and restores the earlier versions that they hold. */
+record HistoryRoutes(SandstoreClient client) {
+  private static final int DELETED_MAX = 200;
+  private static final int VERSIONS_SEARCHED = 32;
+
+  /**
+   * @param expires 0 for never; like every time here, in milliseconds since 1970
+   */
+  record SnapshotInfo(String name, long created, long expires, long heldBytes, boolean scheduled) {
+    static SnapshotInfo of(Snapshots.Details snapshot) {
+      return new SnapshotInfo(
+          snapshot.name(),
+          snapshot.created().toEpochMilli(),
+          snapshot.expires().map(Instant::toEpochMilli).orElse(0L),
+          snapshot.heldBytes(),
+          snapshot.scheduled());
+    }
+  }
+
+  /**
+   * @param path the live path
+   * @param file the version, at its path in a snapshot
+   * @param changes of a directory since the version before; may be empty
+   */
+  record VersionInfo(String path, long time, FileInfo file, String changes) {
+    static VersionInfo of(String path, Version version, String changes) {
+      FileInfo file = FileInfo.of(version.path(), version.stat());
+      return new VersionInfo(path, version.time().toEpochMilli(), file, changes);
+    }
+  }
+
+  record DeletedFiles(List<VersionInfo> entries, boolean complete) {}
+
+  record Restored(long count, List<String> notes) {}
+
+  void addTo(Routes routes) {
+    Snapshots snapshots = new Snapshots(client);
+    routes.get(
+        "snapshots/list",
+        call ->
+            snapshots.listWithoutSizes(call.path()).reversed().stream()
+                .map(SnapshotInfo::of)
+                .toList());
+    routes.change("snapshots/create", call -> snapshots.create(call.path(), call.text("name")));
+    routes.change("snapshots/restore", call -> snapshots.restore(call.path(), call.text("name")));
+    routes.change("snapshots/delete", call -> snapshots.delete(call.path(), call.text("name")));
+    routes.get("history/versions", this::versions);
+    routes.get("history/deleted", this::deleted);
+    routes.post("history/undelete", this::undelete);
+  }
+
+  private List<VersionInfo> versions(Call call) throws IOException {
+    String path = call.path();
+    return FileHistory.distinct(client, path).reversed().stream()
+        .map(row -> VersionInfo.of(path, row.version(), row.changes().text()))
+        .toList();
+  }
+
+  private DeletedFiles deleted(Call call) throws IOException {
+    List<Version> all = Version.all(client, call.path());
+    List<Version> newest = all.reversed().stream().limit(VERSIONS_SEARCHED).toList();
+    List<VersionInfo> entries =
+        FileHistory.deleted(client, call.path(), newest, DELETED_MAX).stream()
+            .map(deleted -> VersionInfo.of(deleted.path(), deleted.version(), ""))
+            .toList();
+    return new DeletedFiles(entries, newest.size() == all.size() && entries.size() < DELETED_MAX);
+  }
+
+  private Restored undelete(Call call) throws IOException {
+    String path = call.path();
+    String wanted = call.path("version");
+    Version version =
+        Version.all(client, path).stream()
+            .filter(candidate -> candidate.path().equals(wanted))
+            .findFirst()
+            .orElseThrow(
+                () -> new PosixException(Errno.ENOENT, wanted + " is not a version of " + path));
+    AtomicLong count = new AtomicLong();
+    List<String> notes = new ArrayList<>();
+    Restoration restoration = new Restoration(client, _ -> count.incrementAndGet(), notes::add);
+    restoration.restore(version, path);
+    restoration.requireComplete();
+    return new Restored(count.get(), notes);
+  }
+}

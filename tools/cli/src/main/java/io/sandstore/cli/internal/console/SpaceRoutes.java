@@ -1,0 +1,91 @@
+package io.sandstore.cli.internal.console;
+
+import io.sandstore.client.Quotas;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Units;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileSystemStats;
+import java.io.IOException;
+import java.util.List;
+
+/** Reports capacity and usage, and manages quotas. */
+record SpaceRoutes(SandstoreClient client) {
+  record Capacity(long availableBytes, long fileBytes, long files, long snapshotBytes) {}
+
+  record Usage(long bytes, List<DirectoryUsage.Share> largest, Scan scan) {}
+
+  /**
+   * @param directory the inode as text, which JavaScript cannot round; empty for a user's quota
+   */
+  record Limit(
+      String directory,
+      String path,
+      long uid,
+      long bytes,
+      long bytesMax,
+      long files,
+      long filesMax) {
+    static Limit of(Quotas.Quota quota) {
+      return new Limit(
+          quota.isOfUser() ? "" : Long.toString(quota.directory()),
+          quota.path(),
+          Integer.toUnsignedLong(quota.uid()),
+          quota.bytes(),
+          quota.bytesMax(),
+          quota.files(),
+          quota.filesMax());
+    }
+  }
+
+  void addTo(Routes routes) {
+    routes.get("space/capacity", _ -> capacity());
+    routes.get("space/usage", this::usage);
+    routes.get("quotas/list", this::quotas);
+    routes.change("quotas/set", this::setQuota);
+  }
+
+  private Capacity capacity() throws IOException {
+    FileSystemStats stats = client.statfs();
+    long held = new Snapshots(client).held().bytes();
+    return new Capacity(stats.getAvailableBytes(), stats.getFileBytes(), stats.getFiles(), held);
+  }
+
+  private Usage usage(Call call) throws IOException {
+    DirectoryUsage usage = new DirectoryUsage();
+    Scan scan = Scan.of(client, call.path(), usage);
+    return new Usage(usage.totalBytes(), usage.largest(), scan);
+  }
+
+  /** Lists all quotas for an admin, and for others those that limit them at a path. */
+  private List<Limit> quotas(Call call) throws IOException {
+    Quotas quotas = new Quotas(client);
+    var all = Attempts.get(quotas::list, Errno.EPERM, Errno.EACCES);
+    List<Quotas.Quota> visible = all.isPresent() ? all.get() : quotas.at(call.path());
+    return visible.stream().map(Limit::of).toList();
+  }
+
+  /** Sets the quota of a uid or a path. Without limits, removes it. */
+  private void setQuota(Call call) throws IOException {
+    long bytes = call.quantity("bytes", Units.BYTES, Quotas.UNLIMITED);
+    long files = call.quantity("files", Units.COUNT, Quotas.UNLIMITED);
+    if (call.optional("uid").isEmpty()) {
+      requireSameDirectory(call);
+      new Quotas(client).setForDirectory(call.path(), bytes, files);
+    } else {
+      int uid = (int) Units.COUNT.parse("uid", call.text("uid"), 0, 0xFFFF_FFFEL);
+      new Quotas(client).setForUser(uid, bytes, files);
+    }
+  }
+
+  /** A quota is listed under the path that its directory had when the quota was set. */
+  private void requireSameDirectory(Call call) throws IOException {
+    long listed = call.quantity("directory", Units.COUNT, 0);
+    if (listed != 0 && client.stat(call.path()).inode() != listed) {
+      throw new PosixException(
+          Errno.ESTALE, "the directory of this quota was moved: set the quota at its new path");
+    }
+  }
+}

@@ -1,0 +1,72 @@
+package io.sandstore.cli.internal.console;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.serve.S3Command;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.wire.ClusterStatus;
+import java.io.IOException;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The command {@code ui}. */
+@Command(
+    description =
+        "Serve the web console on 127.0.0.1 until interrupted, and open it in a browser. It has"
+            + " the rights of the caller's certificate, and so has whoever gets its link. See"
+            + " docs/guides/console.md.")
+public final class UiCommand extends FileCommand {
+  private static final int PORT_MIN = 1024;
+  private static final int PORT_MAX = 65_535;
+
+  @Option(names = "--port", paramLabel = "PORT", description = "port (default: a free one)")
+  int port;
+
+  @Option(names = "--no-open", description = "only print the link")
+  boolean noOpen;
+
+  @Option(
+      names = "--buckets",
+      paramLabel = "DIR",
+      description = "cluster directory that contains the buckets (default: /)")
+  String buckets = "/";
+
+  @Mixin final S3Command.OwnKeys keys = new S3Command.OwnKeys();
+
+  @Override
+  protected void run(SandstoreClient client) throws IOException, InterruptedException {
+    if (port != 0 && (port < PORT_MIN || port > PORT_MAX)) {
+      throw new IllegalArgumentException(
+          "--port must be %d to %d, not %d".formatted(PORT_MIN, PORT_MAX, port));
+    }
+    requireAnyNode(client);
+    silenceJetty();
+    var options = new ConsoleServer.Options(target.seeds(), absolute(buckets), keys::read, port);
+    try (ConsoleServer console = ConsoleServer.start(client, options)) {
+      System.out.println("Console at " + console.link());
+      System.out.flush();
+      System.err.println("Keep this link private. Press Ctrl-C to stop.");
+      if (!noOpen) {
+        DesktopBrowser.open(console.link());
+      }
+      console.awaitEnd();
+    }
+  }
+
+  /** Its messages at startup would bury the link. */
+  private static void silenceJetty() {
+    if (LoggerFactory.getLogger("org.eclipse.jetty") instanceof Logger jetty) {
+      jetty.setLevel(Level.WARN);
+    }
+  }
+
+  /** A cluster without a primary is accepted: the console shows what is wrong with it. */
+  private static void requireAnyNode(SandstoreClient client) throws IOException {
+    if (client.status().getNodesList().stream().noneMatch(ClusterStatus.Entry::hasStatus)) {
+      var _ = client.statfs(); // Fails with the error that every command reports.
+    }
+  }
+}
