@@ -12,12 +12,18 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 
 /** A real Chromium, without a window, driven by chromedriver (W3C WebDriver). */
 public final class Browser implements AutoCloseable {
+
+  // WebDriver's codes for keys.
+  public static final String TAB = Character.toString(0xe004);
+  public static final String ENTER = Character.toString(0xe007);
+  public static final String ARROW_DOWN = Character.toString(0xe015);
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -60,6 +66,7 @@ public final class Browser implements AutoCloseable {
             "capabilities",
             Map.of("alwaysMatch", Map.of("goog:chromeOptions", Map.of("args", arguments))));
     session = "/session/" + post("/session", options).path("sessionId").asText();
+    post(session + "/timeouts", Map.of("implicit", LIMIT.dividedBy(2).toMillis()));
   }
 
   private boolean listens() throws InterruptedException {
@@ -97,13 +104,57 @@ public final class Browser implements AutoCloseable {
 
   /** Light or dark, as the user's system would ask for. */
   public void prefer(String scheme) throws Exception {
-    post(
-        session + "/goog/cdp/execute",
-        Map.of(
-            "cmd",
-            "Emulation.setEmulatedMedia",
-            "params",
-            Map.of("features", List.of(Map.of("name", "prefers-color-scheme", "value", scheme)))));
+    devTools(
+        "Emulation.setEmulatedMedia",
+        Map.of("features", List.of(Map.of("name", "prefers-color-scheme", "value", scheme))));
+  }
+
+  public void downloadTo(Path directory) throws Exception {
+    devTools(
+        "Browser.setDownloadBehavior",
+        Map.of("behavior", "allow", "downloadPath", directory.toString()));
+  }
+
+  /** Lets {@link #type} choose the files of an input that the page has clicked. */
+  public void keepFileChooserClosed() throws Exception {
+    devTools("Page.setInterceptFileChooserDialog", Map.of("enabled", true));
+  }
+
+  private void devTools(String command, Map<String, ?> parameters) throws Exception {
+    post(session + "/goog/cdp/execute", Map.of("cmd", command, "params", parameters));
+  }
+
+  public void reload() throws Exception {
+    post(session + "/refresh", Map.of());
+  }
+
+  public void click(String xpath) throws Exception {
+    post(element(xpath) + "/click", Map.of());
+  }
+
+  public void clear(String xpath) throws Exception {
+    post(element(xpath) + "/clear", Map.of());
+  }
+
+  public void type(String xpath, String text) throws Exception {
+    post(element(xpath) + "/value", Map.of("text", text));
+  }
+
+  /** Waits for the first element that matches, and returns its path in the driver. */
+  private String element(String xpath) throws Exception {
+    JsonNode found = post(session + "/element", Map.of("using", "xpath", "value", xpath));
+    return session + "/element/" + found.elements().next().asText();
+  }
+
+  /** Presses one key after another, wherever the focus is. */
+  public void press(String keys) throws Exception {
+    List<Map<String, String>> strokes = new ArrayList<>();
+    for (int key : keys.codePoints().toArray()) {
+      strokes.add(Map.of("type", "keyDown", "value", Character.toString(key)));
+      strokes.add(Map.of("type", "keyUp", "value", Character.toString(key)));
+    }
+    Map<String, Object> keyboard = Map.of("type", "key", "id", "keyboard", "actions", strokes);
+    post(session + "/actions", Map.of("actions", List.of(keyboard)));
   }
 
   public JsonNode evaluate(String expression) throws Exception {

@@ -1,0 +1,384 @@
+package io.sandstore.integration.console;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.Workspaces;
+import io.sandstore.integration.Browser;
+import io.sandstore.integration.TestCluster;
+import java.awt.image.BufferedImage;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import javax.imageio.ImageIO;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests each flow of the console in Chromium, and saves screenshots of it. */
+@Tag("long")
+@Tag("browser")
+@Timeout(600)
+class ConsoleBrowserTest {
+  @TempDir static Path directory;
+  private static ConsoleCluster store;
+  private static Browser browser;
+  private static ConsolePage page;
+  private static Path downloads;
+
+  @BeforeAll
+  static void start() throws Exception {
+    store = new ConsoleCluster(directory.resolve("cluster"));
+    browser = new Browser(directory.resolve("browser"));
+    page = new ConsolePage(browser);
+    downloads = Files.createDirectories(directory.resolve("downloads"));
+    browser.downloadTo(downloads);
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    try {
+      browser.close();
+    } finally {
+      store.close();
+    }
+  }
+
+  @BeforeEach
+  void signIn() throws Exception {
+    browser.resize(1280, 900);
+    browser.open("about:blank");
+    browser.open(store.server.link());
+    page.awaitText("Health:");
+  }
+
+  private static byte[] gradient(int size) throws IOException {
+    BufferedImage image = new BufferedImage(size, size, BufferedImage.TYPE_INT_RGB);
+    for (int y = 0; y < size; y++) {
+      for (int x = 0; x < size; x++) {
+        image.setRGB(x, y, 0xd00000 | ((255 * x / size) << 8) | (255 * y / size));
+      }
+    }
+    ByteArrayOutputStream png = new ByteArrayOutputStream();
+    ImageIO.write(image, "png", png);
+    return png.toByteArray();
+  }
+
+  private static void awaitImage(int width) throws Exception {
+    page.awaitTrue("document.querySelector('.preview img')?.naturalWidth === " + width);
+  }
+
+  @Test
+  void overviewShowsNodesAndLiveLoadAndLoadsNothingFromElsewhere() throws Exception {
+    page.awaitText("3 of 3 nodes are ready");
+    try (TestCluster.Writer writer = store.cluster.new Writer("/load")) {
+      page.awaitTrue("document.getElementById('ops').textContent !== '0'");
+      page.awaitTrue("document.getElementById('received').textContent.includes('MiB/s')");
+      page.awaitTrue("document.querySelector('.line').getAttribute('d').split(' ').length > 20");
+      page.screenshot("overview");
+      writer.verify();
+    }
+    assertThat(browser.evaluate("performance.getEntriesByType('resource').map(r => r.name)"))
+        .isNotEmpty()
+        .allMatch(url -> url.asText().startsWith(store.server.origin()));
+  }
+
+  @Test
+  void onlyTheLinkSignsInAndItsTokenLeavesTheAddress() throws Exception {
+    assertThat(browser.evaluate("location.href + document.cookie").asText())
+        .doesNotContain(store.server.token());
+    browser.open(store.server.origin().replace("127.0.0.1", "localhost"));
+    page.awaitText("Not signed in");
+    page.screenshot("signed-out");
+    browser.open(store.server.link().replace("127.0.0.1", "elsewhere.localhost"));
+    page.awaitText("open the console at 127.0.0.1");
+  }
+
+  @Test
+  void fileIsUploadedReplacedDownloadedRenamedAndDeleted() throws Exception {
+    page.visit("files");
+    page.click("New directory");
+    page.fill("Name", "inbox");
+    page.answer("Create");
+    page.click("inbox");
+    page.awaitText("This directory is empty.");
+
+    Path local = Files.writeString(directory.resolve("notes.txt"), "first");
+    page.upload(local);
+    page.awaitText("5 B");
+    page.upload(Files.writeString(local, "the second"));
+    page.awaitText("Replace /inbox/notes.txt?");
+    assertThat(store.read("/inbox/notes.txt")).isEqualTo("first");
+    page.answer("Replace");
+    page.awaitText("10 B");
+
+    page.click("Download notes.txt");
+    TestCluster.await(() -> Files.exists(downloads.resolve("notes.txt")));
+    TestCluster.await(() -> Files.readString(downloads.resolve("notes.txt")).equals("the second"));
+
+    page.click("Rename notes.txt");
+    page.fill("New path", "/inbox/final.txt");
+    page.answer("Rename");
+    page.click("Delete final.txt");
+    page.awaitText("Cluster: " + ConsoleCluster.NAME);
+    page.screenshot("delete");
+    page.answer("Cancel");
+    assertThat(store.names("/inbox")).containsExactly("final.txt");
+    page.click("Delete final.txt");
+    page.answer("Delete");
+    assertThat(store.names("/inbox")).isEmpty();
+  }
+
+  @Test
+  void largeDirectoryIsPagedEnteredAtANameAndSearched() throws Exception {
+    store.fill("/large/part", 450);
+    page.visit("files?path=/large/part");
+    page.awaitText("f199");
+    assertThat(page.text()).doesNotContain("f200");
+    page.screenshot("files");
+    page.click("Next page");
+    page.awaitText("f399");
+
+    browser.type("//input[@aria-label='Jump to a name']", "f420" + Browser.ENTER);
+    page.awaitTrue("document.querySelector('tbody a')?.innerText.trim() === 'f420'");
+
+    page.click("large");
+    page.awaitTrue("document.querySelector('tbody a')?.innerText.trim() === 'part'");
+    browser.press("/F44" + Browser.ENTER);
+    page.awaitText("part/f449");
+    assertThat(browser.evaluate("document.querySelectorAll('tbody tr').length").asInt())
+        .isEqualTo(10);
+  }
+
+  @Test
+  void textImagesAndShardsHavePreviews() throws Exception {
+    store.write("/data/README.md", "# Samples\n\nGradients, with their labels.\n");
+    store.write("/data/cover.png", gradient(320));
+    store.write("/data/weights.bin", new byte[100]);
+    store.write(
+        "/data/train-000.tar",
+        ConsoleCluster.tar(Map.of("0.png", gradient(256), "0.txt", "a sunset".getBytes(UTF_8))));
+
+    page.visit("files?path=/data/README.md");
+    page.awaitText("Gradients, with their labels.");
+    page.visit("files?path=/data/cover.png");
+    awaitImage(320);
+    page.visit("files?path=/data/weights.bin");
+    page.awaitText("No preview");
+    page.visit("files?path=/data/train-000.tar");
+    awaitImage(256);
+    page.screenshot("shard");
+    page.click("0.txt");
+    page.awaitText("a sunset");
+  }
+
+  @Test
+  void storedMarkupNeverRunsAndNamesStayText() throws Exception {
+    String script = "<script>localStorage.setItem('ran', 'yes')</script>";
+    store.write("/markup/page.html", script);
+    store.write(
+        "/markup/image.svg",
+        "<svg xmlns='http://www.w3.org/2000/svg' width='40' height='40'>" + script + "</svg>");
+    store.write("/markup/<img src=x>" + Character.toString(0x202e) + "txt.exe", "");
+
+    page.visit("files?path=/markup");
+    page.awaitText("<img src=x>\\" + "u202etxt.exe");
+    page.click("page.html");
+    page.awaitText(script);
+    page.click("Download");
+    TestCluster.await(() -> Files.exists(downloads.resolve("page.html")));
+    page.visit("files?path=/markup/image.svg");
+    awaitImage(40);
+
+    // As "Open image in new tab" does. There the script runs, but without the console's origin.
+    browser.open(browser.evaluate("document.querySelector('.preview img').src").asText());
+    assertThat(browser.evaluate("self.origin").asText()).isEqualTo("null");
+    signIn();
+    assertThat(browser.evaluate("localStorage.getItem('ran')").isNull()).isTrue();
+  }
+
+  @Test
+  void keyboardAloneOpensAndDeletesAndEnterDefaultsToCancel() throws Exception {
+    store.write("/keys/a/file", "a");
+    store.write("/keys/b/file", "b");
+    page.visit("files?path=/keys");
+    tabTo("a");
+    browser.press(Browser.ARROW_DOWN);
+    assertThat(page.focused()).isEqualTo("b");
+
+    browser.press(Browser.TAB + Browser.TAB + Browser.ENTER);
+    page.awaitText("Delete /keys/b?");
+    browser.press(Browser.ENTER);
+    page.awaitTrue("!document.querySelector('dialog')");
+    assertThat(store.names("/keys")).containsExactly("a", "b");
+
+    browser.press(Browser.ENTER); // The focus is back on the button.
+    page.awaitText("Delete /keys/b?");
+    browser.press(Browser.TAB + Browser.ENTER);
+    page.awaitTrue("document.querySelectorAll('tbody tr').length === 1");
+    tabTo("a");
+    browser.press(Browser.ENTER);
+    page.awaitText("1 B");
+  }
+
+  private static void tabTo(String text) throws Exception {
+    for (int i = 0; i < 40 && !page.focused().equals(text); i++) {
+      browser.press(Browser.TAB);
+    }
+    assertThat(page.focused()).isEqualTo(text);
+  }
+
+  @Test
+  void usageIsShownAndAQuotaIsSetAndRemoved() throws Exception {
+    store.write("/project/checkpoints/step-100", new byte[3 << 20]);
+    store.write("/project/logs/train.log", new byte[1 << 20]);
+    page.visit("space?path=/project");
+    page.awaitText("4.0 MiB in all");
+    page.click("Limit a directory");
+    page.fill("Size", "lots");
+    page.submit("Set");
+    page.awaitTrue("document.querySelector('dialog [role=alert]')");
+    page.fill("Size", "10MiB");
+    page.answer("Set");
+    page.awaitText("4.0 MiB of 10 MiB");
+    page.screenshot("space");
+    page.click("Remove the quota of /project");
+    page.answer("Remove");
+    page.awaitText("No quotas.");
+  }
+
+  @Test
+  void bucketIsCreatedAndDeleted() throws Exception {
+    page.visit("buckets");
+    page.click("New bucket");
+    page.fill("Name", "models");
+    page.answer("Create");
+    page.awaitText("models");
+    assertThat(store.names(ConsoleCluster.BUCKETS)).containsExactly("models");
+    page.screenshot("buckets");
+    page.click("Delete models");
+    page.answer("Delete");
+    page.awaitText("No buckets.");
+  }
+
+  @Test
+  void userGetsAKeyAndLosesItWhenRevoked() throws Exception {
+    page.visit("users");
+    page.click("New user");
+    page.fill("Name", "ann");
+    page.answer("Create");
+    page.click("New key");
+    page.answer("Create");
+    page.awaitText("Copy the secret now.");
+    page.click("Hide");
+    page.screenshot("users");
+    page.click("Revoke ann");
+    page.answer("Revoke");
+    page.awaitText("No users.");
+    page.awaitText("No keys.");
+  }
+
+  @Test
+  void snapshotIsTakenUsedToUndeleteRolledBackToAndDeleted() throws Exception {
+    store.write("/thesis/draft.tex", "one");
+    store.write("/thesis/results.csv", "1,2");
+    page.visit("history?path=/thesis");
+    page.click("Take a snapshot");
+    page.fill("Name", "monday");
+    page.answer("Create");
+    store.client.unlink("/thesis/results.csv");
+    store.write("/thesis/draft.tex", "second");
+
+    page.visit("history?path=/thesis/draft.tex");
+    page.awaitText("3 B");
+    page.click("thesis");
+    page.awaitText("results.csv");
+    page.screenshot("history");
+    page.click("Undelete");
+    page.answer("Recover");
+    assertThat(store.read("/thesis/results.csv")).isEqualTo("1,2");
+
+    page.click("Roll back");
+    page.answer("Roll back");
+    assertThat(store.read("/thesis/draft.tex")).isEqualTo("one");
+    page.click("Delete monday");
+    page.answer("Delete");
+    page.awaitText("no snapshots of its own");
+  }
+
+  @Test
+  void workspaceIsReviewedAndPromotedOnlyAsItWasSeen() throws Exception {
+    String code = "import torch\n\nRATE = %s\n\n\ndef train(model, data):\n    model.fit(data)\n";
+    store.write("/repo/main/train.py", code.formatted("1e-3"));
+    store.write("/repo/main/TODO", "Tune the learning rate.\n");
+    new Workspaces(store.client).clone("/repo/main", "/repo/agent");
+    store.write("/repo/agent/train.py", code.formatted("3e-4"));
+    store.write("/repo/agent/RESULTS.md", "# Results\n\nThe loss no longer diverges.\n");
+    store.client.unlink("/repo/agent/TODO");
+
+    page.visit("workspaces?path=/repo");
+    page.click("/repo/agent");
+    page.awaitText("+RATE = 3e-4");
+    page.awaitText("-Tune the learning rate.");
+    page.screenshot("review");
+
+    store.write("/repo/agent/late.txt", "after the review\n");
+    page.click("Promote");
+    page.submit("Promote");
+    page.awaitTrue("document.querySelector('dialog [role=alert]')");
+    page.answer("Cancel");
+    assertThat(store.names("/repo/main")).containsExactly("TODO", "train.py");
+
+    browser.reload();
+    page.awaitText("+after the review");
+    page.click("Promote");
+    page.answer("Promote");
+    assertThat(store.names("/repo/main")).containsExactly("RESULTS.md", "late.txt", "train.py");
+  }
+
+  @Test
+  void workspaceIsCreatedAndDiscarded() throws Exception {
+    store.write("/trial/main/file", "kept");
+    page.visit("workspaces?path=/trial/main");
+    page.click("New workspace");
+    page.fill("Path of the workspace", "/trial/work");
+    page.answer("Create");
+    page.awaitText("No changes.");
+    page.click("Discard");
+    page.answer("Discard");
+    assertThat(store.names("/trial")).containsExactly("main");
+  }
+
+  @Test
+  void themeFollowsTheSystemUntilItIsSwitched() throws Exception {
+    String background = "getComputedStyle(document.body).backgroundColor";
+    browser.prefer("dark");
+    String dark = browser.evaluate(background).asText();
+    browser.prefer("light");
+    assertThat(browser.evaluate(background).asText()).isNotEqualTo(dark);
+    browser.click("//button[@aria-label='Switch between light and dark']");
+    assertThat(browser.evaluate(background).asText()).isEqualTo(dark);
+    browser.evaluate("localStorage.removeItem('theme')");
+  }
+
+  @Test
+  void noPageScrollsSidewaysOnAPhone() throws Exception {
+    browser.resize(400, 900);
+    for (String address : List.of("overview", "files", "space", "history", "buckets", "users")) {
+      page.visit(address);
+      assertThat(browser.evaluate("document.documentElement.scrollWidth <= innerWidth").asBoolean())
+          .as(address)
+          .isTrue();
+    }
+    page.visit("files");
+    page.screenshot("phone");
+  }
+}

@@ -1,0 +1,86 @@
+package io.sandstore.integration.console;
+
+import io.sandstore.integration.Browser;
+import io.sandstore.integration.TestCluster;
+import java.nio.file.Path;
+import java.util.List;
+
+/** Operates the console in a browser as a user does: by the texts and labels that it shows. */
+record ConsolePage(Browser browser) {
+  private static final Path SCREENSHOTS = Path.of("target/screenshots/console");
+
+  /** Goes to an address such as {@code files?path=/data}, and waits for its data. */
+  void visit(String address) throws Exception {
+    browser.evaluate("location.hash = '#/" + address + "'");
+    settle();
+  }
+
+  /** Waits until the page has rendered, and until no part of it is loading. */
+  private void settle() throws Exception {
+    browser.evaluate("new Promise(done => setTimeout(done, 50))");
+    awaitTrue("!document.querySelector('.pending, [aria-busy=true]')");
+  }
+
+  /** Clicks the first link or button with this text or label, outside any dialog. */
+  void click(String name) throws Exception {
+    browser.click("//main" + control(name));
+  }
+
+  /** Clicks a button of the open dialog, and waits until the dialog has closed. */
+  void answer(String name) throws Exception {
+    submit(name);
+    awaitTrue("!document.querySelector('dialog')");
+  }
+
+  /** Clicks a button of the open dialog. */
+  void submit(String name) throws Exception {
+    browser.click("//dialog" + control(name));
+  }
+
+  private static String control(String name) {
+    return "//*[self::a or self::button][normalize-space()='%1$s' or @aria-label='%1$s']"
+        .formatted(name);
+  }
+
+  /** Replaces the text of a field of the open dialog. */
+  void fill(String label, String text) throws Exception {
+    String field = "//dialog//label[starts-with(., '" + label + "')]/input";
+    browser.clear(field);
+    browser.type(field, text);
+  }
+
+  void upload(Path file) throws Exception {
+    browser.keepFileChooserClosed();
+    click("Upload");
+    browser.type("(//input[@type='file'])[last()]", file.toString());
+  }
+
+  String text() throws Exception {
+    return browser.evaluate("document.body.innerText").asText();
+  }
+
+  String focused() throws Exception {
+    return browser.evaluate("document.activeElement.innerText").asText().strip();
+  }
+
+  void awaitText(String text) throws Exception {
+    try {
+      TestCluster.await(() -> text().contains(text));
+    } catch (AssertionError e) {
+      throw new AssertionError("the page does not show '" + text + "', but:\n" + text(), e);
+    }
+  }
+
+  void awaitTrue(String expression) throws Exception {
+    TestCluster.await(() -> browser.evaluate("Boolean(" + expression + ")").asBoolean());
+  }
+
+  /** Saves the page in light and in dark. */
+  void screenshot(String name) throws Exception {
+    settle();
+    for (String scheme : List.of("dark", "light")) {
+      browser.prefer(scheme);
+      browser.screenshot(SCREENSHOTS.resolve(name + "-" + scheme + ".png"));
+    }
+  }
+}

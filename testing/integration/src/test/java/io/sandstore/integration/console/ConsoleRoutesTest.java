@@ -1,0 +1,284 @@
+package io.sandstore.integration.console;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.sandstore.cli.internal.console.ConsoleServer;
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.Identity;
+import io.sandstore.integration.TestCluster;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests every route of the console against a cluster. ConsoleServerTest covers the guards. */
+@Tag("slow")
+@Timeout(300)
+class ConsoleRoutesTest {
+  @TempDir static Path directory;
+  private static ConsoleCluster store;
+  private static ConsoleApi api;
+
+  @BeforeAll
+  static void start() throws Exception {
+    store = new ConsoleCluster(directory);
+    api = new ConsoleApi(store.server);
+    store.fill("/many", 201);
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    store.close();
+  }
+
+  @Test
+  void statusHasHealthAndEveryNode() throws Exception {
+    JsonNode status = api.get("status");
+    assertThat(status.at("/health/status").asText()).isIn("ok", "warning", "critical");
+    assertThat(status.get("nodes").size()).isEqualTo(3);
+    assertThat(status.findValues("network_sent_bytes")).anyMatch(bytes -> bytes.asLong() > 0);
+    assertThat(api.get("cluster").get("name").asText()).isEqualTo(ConsoleCluster.NAME);
+  }
+
+  @Test
+  void largeDirectoryIsListedInPages() throws Exception {
+    JsonNode first = api.get("files/list?path=/many");
+    assertThat(first.findValuesAsText("path")).hasSize(200).endsWith("/many/f199");
+    assertThat(first.get("more").asBoolean()).isTrue();
+    JsonNode last = api.get("files/list?path=/many&after=f199");
+    assertThat(last.findValuesAsText("path")).containsExactly("/many/f200");
+    assertThat(last.get("more").asBoolean()).isFalse();
+  }
+
+  @Test
+  void searchIgnoresCaseAndReportsItsLimit() throws Exception {
+    store.write("/find/deep/Report.txt", "");
+    JsonNode one = api.get("files/search?path=/find&text=rEPo");
+    assertThat(one.findValuesAsText("path")).containsExactly("/find/deep/Report.txt");
+    assertThat(one.at("/scan/complete").asBoolean()).isTrue();
+    JsonNode all = api.get("files/search?path=/many&text=f");
+    assertThat(all.findValuesAsText("path")).hasSize(200);
+    assertThat(all.at("/scan/complete").asBoolean()).isFalse();
+  }
+
+  @Test
+  void uploadOfSeveralBlocksIsDownloadedIntactAndReplacedOnlyOnRequest() throws Exception {
+    byte[] bytes = TestCluster.content(1, (5 << 20) + 3);
+    assertThat(api.send("POST", "files/upload?path=/big", bytes).statusCode()).isEqualTo(200);
+    assertThat(api.error("POST", "files/upload?path=/big")).isEqualTo("EEXIST");
+    assertThat(api.download("/big")).isEqualTo(bytes);
+    assertThat(api.send("GET", "files/read?path=/big&offset=7&length=2", new byte[0]).body())
+        .containsExactly(bytes[7], bytes[8]);
+    assertThat(api.error("GET", "files/read?path=/big&length=" + ((16 << 20) + 1)))
+        .isEqualTo("EINVAL");
+
+    store.client.setattr("/big", AttributeChange.NONE.withMode(0600));
+    api.post("files/upload?path=/big&replace=true");
+    assertThat(api.download("/big")).isEmpty();
+    assertThat(store.client.stat("/big").mode()).isEqualTo(0600);
+  }
+
+  @Test
+  void interruptedUploadKeepsTheOldFile() throws Exception {
+    store.write("/cut/file", "old");
+    URI origin = URI.create(store.server.origin());
+    String request =
+        String.join(
+            "\r\n",
+            "POST /api/files/upload?path=/cut/file&replace=true HTTP/1.1",
+            "Host: " + origin.getAuthority(),
+            "Authorization: Bearer " + store.server.token(),
+            "Content-Length: 100",
+            "",
+            "only a part");
+    try (Socket socket = new Socket(origin.getHost(), origin.getPort())) {
+      socket.getOutputStream().write(request.getBytes(UTF_8));
+      socket.shutdownOutput();
+      assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8))
+          .doesNotStartWith("HTTP/1.1 200");
+    }
+    assertThat(store.read("/cut/file")).isEqualTo("old");
+    assertThat(store.names("/cut")).containsExactly("file");
+  }
+
+  @Test
+  void renameNeverReplacesAndDeleteRecursesOnlyOnRequest() throws Exception {
+    store.write("/edit/a", "a");
+    store.write("/edit/b", "b");
+    api.post("files/mkdir?path=/edit/sub");
+    assertThat(api.error("POST", "files/rename?path=/edit/a&to=/edit/b")).isEqualTo("EEXIST");
+    api.post("files/rename?path=/edit/a&to=/edit/sub/a");
+    assertThat(api.error("POST", "files/delete?path=/edit/sub")).isIn("EISDIR", "EPERM");
+    assertThat(api.error("POST", "files/delete?path=/&recursive=true")).isEqualTo("EINVAL");
+    assertThat(store.read("/edit/sub/a")).isEqualTo("a");
+    api.post("files/delete?path=/edit/sub&recursive=true");
+    assertThat(store.names("/edit")).containsExactly("b");
+  }
+
+  @Test
+  void shardIsListedInPagesWithTheRangesOfItsMembers() throws Exception {
+    Map<String, byte[]> members = new TreeMap<>();
+    for (int i = 0; i <= 100; i++) {
+      members.put("%03d.txt".formatted(i), ("sample " + i).getBytes(UTF_8));
+    }
+    store.write("/shard.tar", ConsoleCluster.tar(members));
+    JsonNode first = api.get("files/shard?path=/shard.tar");
+    assertThat(first.findValuesAsText("name")).hasSize(100);
+    JsonNode last = api.get("files/shard?path=/shard.tar&offset=" + first.get("next"));
+    assertThat(last.findValuesAsText("name")).containsExactly("100.txt");
+    assertThat(last.get("next").asLong()).isZero();
+    String range = "files/read?path=/shard.tar&length=10&offset=" + last.at("/members/0/offset");
+    assertThat(api.send("GET", range, new byte[0]).body()).isEqualTo(members.get("100.txt"));
+    assertThat(api.error("GET", "files/shard?path=/many/f200")).isEqualTo("EINVAL");
+  }
+
+  @Test
+  void usageCountsHardLinksOnceAndKeepsTheLargestEntries() throws Exception {
+    store.write("/use/a/deep/file", new byte[300]);
+    store.client.link("/use/a/deep/file", "/use/a/link");
+    store.write("/use/b", new byte[500]);
+    JsonNode usage = api.get("space/usage?path=/use");
+    assertThat(usage.get("largest").findValuesAsText("bytes")).containsExactly("500", "300");
+
+    JsonNode many = api.get("space/usage?path=/many");
+    assertThat(many.get("bytes").asLong()).isEqualTo(200 * 201 / 2);
+    assertThat(many.findValuesAsText("path")).hasSize(100).startsWith("/many/f200");
+    assertThat(api.get("space/capacity").get("files").asLong()).isGreaterThan(200);
+  }
+
+  @Test
+  void quotaLimitsUploadsAndIsNotChangedThroughAStalePath() throws Exception {
+    store.client.mkdirs("/limited");
+    api.post("quotas/set?path=/limited&bytes=1KiB");
+    assertThat(api.send("POST", "files/upload?path=/limited/a", new byte[2000]).statusCode())
+        .isEqualTo(507);
+    String inode = api.get("quotas/list?path=/").at("/0/directory").asText();
+    store.client.rename("/limited", "/moved");
+    store.client.mkdirs("/limited");
+    assertThat(api.error("POST", "quotas/set?path=/limited&directory=" + inode))
+        .isEqualTo("ESTALE");
+    api.post("quotas/set?path=/moved&directory=" + inode);
+    api.post("quotas/set?uid=4242&files=5");
+    assertThat(api.get("quotas/list?path=/").findValuesAsText("uid")).containsExactly("4242");
+    api.post("quotas/set?uid=4242");
+  }
+
+  @Test
+  void bucketNeedsAValidNameAndIsDeletedOnlyIfEmpty() throws Exception {
+    assertThat(api.error("POST", "buckets/create?name=../x")).isEqualTo("EINVAL");
+    api.post("buckets/create?name=photos");
+    store.write("/buckets/photos/a", "a");
+    store.client.mkdirs("/buckets/Not_A_Bucket");
+    assertThat(api.get("buckets/list").findValuesAsText("path")).containsExactly("/buckets/photos");
+    assertThat(api.error("POST", "buckets/delete?name=photos")).isEqualTo("ENOTEMPTY");
+    api.post("files/delete?path=/buckets/photos/a");
+    api.post("buckets/delete?name=photos");
+    assertThat(store.names("/buckets")).containsExactly("Not_A_Bucket");
+  }
+
+  @Test
+  void secretOfAKeyIsReturnedOnlyAtItsCreation() throws Exception {
+    api.post("users/create?name=ann&role=reader&tree=/many");
+    assertThat(api.error("POST", "users/create?name=ann&role=admin")).isEqualTo("EEXIST");
+    assertThat(api.get("users/list").at("/0/trees/0").asText()).isEqualTo("/many=reader");
+    JsonNode key = api.post("keys/create?user=ann");
+    assertThat(api.get("keys/list").toString())
+        .contains(key.get("name").asText())
+        .doesNotContain(key.get("secret").asText());
+    api.post("keys/revoke?name=" + key.get("name").asText());
+    assertThat(api.get("keys/list").size()).isZero();
+    api.post("users/revoke?name=ann");
+    assertThat(api.get("users/list").size()).isZero();
+  }
+
+  @Test
+  void undeleteReplacesNothingAndRollbackRestoresEverything() throws Exception {
+    store.write("/past/gone", "gone");
+    store.write("/past/edited", "old");
+    api.post("snapshots/create?path=/past&name=one");
+    store.client.unlink("/past/gone");
+    store.write("/past/edited", "newer");
+    assertThat(api.get("snapshots/list?path=/past").findValuesAsText("name"))
+        .containsExactly("one");
+    assertThat(api.get("history/deleted?path=/past").at("/entries/0/path").asText())
+        .isEqualTo("/past/gone");
+    assertThat(api.error("POST", "history/undelete?path=/past/gone&version=/many/f001"))
+        .isEqualTo("ENOENT");
+
+    for (String path : List.of("/past/gone", "/past/edited")) {
+      String version = api.get("history/versions?path=" + path).at("/0/file/path").asText();
+      api.post("history/undelete?path=" + path + "&version=" + version);
+    }
+    assertThat(store.read("/past/gone")).isEqualTo("gone");
+    assertThat(store.read("/past/edited")).isEqualTo("newer");
+    assertThat(store.names("/past")).anyMatch(name -> name.startsWith("edited.undeleted-"));
+
+    api.post("snapshots/restore?path=/past&name=one");
+    assertThat(store.read("/past/edited")).isEqualTo("old");
+    api.post("snapshots/delete?path=/past&name=one");
+    assertThat(api.get("history/versions?path=/past/edited").size()).isZero();
+  }
+
+  @Test
+  void promotionCoversOnlyTheReviewedVersion() throws Exception {
+    store.write("/team/main/code", "one\n");
+    api.post("workspaces/create?path=/team/main&to=/team/agent");
+    store.write("/team/agent/code", "two\n");
+    assertThat(api.get("workspaces/list?path=/team").findValuesAsText("path"))
+        .containsExactly("/team/agent");
+    assertThat(api.get("workspaces/diff?path=/team/agent").findValuesAsText("kind"))
+        .containsExactly("CHANGED");
+    JsonNode patch = api.get("workspaces/patch?path=/team/agent&entry=code&kind=CHANGED");
+    assertThat(patch.get("text").asText()).contains("-one\n+two\n");
+
+    String promote = "workspaces/promote?path=/team/agent&source=/team/main&version=";
+    JsonNode early = api.get("workspaces/review?path=/team/agent");
+    assertThat(early.get("sourceChanged").asBoolean()).isFalse();
+    store.write("/team/agent/unseen", "");
+    assertThat(api.error("POST", promote + early.get("version").asText())).isEqualTo("ESTALE");
+
+    store.write("/team/main/other", "");
+    JsonNode late = api.get("workspaces/review?path=/team/agent");
+    assertThat(late.get("sourceChanged").asBoolean()).isTrue();
+    api.post(promote + late.get("version").asText() + "&merge=true");
+    assertThat(store.names("/team/main")).containsExactly("code", "other", "unseen");
+  }
+
+  @Test
+  void longDiffIsPagedAndDiscardRemovesOnlyAWorkspace() throws Exception {
+    store.client.mkdirs("/draft/empty");
+    api.post("workspaces/create?path=/draft/empty&to=/draft/work");
+    store.fill("/draft/work", 201);
+    assertThat(api.get("workspaces/diff?path=/draft/work").get("more").asBoolean()).isTrue();
+    assertThat(api.get("workspaces/diff?path=/draft/work&after=f199").findValuesAsText("path"))
+        .containsExactly("f200");
+    assertThat(api.error("POST", "workspaces/discard?path=/draft/empty")).isEqualTo("EINVAL");
+    api.post("workspaces/discard?path=/draft/work");
+    assertThat(store.names("/draft")).containsExactly("empty");
+  }
+
+  @Test
+  void consoleHasOnlyTheRightsOfItsClient() throws Exception {
+    store.write("/rights/closed/secret", "secret");
+    store.client.setattr("/rights/closed", AttributeChange.NONE.withMode(0700));
+    try (ConsoleServer server = ConsoleCluster.serve(store.client.as(Identity.of(1000, 1000)))) {
+      ConsoleApi user = new ConsoleApi(server);
+      assertThat(user.error("POST", "files/download?path=/rights/closed/secret"))
+          .isEqualTo("EACCES");
+      assertThat(user.error("POST", "files/upload?path=/rights/new")).isEqualTo("EACCES");
+      JsonNode found = user.get("files/search?path=/rights&text=secret");
+      assertThat(found.findValuesAsText("path")).isEmpty();
+      assertThat(found.at("/scan/unreadable").asInt()).isEqualTo(1);
+    }
+  }
+}
