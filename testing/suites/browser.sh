@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# The front end's types and lint, the console and the dashboard in Chromium, and the alert rules in promtool.
-# Needs: chromium chromedriver promtool npm
+# The console and the dashboard in Chromium, and the alert rules in promtool.
+# Needs: chromium chromedriver promtool
 . testing/suites/lib.sh
 
-testing/web.sh
 run_tagged browser

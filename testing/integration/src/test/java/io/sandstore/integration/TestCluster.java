@@ -205,10 +205,14 @@ public final class TestCluster implements AutoCloseable {
   }
 
   public static void await(Condition condition) throws Exception {
-    long end = System.nanoTime() + LIMIT.toNanos();
+    await(LIMIT, condition);
+  }
+
+  public static void await(Duration limit, Condition condition) throws Exception {
+    long end = System.nanoTime() + limit.toNanos();
     while (!condition.holds()) {
       if (System.nanoTime() > end) {
-        throw new AssertionError("does not come true in " + LIMIT);
+        throw new AssertionError("does not come true in " + limit);
       }
       java.util.concurrent.locks.LockSupport.parkNanos(50_000_000);
     }

@@ -103,6 +103,48 @@ class ConsoleBrowserTest {
   }
 
   @Test
+  void wrongLinkDoesNotSignTheBrowserOut() throws Exception {
+    browser.open(store.server.origin() + "/#token=wrong");
+    page.awaitText("Not signed in");
+    browser.reload();
+    page.awaitText("Health:");
+  }
+
+  @Test
+  void openTabKeepsItsTokenWhenAnotherTabSignsIn() throws Exception {
+    store.write("/tabs/file", "");
+    browser.evaluate("localStorage.setItem('token', 'of a later console on this port')");
+    page.visit("files?path=/tabs");
+    page.awaitText("0 B");
+  }
+
+  @Test
+  void droppedFileIsUploaded() throws Exception {
+    store.client.mkdirs("/dropped");
+    page.visit("files?path=/dropped");
+    browser.evaluate(
+        """
+        (dataTransfer => {
+          dataTransfer.items.add(new File(['sand'], 'a & b.txt'));
+          document.querySelector('.drop-zone').dispatchEvent(new DragEvent('drop', {dataTransfer}));
+        })(new DataTransfer())\
+        """);
+    page.awaitText("4 B");
+    assertThat(store.read("/dropped/a & b.txt")).isEqualTo("sand");
+  }
+
+  @Test
+  void uploadThatFailsEarlyShowsTheReason() throws Exception {
+    store.client.mkdirs("/vanishing");
+    Path large = Files.write(directory.resolve("large.bin"), new byte[64 << 20]);
+    page.visit("files?path=/vanishing");
+    store.client.rmdir("/vanishing");
+    page.upload(large);
+    page.awaitText("Cannot upload large.bin");
+    assertThat(page.text()).doesNotContain("interrupted");
+  }
+
+  @Test
   void fileIsUploadedReplacedDownloadedRenamedAndDeleted() throws Exception {
     page.visit("files");
     page.click("New directory");
@@ -342,6 +384,18 @@ class ConsoleBrowserTest {
     page.click("Promote");
     page.answer("Promote");
     assertThat(store.names("/repo/main")).containsExactly("RESULTS.md", "late.txt", "train.py");
+  }
+
+  @Test
+  void workspaceOfAChangedSourceIsMerged() throws Exception {
+    store.write("/both/main/shared", "");
+    new Workspaces(store.client).clone("/both/main", "/both/agent");
+    store.write("/both/agent/from-agent", "a\n");
+    store.write("/both/main/from-user", "u\n");
+    page.visit("review?path=/both/agent");
+    page.click("Merge");
+    page.answer("Merge");
+    assertThat(store.names("/both/main")).containsExactly("from-agent", "from-user", "shared");
   }
 
   @Test

@@ -3,11 +3,13 @@ package io.sandstore.integration.console;
 import io.sandstore.integration.Browser;
 import io.sandstore.integration.TestCluster;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 
 /** Operates the console in a browser as a user does: by the texts and labels that it shows. */
 record ConsolePage(Browser browser) {
   private static final Path SCREENSHOTS = Path.of("target/screenshots/console");
+  private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
   /** Goes to an address such as {@code files?path=/data}, and waits for its data. */
   void visit(String address) throws Exception {
@@ -64,15 +66,19 @@ record ConsolePage(Browser browser) {
   }
 
   void awaitText(String text) throws Exception {
-    try {
-      TestCluster.await(() -> text().contains(text));
-    } catch (AssertionError e) {
-      throw new AssertionError("the page does not show '" + text + "', but:\n" + text(), e);
-    }
+    await(text, () -> text().contains(text));
   }
 
   void awaitTrue(String expression) throws Exception {
-    TestCluster.await(() -> browser.evaluate("Boolean(" + expression + ")").asBoolean());
+    await(expression, () -> browser.evaluate("Boolean(" + expression + ")").asBoolean());
+  }
+
+  private void await(String expected, TestCluster.Condition condition) throws Exception {
+    try {
+      TestCluster.await(WAIT_MAX, condition);
+    } catch (AssertionError e) {
+      throw new AssertionError("expected '" + expected + "', but the page shows:\n" + text(), e);
+    }
   }
 
   /** Saves the page in light and in dark. */

@@ -6,7 +6,7 @@ import { div, h1, p } from "../lib/tags.js";
 import { brand } from "../lib/widgets.js";
 import { get } from "./api.js";
 import { installShortcuts } from "./keyboard.js";
-import { adoptToken, cluster } from "./session.js";
+import { isSignInLink, startSession } from "./session.js";
 import { Shell } from "./shell.js";
 import { applyTheme } from "./theme.js";
 
@@ -14,7 +14,7 @@ const root = /** @type {HTMLElement} */ (document.getElementById("app"));
 
 async function signIn() {
   try {
-    cluster.name = (await get("cluster")).name;
+    startSession((await get("cluster")).name);
     render(h(Shell, {}), root);
   } catch (failure) {
     render(div({ class: "card login" }, brand(), h1("Not signed in"), p(errorText(failure))), root);
@@ -23,6 +23,5 @@ async function signIn() {
 
 applyTheme();
 installShortcuts();
-adoptToken();
 signIn();
-addEventListener("hashchange", () => adoptToken() && location.reload());
+addEventListener("hashchange", () => isSignInLink() && location.reload());

@@ -13,9 +13,9 @@ export function count(value) {
   return Math.round(value).toLocaleString("en");
 }
 
-/** @param {number} ms since 1970 */
+/** @param {number} ms since 1970; a file's owner can set a time that no calendar has */
 export function date(ms) {
-  return DATE.format(ms);
+  return Number.isNaN(new Date(ms).getTime()) ? "out of range" : DATE.format(ms);
 }
 
 /** @param {number} ms */

@@ -17,7 +17,8 @@ import org.eclipse.jetty.util.thread.QueuedThreadPool;
 
 /** Serves the web console on 127.0.0.1. Every request runs with the rights of one client. */
 public final class ConsoleServer implements Closeable {
-  private static final int CONNECTIONS_MAX = 64;
+  static final int CONNECTIONS_MAX = 64;
+
   private static final int THREADS = CONNECTIONS_MAX + 8;
   private static final Duration IDLE_MAX = Duration.ofSeconds(30);
 

@@ -9,6 +9,7 @@ import io.sandstore.web.WebAssets;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -17,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -214,6 +216,38 @@ class ConsoleServerTest {
       }
     }
     assertThat(send("POST /api/change", host(), token())).startsWith("HTTP/1.1 200");
+  }
+
+  @Test
+  void headersBeyondTheLimitAreRejected() throws IOException {
+    String padding = "Padding: " + "x".repeat(ConsoleServer.HEADER_BYTES_MAX);
+    assertThat(send("POST /api/change", host(), token(), padding)).startsWith("HTTP/1.1 431");
+    assertThat(changes.get()).isZero();
+  }
+
+  @Test
+  void connectionBeyondTheLimitWaitsUntilAnotherCloses() throws IOException {
+    List<Socket> sockets = new ArrayList<>();
+    try {
+      for (int i = 0; i <= ConsoleServer.CONNECTIONS_MAX; i++) {
+        Socket socket = new Socket("127.0.0.1", port);
+        sockets.add(socket);
+        socket.getOutputStream().write(("GET / HTTP/1.1\r\n" + host() + "\r\n\r\n").getBytes(UTF_8));
+        if (i < ConsoleServer.CONNECTIONS_MAX) {
+          assertThat(socket.getInputStream().read()).isEqualTo('H');
+        }
+      }
+      Socket excess = sockets.getLast();
+      excess.setSoTimeout(200);
+      assertThatThrownBy(excess.getInputStream()::read).isInstanceOf(SocketTimeoutException.class);
+      sockets.getFirst().close();
+      excess.setSoTimeout(0);
+      assertThat(excess.getInputStream().read()).isEqualTo('H');
+    } finally {
+      for (Socket socket : sockets) {
+        socket.close();
+      }
+    }
   }
 
   @Test
