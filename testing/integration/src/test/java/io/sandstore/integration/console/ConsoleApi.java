@@ -43,7 +43,8 @@ record ConsoleApi(ConsoleServer server) {
 
   /** Follows a download link, which needs no token. */
   byte[] download(String path) throws Exception {
-    URI link = URI.create(server.origin() + post("files/download?path=" + path).get("url").asText());
+    URI link =
+        URI.create(server.origin() + post("files/download?path=" + path).get("url").asText());
     return HTTP.send(HttpRequest.newBuilder(link).build(), HttpResponse.BodyHandlers.ofByteArray())
         .body();
   }

@@ -107,6 +107,12 @@ function field({ name, title, value, hint, choices, optional }) {
         { name },
         choices.map((choice) => option(choice)),
       )
-    : input({ name, defaultValue: value, placeholder: hint, required: !optional, autocomplete: "off" });
+    : input({
+        name,
+        defaultValue: value,
+        placeholder: hint,
+        required: !optional,
+        autocomplete: "off",
+      });
   return label(title, control);
 }

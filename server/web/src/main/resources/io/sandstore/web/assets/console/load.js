@@ -64,5 +64,7 @@ export function useQuery(route, params = {}) {
  */
 export function loaded({ data, error }, show) {
   if (error) return notice("critical", errorText(error));
-  return data === undefined ? p({ class: "empty pending", role: "status" }, "Loading…") : show(data);
+  return data === undefined
+    ? p({ class: "empty pending", role: "status" }, "Loading…")
+    : show(data);
 }

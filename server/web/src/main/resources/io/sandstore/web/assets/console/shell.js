@@ -68,7 +68,10 @@ export function Shell() {
 
   return div(
     { class: "shell" },
-    sidebar(page === "review" ? "workspaces" : page, error ? undefined : feed?.status.health.status),
+    sidebar(
+      page === "review" ? "workspaces" : page,
+      error ? undefined : feed?.status.health.status,
+    ),
     main(
       { ref: content, tabIndex: -1 },
       Boolean(error) && notice("critical", errorText(error)),

@@ -12,7 +12,12 @@ export interface Queries {
   "files/list": Page<FileInfo>;
   "files/search": { entries: FileInfo[]; scan: Scan };
   "files/shard": { members: ShardMember[]; next: number };
-  "space/capacity": { availableBytes: number; fileBytes: number; files: number; snapshotBytes: number };
+  "space/capacity": {
+    availableBytes: number;
+    fileBytes: number;
+    files: number;
+    snapshotBytes: number;
+  };
   "space/usage": { bytes: number; largest: Share[]; scan: Scan };
   "quotas/list": Quota[];
   "buckets/list": Page<FileInfo> & { root: string };

@@ -2,7 +2,19 @@
 
 import { h, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { button, details, div, form, h1, header, input, label, main, p, summary } from "../lib/tags.js";
+import {
+  button,
+  details,
+  div,
+  form,
+  h1,
+  header,
+  input,
+  label,
+  main,
+  p,
+  summary,
+} from "../lib/tags.js";
 import { brand, facts, panel } from "../lib/widgets.js";
 import { extend, liveNodes } from "../overview/feed.js";
 import { Overview } from "../overview/overview.js";

@@ -26,7 +26,9 @@ export function Directory({ path, after, search }) {
     pathHeader("files", path, true, ...actions),
     div(
       { class: "filters" },
-      filter("Search names below this directory", search, (text) => go("files", { path, search: text })),
+      filter("Search names below this directory", search, (text) =>
+        go("files", { path, search: text }),
+      ),
       filter("Jump to a name", "", (name) => go("files", { path, after: justBefore(name) })),
     ),
     search ? h(Matches, { path, search }) : h(Listing, { path, after }),
@@ -91,7 +93,11 @@ function fileTable(directory, rows, empty) {
     empty,
     key: (file) => file.path,
     columns: [
-      { title: "Name", kind: "wide", cell: (file) => fileLink(file, relative(file.path, directory)) },
+      {
+        title: "Name",
+        kind: "wide",
+        cell: (file) => fileLink(file, relative(file.path, directory)),
+      },
       { title: "Size", kind: "number", cell: (file) => file.type === "FILE" && bytes(file.size) },
       { title: "Modified", kind: "minor", cell: (file) => date(file.modified) },
       { title: "Actions", kind: "actions", cell: rowActions },

@@ -30,7 +30,12 @@ function fileView(file) {
   const isRegular = type === "FILE";
   const summary = [bytes(size), date(modified), `mode ${mode.toString(8)}`, `owner ${uid}`];
   return [
-    pathHeader("files", path, false, isRegular && action("Download", () => download(path), "accent")),
+    pathHeader(
+      "files",
+      path,
+      false,
+      isRegular && action("Download", () => download(path), "accent"),
+    ),
     p({ class: "soft" }, summary.join(" · ")),
     isRegular ? contents(file) : p({ class: "empty" }, "A special file has no contents."),
   ];

@@ -31,8 +31,11 @@ export function Preview({ path, part }) {
       if (image) return img({ src: image, alt: visible(part.name) });
       if (text === undefined) return p({ class: "empty" }, "No preview for this file.");
       return [
-        part.size > TEXT_BYTES_MAX && notice("plain", `Showing the first ${bytes(TEXT_BYTES_MAX)}.`),
-        text ? pre({ tabIndex: 0 }, visibleText(text)) : p({ class: "empty" }, "This file is empty."),
+        part.size > TEXT_BYTES_MAX &&
+          notice("plain", `Showing the first ${bytes(TEXT_BYTES_MAX)}.`),
+        text
+          ? pre({ tabIndex: 0 }, visibleText(text))
+          : p({ class: "empty" }, "This file is empty."),
       ];
     }),
   );

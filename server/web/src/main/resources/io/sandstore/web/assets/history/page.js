@@ -32,7 +32,8 @@ function DeletedFiles({ path }) {
     "Deleted files",
     null,
     loaded(useQuery("history/deleted", { path }), ({ entries, complete }) => [
-      !complete && notice("warning", "There may be more. Open the history of a subdirectory or file."),
+      !complete &&
+        notice("warning", "There may be more. Open the history of a subdirectory or file."),
       dataTable({
         rows: entries,
         key: (version) => version.path,

@@ -33,7 +33,11 @@ export function Snapshots({ path }) {
         columns: [
           { title: "Name", kind: "wide", cell: link },
           { title: "Taken", kind: "minor", cell: ({ created }) => date(created) },
-          { title: "Expires", kind: "minor", cell: ({ expires }) => (expires ? date(expires) : "never") },
+          {
+            title: "Expires",
+            kind: "minor",
+            cell: ({ expires }) => (expires ? date(expires) : "never"),
+          },
           { title: "Holds", kind: "number", cell: ({ heldBytes }) => bytes(heldBytes) },
           { title: "Actions", kind: "actions", cell: rowActions },
         ],

@@ -69,7 +69,13 @@ function limitFields(quota) {
   const size = String(quota?.bytesMax || "");
   const files = String(quota?.filesMax || "");
   return [
-    { name: "bytes", title: "Size", value: size, hint: "10GiB; empty for no limit", optional: true },
+    {
+      name: "bytes",
+      title: "Size",
+      value: size,
+      hint: "10GiB; empty for no limit",
+      optional: true,
+    },
     { name: "files", title: "Files", value: files, hint: "empty for no limit", optional: true },
   ];
 }

@@ -21,7 +21,10 @@ export function Patch({ path, entry }) {
       return [
         div({ class: "patch" }, lines.slice(0, LINES_MAX).map(row)),
         hidden > 0 &&
-          notice("warning", `${count(hidden)} more lines: run 'sandstore diff --patch' to see them.`),
+          notice(
+            "warning",
+            `${count(hidden)} more lines: run 'sandstore diff --patch' to see them.`,
+          ),
       ];
     }),
   );

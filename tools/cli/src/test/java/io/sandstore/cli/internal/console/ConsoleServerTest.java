@@ -232,7 +232,9 @@ class ConsoleServerTest {
       for (int i = 0; i <= ConsoleServer.CONNECTIONS_MAX; i++) {
         Socket socket = new Socket("127.0.0.1", port);
         sockets.add(socket);
-        socket.getOutputStream().write(("GET / HTTP/1.1\r\n" + host() + "\r\n\r\n").getBytes(UTF_8));
+        socket
+            .getOutputStream()
+            .write(("GET / HTTP/1.1\r\n" + host() + "\r\n\r\n").getBytes(UTF_8));
         if (i < ConsoleServer.CONNECTIONS_MAX) {
           assertThat(socket.getInputStream().read()).isEqualTo('H');
         }
