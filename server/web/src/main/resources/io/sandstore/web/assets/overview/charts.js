@@ -1,10 +1,12 @@
 import { bytes, count } from "../lib/format.js";
 import { div, path, svg } from "../lib/tags.js";
-import { SAMPLES_MAX } from "./feed.js";
 
 /** @import { Sample } from "./types.js" */
 
 const HEIGHT = 40;
+
+/** Fewer samples leave the left of a chart empty; more are drawn closer together. */
+const WIDTH_MIN = 20;
 
 /** @param {number} value */
 const milliseconds = (value) => `${value.toFixed(1)} ms`;
@@ -34,8 +36,8 @@ export function loadCharts(samples) {
  */
 function chart(id, title, values, format, remark) {
   const peak = Math.max(0, ...values);
-  const left = SAMPLES_MAX - values.length;
-  const right = SAMPLES_MAX - 1;
+  const right = Math.max(WIDTH_MIN, values.length - 1);
+  const left = right - (values.length - 1);
   const line = values
     .map((value, i) => `${left + i},${HEIGHT - 1 - ((HEIGHT - 2) * value) / (peak || 1)}`)
     .join(" ");

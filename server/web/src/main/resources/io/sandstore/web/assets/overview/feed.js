@@ -2,7 +2,7 @@
 
 /** @import { Feed, LiveNode, Sample, Status } from "./types.js" */
 
-export const SAMPLES_MAX = 120;
+const SAMPLES_MAX = 120;
 
 /**
  * @param {Status} status

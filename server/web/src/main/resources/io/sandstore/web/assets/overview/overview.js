@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { bytes, count, duration } from "../lib/format.js";
-import { div, li, p, strong, ul } from "../lib/tags.js";
+import { div, li, p, span, strong, ul } from "../lib/tags.js";
 import { notice, panel, tile } from "../lib/widgets.js";
 import { activity } from "./activity.js";
 import { loadCharts } from "./charts.js";
@@ -22,7 +22,7 @@ export function Overview({ feed }) {
   return div(
     age > STALE_MS && notice("warning", `The last update is ${duration(age)} old; retrying.`),
     healthSummary(status),
-    ul({ id: "conditions", "aria-label": "Conditions" }, status.health.conditions.map(condition)),
+    ul({ id: "conditions", "aria-label": "Conditions" }, conditionGroups(status.health.conditions)),
     panel("Load", null, loadCharts(samples)),
     panel("Nodes", null, nodeCards(status)),
     panel("Maintenance", null, maintenance(status)),
@@ -50,16 +50,26 @@ function healthSummary(status) {
     strong(`Health: ${health.status}. `),
     `${live.filter((node) => node.ready).length} of ${nodes.length} nodes are ready`,
     primary ? `; ${primary.name} is the primary in term ${primary.term}. ` : ". ",
-    health.redundancy && `${health.redundancy}.`,
+    health.redundancy && span({ class: "soft" }, `${health.redundancy}.`),
   );
 }
 
-/** @param {Condition} condition */
-function condition({ severity, summary, code, help }) {
-  return li(
-    { class: `notice ${severity}` },
-    strong(`${severity}: ${summary}`),
-    div({ class: "soft" }, `${code}; help: ${help}`),
+/**
+ * Conditions with the same remedy, such as one for each node, share a notice.
+ * @param {Condition[]} conditions
+ */
+function conditionGroups(conditions) {
+  /** @param {Condition} condition */
+  const remedyOf = ({ code, help }) => `${code}; help: ${help}`;
+  const severities = new Map(conditions.map((each) => [remedyOf(each), each.severity]));
+  return [...severities].map(([remedy, severity]) =>
+    li(
+      { class: `notice ${severity}` },
+      conditions
+        .filter((each) => remedyOf(each) === remedy)
+        .map(({ summary }) => div(`${severity}: ${summary}`)),
+      div({ class: "soft small" }, remedy),
+    ),
   );
 }
 
