@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.security.SecureRandom;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
@@ -79,6 +80,11 @@ public final class AccessKeys {
     } catch (IllegalArgumentException e) {
       throw new IOException(e.getMessage(), e);
     }
+  }
+
+  /** Returns a set of one key of a gateway. */
+  public static AccessKeys of(String name, String secret) {
+    return new AccessKeys(new LinkedHashMap<>(Map.of(name, secret)));
   }
 
   /** Returns the key on the first line. */

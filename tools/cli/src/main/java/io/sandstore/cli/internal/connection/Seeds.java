@@ -97,6 +97,11 @@ public final class Seeds {
     return String.join(",", choice().addresses);
   }
 
+  /** Returns the context that selects the cluster, if one does. */
+  public Optional<Context> context() {
+    return choice().context;
+  }
+
   /** Returns the name of the context that selects the cluster, if one does. */
   public Optional<String> contextName() {
     return choice().context.map(Context::name);

@@ -5,6 +5,7 @@ import ch.qos.logback.classic.Logger;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.serve.S3Command;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.s3.AccessKeys;
 import io.sandstore.wire.ClusterStatus;
 import java.io.IOException;
 import org.slf4j.LoggerFactory;
@@ -44,7 +45,8 @@ public final class UiCommand extends FileCommand {
     }
     requireAnyNode(client);
     silenceJetty();
-    var options = new ConsoleServer.Options(target.seeds(), absolute(buckets), keys::read, port);
+    String cluster = target.where.contextName().orElseGet(target::seeds);
+    var options = new ConsoleServer.Options(cluster, absolute(buckets), gatewayKeys(), port);
     try (ConsoleServer console = ConsoleServer.start(client, options)) {
       System.out.println("Console at " + console.link());
       System.out.flush();
@@ -54,6 +56,14 @@ public final class UiCommand extends FileCommand {
       }
       console.awaitEnd();
     }
+  }
+
+  private GatewayKeys gatewayKeys() throws IOException {
+    if (!keys.areGiven()) {
+      return GatewayKeys.of(target.where.context());
+    }
+    AccessKeys given = keys.read();
+    return () -> given;
   }
 
   /** Its messages at startup would bury the link. */

@@ -226,6 +226,10 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
                 + ")")
     String keys = "";
 
+    public boolean areGiven() {
+      return !keys.isEmpty() || !Seeds.environment(VARIABLE).isEmpty();
+    }
+
     public AccessKeys read() throws IOException {
       return keys.isEmpty()
           ? AccessKeys.parse(
