@@ -55,8 +55,13 @@ class NfsWritesTest {
     SimulatedNfs.mounted(
         nfs -> {
           Handle file = nfs.client.create(nfs.root, "f", 0644);
+          List<String> others = new ArrayList<>(nfs.cluster.names());
+          String relay =
+              others.remove(others.getFirst().equals(nfs.cluster.primary(nfs.host)) ? 1 : 0);
+          nfs.cluster.cutOff(nfs.process(), others);
+          nfs.client.truncate(file, 1); // Finds the only node that it can reach.
           nfs.client.write(file, 0, new byte[3], false);
-          nfs.cluster.pause(nfs.cluster.primary(nfs.host), Duration.ofSeconds(20));
+          nfs.cluster.pause(relay, Duration.ofSeconds(3));
           nfs.sleep(Duration.ofMillis(1100)); // The background flush has sent its command.
           nfs.restart();
           nfs.client.write(file, 0, DATA, true);
