@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # keeper.sh NOTES DEVICE COMMAND... : has a mount served. Holds the mount's device (descriptor 3) and what is noted of
 # it (4), so that both outlive COMMAND: when that is ended by force, another one goes on. Needs a megabyte.
 notes=$1 device=$2
