@@ -19,7 +19,7 @@ public interface Telemetry {
   record Load(double operationsPerSecond, double p50Millis, double p99Millis) {}
 
   /** The bytes that this process has transferred over all connections since it started. */
-  record Traffic(long sentBytes, long receivedBytes) {}
+  record NetworkBytes(long sentBytes, long receivedBytes) {}
 
   /** A change of state, as it was logged. */
   record Event(long timeMs, String text) {}
@@ -77,8 +77,8 @@ public interface Telemetry {
   /** Something was dropped or refused because a queue was full. */
   default void rejected(String queue) {}
 
-  default Traffic traffic() {
-    return new Traffic(0, 0);
+  default NetworkBytes networkBytes() {
+    return new NetworkBytes(0, 0);
   }
 
   default Rates rates() {

@@ -269,8 +269,8 @@ public final class Metrics implements Telemetry {
   }
 
   @Override
-  public Traffic traffic() {
-    return new Traffic(sentBytes.getLongValue(), receivedBytes.getLongValue());
+  public NetworkBytes networkBytes() {
+    return new NetworkBytes(sentBytes.getLongValue(), receivedBytes.getLongValue());
   }
 
   @Override

@@ -115,7 +115,7 @@ public final class StatusReport {
         .setOperationsPerSecond(rates.operationsPerSecond())
         .setP50Ms(rates.p50Millis())
         .setP99Ms(rates.p99Millis());
-    Telemetry.Traffic traffic = host.telemetry().traffic();
+    Telemetry.NetworkBytes traffic = host.telemetry().networkBytes();
     status
         .setNetworkSentBytes(traffic.sentBytes())
         .setNetworkReceivedBytes(traffic.receivedBytes());
