@@ -80,13 +80,15 @@ kill_before_commit() {
   bin/sandstore cat /killed | cmp - /mnt/data
 }
 
+mount_port() { sed -n "\\| $point |s/.*,port=\\([0-9]*\\).*/\\1/p" /proc/self/mounts; }
+
 other_user() {
   local source port
   echo private >$point/file
   chmod 666 $point/file
   ! setpriv --reuid 1234 --regid 1234 --clear-groups cat $point/file 2>/dev/null || fail "another user read a file"
   source=$(awk -v point=$point '$2 == point { print $1 }' /proc/self/mounts)
-  port=$(sed -n "\\| $point |s/.*,port=\\([0-9]*\\).*/\\1/p" /proc/self/mounts)
+  port=$(mount_port)
   mkdir /mnt/second
   ! mount -i -t nfs -o "vers=3,proto=tcp,mountproto=tcp,addr=127.0.0.1,port=$port,mountport=$port,nolock" \
     "$source" /mnt/second 2>/mnt/second.log || fail "the export path worked twice"
@@ -104,6 +106,25 @@ other_user() {
     read $socket, my $reply, 4 and die "the server replied";
   ' $point "$port" || fail "a copied handle was not rejected"
   [ "$(cat $point/file)" = private ] || fail "the mount no longer works"
+}
+
+# The supervisor is stopped, so the port stays free for as long as the other user tries.
+port_after_kill() {
+  echo text >$point/before-kill
+  kill -STOP "$supervisor"
+  kill -KILL "$(pgrep -P "$supervisor" java)"
+  # shellcheck disable=SC2016 # Perl's variables
+  setpriv --reuid 1234 --regid 1234 --clear-groups perl -MIO::Socket::INET -e '
+    alarm 60;
+    until (IO::Socket::INET->new(LocalAddr => "127.0.0.1:$ARGV[0]", ReuseAddr => 1, Listen => 1)) {
+      exit 0 if $!{EACCES};
+      sleep 1;
+    }
+    exit 1;
+  ' "$(mount_port)" || fail "another user was not denied the port of a killed server"
+  kill -CONT "$supervisor"
+  drop_caches
+  [ "$(cat $point/before-kill)" = text ] || fail "the mount no longer works"
 }
 
 unmounting() {
@@ -131,7 +152,7 @@ check_mount() { bin/check-mount; }
 start_node "$1"
 step "mounting"
 shift
-[ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_before_commit other_user unmounting check_mount
+[ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_before_commit other_user port_after_kill unmounting check_mount
 start_mount
 for name in "$@"; do
   step "$name"
