@@ -39,7 +39,8 @@ class NfsServerTest {
         SandstoreClient served = cluster.client();
         NfsService service = new NfsService(cluster.nodes.host(4), served, secret, options);
         RpcListener listener =
-            RpcListener.start(0, service, _ -> true, NfsService.RECORD_BYTES_MAX);
+            RpcListener.start(
+                RpcListener.loopback(0), service, _ -> true, NfsService.RECORD_BYTES_MAX);
         Socket socket = new Socket(RpcListener.ADDRESS, listener.port())) {
       NfsClient client = new NfsClient(NfsClient.over(socket), 501);
       Handle root = client.mount(secret.exportPath());

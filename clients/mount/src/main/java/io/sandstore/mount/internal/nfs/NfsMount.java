@@ -5,7 +5,6 @@ import io.sandstore.host.Host;
 import io.sandstore.mount.internal.rpc.RpcListener;
 import java.io.Closeable;
 import java.io.IOException;
-import java.net.BindException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -13,7 +12,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.IntPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,30 +22,20 @@ public final class NfsMount implements Closeable {
   private static final SystemMounts SYSTEM = SystemMounts.current();
   private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
-  /** Only root can connect from a port below this one. */
-  private static final int PRIVILEGED_PORTS = 1024;
-
   private final MountSecret secret;
   private final NfsService service;
   private final RpcListener listener;
 
-  private NfsMount(MountSecret secret, NfsService service, Path directory, int port)
-      throws IOException {
+  /** Starts to listen. On Linux the port is a predecessor's, or 0 for any. */
+  private NfsMount(MountSecret secret, NfsService service, int uid, int port) throws IOException {
     this.secret = secret;
     this.service = service;
-    IntPredicate mayBeKernel =
-        SYSTEM == SystemMounts.LINUX
-            ? source -> source < PRIVILEGED_PORTS
-            : _ -> !service.isConfirmed() || isMounted(directory); // A user's mount has any port.
-    this.listener = RpcListener.start(port, service, mayBeKernel, NfsService.RECORD_BYTES_MAX);
-  }
-
-  private static boolean isMounted(Path directory) {
-    try {
-      return SYSTEM.isMounted(directory);
-    } catch (IOException e) {
-      LOG.warn("cannot read the mount table: {}", e.getMessage());
-      return false;
+    if (SYSTEM == SystemMounts.MACOS) {
+      Path home = Path.of(System.getProperty("user.home"));
+      this.listener = PrivateSocket.listen(home, uid, secret, service);
+    } else {
+      this.listener =
+          port == 0 ? PrivilegedPort.listenOnAny(service) : PrivilegedPort.listen(port, service);
     }
   }
 
@@ -70,20 +58,22 @@ public final class NfsMount implements Closeable {
     MountSecret secret = saved.map(SavedMount::secret).orElseGet(MountSecret::random);
     NfsService service = new NfsService(host, client, secret, options);
     if (saved.isPresent()) {
-      return resume(saved.get(), service, directory);
+      return resume(saved.get(), service, options.uid());
     }
 
     checkMountPoint(directory);
-    if (SYSTEM == SystemMounts.LINUX && options.uid() != 0) {
-      throw new IOException("on Linux only root can mount NFS: use sudo, or omit --nfs");
+    if (SYSTEM == SystemMounts.LINUX) {
+      if (options.uid() != 0) {
+        throw new IOException("on Linux only root can mount NFS: use sudo, or omit --nfs");
+      }
+      PrivilegedPort.requireReserved(PrivilegedPort.SETTING);
     }
     client.inode(FileHandles.ROOT).stat(); // Fails with the reason if the cluster is unreachable.
-    NfsMount mount = new NfsMount(secret, service, directory, 0);
+    NfsMount mount = new NfsMount(secret, service, options.uid(), 0);
     try {
-      int port = mount.listener.port();
-      state.ifPresent(new SavedMount(port, secret)::writeTo);
+      state.ifPresent(new SavedMount(mount.listener.port(), secret)::writeTo);
       // If another user was faster with the export path, this fails and the key is discarded.
-      SystemCommand.run(SYSTEM.mountCommand(secret, port, directory, readOnly));
+      SystemCommand.run(SYSTEM.mountCommand(secret, mount.listener.address(), directory, readOnly));
     } catch (IOException e) {
       mount.close();
       throw new IOException("cannot mount on %s: %s".formatted(directory, e.getMessage()), e);
@@ -109,21 +99,20 @@ public final class NfsMount implements Closeable {
     }
   }
 
-  private static NfsMount resume(SavedMount saved, NfsService service, Path point)
-      throws IOException {
+  private static NfsMount resume(SavedMount saved, NfsService service, int uid) throws IOException {
     Path directory =
         SYSTEM
             .directoryOf(saved.secret())
             .orElseThrow(() -> new IOException("cannot restart the server: its mount is gone"));
     service.confirmMount();
     try {
-      return new NfsMount(saved.secret(), service, point, saved.port());
-    } catch (BindException e) {
-      // The kernel must not continue with whichever program has the port now.
+      return new NfsMount(saved.secret(), service, uid, saved.port());
+    } catch (IOException e) {
+      // The kernel must not wait forever, or continue with a program that has the address now.
       SYSTEM.unmount(directory, true, true);
       throw new IOException(
-          "unmounted %s, because another program took its port %d; mount it again"
-              .formatted(directory, saved.port()),
+          "unmounted %s, because its server cannot listen again: %s"
+              .formatted(directory, e.getMessage()),
           e);
     }
   }

@@ -6,21 +6,22 @@ import java.util.Optional;
 /**
  * The state that a restarted server needs to serve the kernel's existing mount. It is stored in the
  * supervisor's private file, which has no name and does not outlive the mount.
+ *
+ * @param port 0 for a Unix socket, whose name follows from the secret
  */
 record SavedMount(int port, MountSecret secret) {
 
   /** Returns the saved state, or empty if there is none. */
   static Optional<SavedMount> readFrom(ByteBuffer memory) {
     ByteBuffer in = memory.duplicate();
-    int port = in.getInt();
-    return port == 0
+    return in.getInt() == 0
         ? Optional.empty()
-        : Optional.of(new SavedMount(port, MountSecret.readFrom(in)));
+        : Optional.of(new SavedMount(in.getInt(), MountSecret.readFrom(in)));
   }
 
-  /** Writes the port last, so that a kill never leaves a part of the key in use. */
+  /** Marks the state as present last, so that a kill never leaves a part of the key in use. */
   void writeTo(ByteBuffer memory) {
-    secret.writeTo(memory.duplicate().position(Integer.BYTES));
-    memory.putInt(0, port);
+    secret.writeTo(memory.duplicate().position(Integer.BYTES).putInt(port));
+    memory.putInt(0, 1);
   }
 }

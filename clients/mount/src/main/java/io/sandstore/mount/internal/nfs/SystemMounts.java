@@ -3,6 +3,9 @@ package io.sandstore.mount.internal.nfs;
 import io.sandstore.host.internal.MountEntry;
 import io.sandstore.mount.internal.rpc.RpcListener;
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.net.UnixDomainSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,22 +20,20 @@ public enum SystemMounts {
   LINUX,
   MACOS;
 
-  /** An NFS mount of a cluster. Its source has the export path, and so is unique. */
-  record Entry(String source, Path directory) {}
+  /** An NFS mount of a cluster. Its export path is unique. */
+  record Entry(String exportPath, Path directory) {}
 
-  private static final String SOURCE_PREFIX = RpcListener.ADDRESS + ":" + MountSecret.EXPORT_PREFIX;
-  private static final Pattern LINUX_LINE = Pattern.compile("(\\S+) (\\S+) nfs .*");
-  private static final Pattern MACOS_LINE = Pattern.compile("(\\S+) on (.+) \\(nfs[,)].*");
+  private static final String EXPORT = ":(" + MountSecret.EXPORT_PREFIX + "\\S+)";
+  private static final Pattern LINUX_LINE =
+      Pattern.compile(Pattern.quote(RpcListener.ADDRESS) + EXPORT + " (\\S+) nfs .*");
+  private static final Pattern MACOS_LINE =
+      Pattern.compile("<[^>]*>" + EXPORT + " on (.+) \\(nfs[,)].*");
 
   /** The volume of macOS that has the users' files. The mount table may show paths below it. */
   private static final String DATA_VOLUME = "/System/Volumes/Data";
 
   public static SystemMounts current() {
     return System.getProperty("os.name", "").startsWith("Mac") ? MACOS : LINUX;
-  }
-
-  static String source(MountSecret secret) {
-    return RpcListener.ADDRESS + ":" + secret.exportPath();
   }
 
   // --- The table ---
@@ -46,7 +47,7 @@ public enum SystemMounts {
   /** Returns where the mount with this secret is, if it still exists. */
   Optional<Path> directoryOf(MountSecret secret) throws IOException {
     return table().stream()
-        .filter(entry -> entry.source().equals(source(secret)))
+        .filter(entry -> entry.exportPath().equals(secret.exportPath()))
         .map(Entry::directory)
         .findFirst();
   }
@@ -62,7 +63,6 @@ public enum SystemMounts {
   List<Entry> parse(String table) {
     return table
         .lines()
-        .filter(line -> line.startsWith(SOURCE_PREFIX))
         .map((this == MACOS ? MACOS_LINE : LINUX_LINE)::matcher)
         .filter(Matcher::matches)
         .map(line -> new Entry(line.group(1), directory(line.group(2))))
@@ -75,15 +75,22 @@ public enum SystemMounts {
 
   // --- Commands ---
 
-  List<String> mountCommand(MountSecret secret, int port, Path directory, boolean readOnly) {
+  /** Returns the command for a server on a Unix socket on macOS, or on a port on Linux. */
+  List<String> mountCommand(
+      MountSecret secret, SocketAddress server, Path directory, boolean readOnly) {
+    String port =
+        this == MACOS
+            ? ((UnixDomainSocketAddress) server).getPath().toString()
+            : Integer.toString(((InetSocketAddress) server).getPort());
     int bytes = NfsService.IO_BYTES_MAX;
     String common =
         "vers=3,port=%s,mountport=%s,hard,actimeo=1,rsize=%s,wsize=%s,nosuid,nodev%s,"
             .formatted(port, port, bytes, bytes, readOnly ? ",ro" : "");
-    String source = source(secret);
+    String host = this == MACOS ? "<" + port + ">" : RpcListener.ADDRESS;
+    String source = host + ":" + secret.exportPath();
     if (this == MACOS) {
-      // With nolocks instead of locallocks, every lock would fail.
-      String own = "tcp,intr,locallocks,nfc,noquota,nonegnamecache,deadtimeout=120";
+      // ticotsord is a Unix stream socket. With nolocks for locallocks, every lock would fail.
+      String own = "proto=ticotsord,intr,locallocks,nfc,noquota,nonegnamecache,deadtimeout=120";
       return List.of("/sbin/mount_nfs", "-o", common + own, source, directory.toString());
     }
     // With -i and addr, the kernel needs neither mount.nfs nor rpcbind.

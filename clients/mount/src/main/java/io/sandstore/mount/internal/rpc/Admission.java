@@ -1,10 +1,11 @@
 package io.sandstore.mount.internal.rpc;
 
 import io.sandstore.host.LogLimit;
-import java.net.Socket;
+import java.net.SocketAddress;
+import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,29 +18,28 @@ final class Admission {
 
   private static final Logger LOG = LoggerFactory.getLogger(Admission.class);
 
-  private final IntPredicate allowsPort;
-  private final AtomicReference<@Nullable Socket> admitted = new AtomicReference<>();
+  private final Predicate<SocketAddress> allowsPeer;
+  private final AtomicReference<@Nullable SocketChannel> admitted = new AtomicReference<>();
   private final LogLimit warnings = new LogLimit(Duration.ofSeconds(10), System::nanoTime);
 
-  Admission(IntPredicate allowsPort) {
-    this.allowsPort = allowsPort;
+  Admission(Predicate<SocketAddress> allowsPeer) {
+    this.allowsPeer = allowsPeer;
   }
 
   /** Returns true if a socket is the admitted one, or has now become that. */
-  boolean admit(Socket socket) {
+  boolean admit(SocketChannel socket, SocketAddress peer) {
     if (isAdmitted(socket)) {
       return true;
     }
-    int port = socket.getPort();
-    if (!isTaken() && allowsPort.test(port) && admitted.compareAndSet(null, socket)) {
+    if (!isTaken() && allowsPeer.test(peer) && admitted.compareAndSet(null, socket)) {
       return true;
     }
     String reason = isTaken() ? "another one is open" : "it cannot be the kernel's";
-    warnings.say(more -> LOG.warn("closed a connection from port {}: {}{}", port, reason, more));
+    warnings.say(more -> LOG.warn("closed a connection from {}: {}{}", peer, reason, more));
     return false;
   }
 
-  boolean isAdmitted(Socket socket) {
+  boolean isAdmitted(SocketChannel socket) {
     return socket.equals(admitted.get());
   }
 
@@ -48,7 +48,7 @@ final class Admission {
   }
 
   /** Lets another connection follow, if this was the admitted one. */
-  void release(Socket socket) {
+  void release(SocketChannel socket) {
     admitted.compareAndSet(socket, null);
   }
 }

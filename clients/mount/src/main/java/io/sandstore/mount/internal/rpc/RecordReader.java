@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 
-/** Splits a TCP stream into records (RFC 5531, section 11). Not thread-safe. */
+/** Splits a stream into records (RFC 5531, section 11). Not thread-safe. */
 final class RecordReader {
 
   /** The bit of a fragment's header that marks the end of a record. */

@@ -2,9 +2,16 @@ package io.sandstore.mount.internal.rpc;
 
 import io.sandstore.client.internal.ScopedLock;
 import java.io.IOException;
-import java.net.Socket;
+import java.io.InputStream;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,7 +28,10 @@ final class RpcConnection {
   /** Up to this size, a reply is copied so that it shares a packet with its record mark. */
   private static final int JOINED_BYTES_MAX = 8 << 10;
 
-  private final Socket socket;
+  /** The default of macOS, 8 KiB, would split a large reply into a hundred writes. */
+  private static final int UNIX_BUFFER_BYTES = 1 << 20;
+
+  private final SocketChannel socket;
   private final RpcService service;
   private final Admission admission;
   private final Semaphore inFlight;
@@ -30,7 +40,7 @@ final class RpcConnection {
   /**
    * @param inFlight one permit for each authenticated call, from its start until its reply is sent
    */
-  RpcConnection(Socket socket, RpcService service, Admission admission, Semaphore inFlight) {
+  RpcConnection(SocketChannel socket, RpcService service, Admission admission, Semaphore inFlight) {
     this.socket = socket;
     this.service = service;
     this.admission = admission;
@@ -41,8 +51,8 @@ final class RpcConnection {
     return admission.isAdmitted(socket);
   }
 
-  private boolean admit() {
-    boolean admitted = admission.admit(socket);
+  private boolean admit(SocketAddress peer) {
+    boolean admitted = admission.admit(socket, peer);
     if (!admitted) {
       close(); // If it is the kernel, it reconnects and sends the call again.
     }
@@ -52,10 +62,16 @@ final class RpcConnection {
   /** Returns when either side has closed the connection. */
   void serve(int recordBytesMax) {
     try {
-      socket.setTcpNoDelay(true);
-      RecordReader records = new RecordReader(socket.getInputStream(), recordBytesMax);
-      while (!socket.isClosed()) {
-        dispatch(service.accept(records.next(), this::admit));
+      SocketAddress peer = socket.getRemoteAddress();
+      if (peer instanceof InetSocketAddress) {
+        socket.setOption(StandardSocketOptions.TCP_NODELAY, true);
+      } else {
+        socket.setOption(StandardSocketOptions.SO_SNDBUF, UNIX_BUFFER_BYTES);
+        socket.setOption(StandardSocketOptions.SO_RCVBUF, UNIX_BUFFER_BYTES);
+      }
+      RecordReader records = new RecordReader(Channels.newInputStream(socket), recordBytesMax);
+      while (socket.isOpen()) {
+        dispatch(service.accept(records.next(), () -> admit(peer)));
       }
     } catch (RecordReader.OversizedException e) {
       rejectAndDrain(e.xid());
@@ -107,15 +123,15 @@ final class RpcConnection {
   @SuppressWarnings("ByteBufferBackingArray") // XdrWriter's buffers have an array.
   private void write(ByteBuffer bytes) throws IOException {
     int start = bytes.arrayOffset() + bytes.position();
-    socket.getOutputStream().write(bytes.array(), start, bytes.remaining());
+    Channels.newOutputStream(socket).write(bytes.array(), start, bytes.remaining());
   }
 
   private void rejectAndDrain(int xid) {
     send(RpcReplies.garbage(xid));
-    try {
+    CompletableFuture.delayedExecutor(DRAIN_TIMEOUT_MS, TimeUnit.MILLISECONDS).execute(this::close);
+    try (InputStream in = Channels.newInputStream(socket)) {
       socket.shutdownOutput();
-      socket.setSoTimeout(DRAIN_TIMEOUT_MS);
-      socket.getInputStream().skipNBytes(DRAIN_BYTES_MAX);
+      in.skipNBytes(DRAIN_BYTES_MAX);
     } catch (IOException e) {
       LOG.debug("connection closed after an oversized call: {}", e.toString());
     }

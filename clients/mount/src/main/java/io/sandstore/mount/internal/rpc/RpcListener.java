@@ -5,19 +5,25 @@ import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
+import java.net.SocketAddress;
+import java.net.StandardProtocolFamily;
+import java.net.StandardSocketOptions;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
-import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves RPC on a TCP port of 127.0.0.1, in bounded memory: a record for each connection, and a
- * record and a reply for each call in flight. Any local user can connect, so unauthenticated peers
- * take none of the permits for calls, and are the first to lose their connections. Thread-safe.
+ * Serves RPC on a TCP port or a Unix socket, in bounded memory: a record for each connection, and a
+ * record and a reply for each call in flight. Any local user can connect to a port, so
+ * unauthenticated peers take none of the permits for calls, and are the first to lose their
+ * connections. Thread-safe.
  */
 public final class RpcListener implements Closeable {
 
@@ -31,7 +37,8 @@ public final class RpcListener implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(RpcListener.class);
   private static final Duration ACCEPT_RETRY = Duration.ofMillis(100);
 
-  private final ServerSocket socket;
+  private final ServerSocketChannel socket;
+  private final SocketAddress address;
   private final RpcService service;
   private final Admission admission;
   private final int recordBytesMax;
@@ -41,8 +48,10 @@ public final class RpcListener implements Closeable {
   private final List<RpcConnection> connections = new CopyOnWriteArrayList<>();
 
   private RpcListener(
-      ServerSocket socket, RpcService service, Admission admission, int recordBytesMax) {
+      ServerSocketChannel socket, RpcService service, Admission admission, int recordBytesMax)
+      throws IOException {
     this.socket = socket;
+    this.address = socket.getLocalAddress();
     this.service = service;
     this.admission = admission;
     this.recordBytesMax = recordBytesMax;
@@ -51,30 +60,47 @@ public final class RpcListener implements Closeable {
   /**
    * Starts to accept connections.
    *
-   * @param port 0 for any free port
-   * @param allowsPort decides by its source port whether a connection may be {@linkplain
+   * @param address a {@link #loopback} port, or a Unix socket, whose file {@link #close} removes
+   * @param allowsPeer decides by its source whether a connection may be {@linkplain
    *     RpcService.Peer#admit admitted}
-   * @throws BindException if the port is in use
+   * @throws BindException if the address is in use
    */
   public static RpcListener start(
-      int port, RpcService service, IntPredicate allowsPort, int recordBytesMax)
+      SocketAddress address,
+      RpcService service,
+      Predicate<SocketAddress> allowsPeer,
+      int recordBytesMax)
       throws IOException {
-    ServerSocket socket = new ServerSocket();
+    boolean tcp = address instanceof InetSocketAddress;
+    ServerSocketChannel socket =
+        ServerSocketChannel.open(tcp ? StandardProtocolFamily.INET : StandardProtocolFamily.UNIX);
     try {
-      socket.setReuseAddress(true); // The connections of a killed predecessor may linger.
-      socket.bind(new InetSocketAddress(InetAddress.ofLiteral(ADDRESS), port));
+      if (tcp) { // The connections of a killed predecessor may linger.
+        socket.setOption(StandardSocketOptions.SO_REUSEADDR, true);
+      }
+      socket.bind(address);
+      RpcListener listener =
+          new RpcListener(socket, service, new Admission(allowsPeer), recordBytesMax);
+      Thread.ofVirtual().name("accept RPC").start(listener::acceptAll);
+      return listener;
     } catch (IOException e) {
       socket.close();
       throw e;
     }
-    RpcListener listener =
-        new RpcListener(socket, service, new Admission(allowsPort), recordBytesMax);
-    Thread.ofVirtual().name("accept RPC").start(listener::acceptAll);
-    return listener;
   }
 
+  /** Returns a port of {@link #ADDRESS}; 0 stands for any free one. */
+  public static InetSocketAddress loopback(int port) {
+    return new InetSocketAddress(InetAddress.ofLiteral(ADDRESS), port);
+  }
+
+  public SocketAddress address() {
+    return address;
+  }
+
+  /** Returns the TCP port, or 0 for a Unix socket. */
   public int port() {
-    return socket.getLocalPort();
+    return address instanceof InetSocketAddress inet ? inet.getPort() : 0;
   }
 
   public boolean hasAdmittedPeer() {
@@ -83,7 +109,7 @@ public final class RpcListener implements Closeable {
 
   private void acceptAll() {
     try {
-      while (!socket.isClosed()) {
+      while (socket.isOpen()) {
         try {
           serve(new RpcConnection(socket.accept(), service, admission, inFlight));
         } catch (IOException e) {
@@ -121,5 +147,8 @@ public final class RpcListener implements Closeable {
   public void close() throws IOException {
     socket.close();
     connections.forEach(RpcConnection::close);
+    if (address instanceof UnixDomainSocketAddress unix) {
+      Files.deleteIfExists(unix.getPath());
+    }
   }
 }

@@ -19,4 +19,11 @@ class SavedMountTest {
     assertThat(saved.secret().key()).isEqualTo(secret.key());
     assertThat(saved.secret().exportPath()).isEqualTo(secret.exportPath());
   }
+
+  @Test
+  void mountWithoutAPortIsSaved() {
+    ByteBuffer memory = ByteBuffer.allocate(64);
+    new SavedMount(0, MountSecret.random()).writeTo(memory);
+    assertThat(SavedMount.readFrom(memory).orElseThrow().port()).isZero();
+  }
 }

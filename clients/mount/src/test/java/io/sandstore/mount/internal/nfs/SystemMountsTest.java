@@ -2,24 +2,25 @@ package io.sandstore.mount.internal.nfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class SystemMountsTest {
 
-  private static final String SOURCE = "127.0.0.1:/sandstore-0a1b";
+  private static final String EXPORT = "/sandstore-0a1b";
 
   @Test
   void tableOfMacOsYieldsOnlyMountsOfClusters() {
     String table =
         """
         /dev/disk3s5 on /System/Volumes/Data (apfs, local, journaled)
-        127.0.0.1:/other on /Users/ann/other (nfs)
-        127.0.0.1:/sandstore-0a1b on /Users/ann/my data (2) (nfs, nodev, nosuid, mounted by ann)
+        </tmp/other>:/other on /Users/ann/other (nfs)
+        </Users/ann b/s>:/sandstore-0a1b on /Users/ann/my data (2) (nfs, nodev, nosuid, mounted by ann)
         """;
     assertThat(SystemMounts.MACOS.parse(table))
-        .containsExactly(new SystemMounts.Entry(SOURCE, Path.of("/Users/ann/my data (2)")));
+        .containsExactly(new SystemMounts.Entry(EXPORT, Path.of("/Users/ann/my data (2)")));
   }
 
   @Test
@@ -30,16 +31,18 @@ class SystemMountsTest {
         127.0.0.1:/sandstore-0a1b /mnt/my\\040data nfs rw,vers=3 0 0
         """;
     assertThat(SystemMounts.LINUX.parse(table))
-        .containsExactly(new SystemMounts.Entry(SOURCE, Path.of("/mnt/my data")));
+        .containsExactly(new SystemMounts.Entry(EXPORT, Path.of("/mnt/my data")));
   }
 
   @Test
-  void macOsMountsHardWithLocalLocksAndWithoutAPortmapper() {
+  void macOsMountsHardWithLocalLocksOverAUnixSocket() {
     MountSecret secret = MountSecret.random();
-    List<String> command = SystemMounts.MACOS.mountCommand(secret, 4711, Path.of("/d"), true);
-    assertThat(command).startsWith("/sbin/mount_nfs").endsWith(SystemMounts.source(secret), "/d");
+    UnixDomainSocketAddress socket = UnixDomainSocketAddress.of("/s");
+    List<String> command = SystemMounts.MACOS.mountCommand(secret, socket, Path.of("/d"), true);
+    assertThat(command).startsWith("/sbin/mount_nfs").endsWith("</s>:" + secret.exportPath(), "/d");
     assertThat(command.get(2).split(","))
-        .contains("port=4711", "mountport=4711", "hard", "locallocks", "nfc", "nosuid", "ro")
-        .doesNotContain("nolocks", "soft", "");
+        .contains("proto=ticotsord", "port=/s", "mountport=/s")
+        .contains("hard", "locallocks", "nfc", "nosuid", "ro")
+        .doesNotContain("tcp", "nolocks", "soft", "");
   }
 }

@@ -38,7 +38,8 @@ class RpcListenerTest {
 
   @BeforeEach
   void listen() throws IOException {
-    listener = RpcListener.start(0, this::echo, _ -> allowsPorts, RECORD_BYTES_MAX);
+    listener =
+        RpcListener.start(RpcListener.loopback(0), this::echo, _ -> allowsPorts, RECORD_BYTES_MAX);
   }
 
   @AfterEach
