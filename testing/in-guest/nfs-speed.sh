@@ -34,7 +34,7 @@ read_cold() {
   report "$1" read
 }
 
-start_node raft
+start_nodes raft one
 secret=$(head -c 24 /dev/urandom | base32)
 SANDSTORE_S3_KEYS="key $secret" bin/sandstore s3 --listen 127.0.0.1:9000 >/mnt/gateway.log 2>&1 &
 start_mount

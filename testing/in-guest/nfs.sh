@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# nfs.sh PROFILE [STEP...]: the body of the suite nfs; the steps are functions below.
+# nfs.sh PROFILE NODE[,NODE...] STEP...: the body of the suite nfs; the steps are functions below.
 # shellcheck disable=SC2317,SC2329 # the steps are called by name
 . testing/in-guest/nfs-lib.sh
 export GIT_CONFIG_NOSYSTEM=1 JAVA_TOOL_OPTIONS="$JAVA_TOOL_OPTIONS -XX:TieredStopAtLevel=1"
@@ -51,12 +51,12 @@ large_directory() {
   [ ! -e $point/many ] || fail "rm -r left the directory"
 }
 
-# The node is stopped, so the acknowledged writes exist only in the server when it is killed.
+# The nodes are stopped, so the acknowledged writes exist only in the server when it is killed.
 kill_before_commit() {
   local writes commits writer deadline=$((SECONDS + 120))
   dd if=/dev/urandom of=/mnt/data bs=1M count=3 status=none
   writes=$(completed WRITE) commits=$(completed COMMIT)
-  # One process opens and writes, because a stat in between would wait for the node.
+  # One process opens and writes, because a stat in between would wait for the nodes.
   # shellcheck disable=SC2016 # Perl's variables
   perl -MIO::Handle -e '
     my $target = shift;
@@ -65,7 +65,7 @@ kill_before_commit() {
     kill STOP => @ARGV;
     syswrite($file, $data) == length $data or die "write: $!";
     $file->sync or die "fsync: $!";
-  ' $point/killed "$node" </mnt/data &
+  ' $point/killed "${nodes[@]}" </mnt/data &
   writer=$!
   until [ "$(completed WRITE)" -ge $((writes + 3)) ]; do
     [ $SECONDS -lt $deadline ] || fail "the server did not acknowledge the writes"
@@ -74,7 +74,7 @@ kill_before_commit() {
   [ "$(completed COMMIT)" = "$commits" ] || fail "a COMMIT completed without the cluster"
   writes=$(completed WRITE)
   kill -KILL "$(pgrep -P "$supervisor" java)"
-  kill -CONT "$node"
+  kill -CONT "${nodes[@]}"
   wait $writer
   [ "$(completed WRITE)" -ge $((writes + 3)) ] || fail "the kernel did not send the lost writes again"
   bin/sandstore cat /killed | cmp - /mnt/data
@@ -149,10 +149,67 @@ unmounting() {
 
 check_mount() { bin/check-mount; }
 
-start_node "$1"
+remount() { bin/sandstore umount $point && start_mount "$@"; }
+
+# fails_with MESSAGE COMMAND...
+fails_with() {
+  local message=$1 output
+  shift
+  ! output=$(LC_ALL=C "$@" 2>&1) || fail "succeeded: $*"
+  [[ $output == *"$message"* ]] || fail "expected '$message' from $*: $output"
+}
+
+full_quota() {
+  mkdir $point/limited
+  bin/sandstore quota set /limited --max-bytes 1MiB
+  fails_with 'quota exceeded' dd if=/dev/urandom of=$point/limited/large bs=1M count=3 conv=fsync
+  rm $point/limited/large
+  echo text >$point/limited/small
+  [ "$(bin/sandstore cat /limited/small)" = text ] || fail "a write failed after space was freed"
+}
+
+read_only() {
+  echo text >$point/kept
+  remount --read-only
+  fails_with 'Read-only file system' touch $point/new
+  # The server must refuse too, not only the kernel.
+  mount -i -o remount,rw $point
+  fails_with 'Read-only file system' mkdir $point/new
+  [ "$(cat $point/kept)" = text ] || fail "a read-only mount cannot read"
+  remount
+}
+
+user_certificate() {
+  bin/sandstore user add ann --uid 2001
+  bin/sandstore certs create /mnt/certs --client ann --role user >/dev/null
+  mkdir -m 777 $point/shared
+  (umask 077 && echo secret >$point/shared/admins)
+  remount --certs /mnt/certs/ann
+  echo text >$point/shared/anns
+  [ "$(stat -c %u $point/shared/anns)" = 0 ] || fail "the user's file does not have the local uid"
+  fails_with 'Permission denied' cat $point/shared/admins
+  fails_with 'not permitted' chmod 666 $point/shared/admins
+  remount
+  [ "$(stat -c %u $point/shared/anns)" = 2001 ] || fail "the user's file has another owner in the cluster"
+}
+
+# The pipe holds less than a block, so dd is in the middle of the file at the kill. The node stays down.
+kill_primary() {
+  local primary
+  primary=$(bin/sandstore status | awk 'toupper($3) == "LEADER" { print $1; exit }') || true
+  [ -n "$primary" ] || fail "there is no primary"
+  head -c 8M /dev/urandom >/mnt/data
+  { head -c 4M /mnt/data && kill -KILL "${nodes[$primary]}" && tail -c 4M /mnt/data; } |
+    dd of=$point/failover bs=512K iflag=fullblock oflag=dsync status=none
+  drop_caches
+  cmp $point/failover /mnt/data
+  bin/sandstore cat --timeout 100 /failover | cmp - /mnt/data
+}
+
+IFS=, read -ra names <<<"$2"
+start_nodes "$1" "${names[@]}"
 step "mounting"
-shift
-[ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_before_commit other_user port_after_kill unmounting check_mount
+shift 2
 start_mount
 for name in "$@"; do
   step "$name"
