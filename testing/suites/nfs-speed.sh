@@ -7,6 +7,10 @@
 export PATH=/opt/rclone/bin:$PATH
 log=target/nfs-speed.log
 make --no-print-directory build
+if [ -n "${DELAY_MS:-}" ]; then # Only measures.
+  testing/guest.sh testing/in-guest/nfs-delay.sh "${MEBIBYTES:-32}" "${ROUNDS:-3}" "$DELAY_MS" | tr -d '\r' | tee $log
+  exit
+fi
 testing/guest.sh testing/in-guest/nfs-speed.sh "${MEBIBYTES:-32}" "${ROUNDS:-3}" | tr -d '\r' | tee $log
 
 median() { awk -v key="rate $1 $2" '$1 " " $2 " " $3 == key && $4 > 0 { print $5 }' $log | sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
