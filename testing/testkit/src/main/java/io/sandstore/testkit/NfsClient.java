@@ -59,7 +59,8 @@ public final class NfsClient {
 
   public record Handle(String hex) {}
 
-  public record Stat(int type, int mode, int links, int uid, long size, long inode, long mtime) {}
+  public record Stat(
+      int type, int mode, int links, int uid, int gid, long size, long inode, long mtime) {}
 
   public record Entry(String name, long cookie) {}
 
@@ -128,6 +129,7 @@ public final class NfsClient {
         at.getInt(4),
         at.getInt(8),
         at.getInt(12),
+        at.getInt(16),
         at.getLong(20),
         at.getLong(52),
         at.getInt(68));

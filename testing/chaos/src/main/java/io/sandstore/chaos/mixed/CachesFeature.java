@@ -33,7 +33,7 @@ final class CachesFeature implements Feature {
     String mark = world.pick(List.of("ttl=100000000", "ttl=200000000", "pin"));
     new FileOperations(world)
         .update(
-            Client.InPlace.class,
+            Client.Xattrs.class,
             "mark " + mark,
             path,
             actor -> world.model.owns(actor, path),

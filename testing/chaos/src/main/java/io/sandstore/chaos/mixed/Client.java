@@ -61,10 +61,13 @@ interface Client {
     /** Makes the writes in order, through one open file. */
     void write(String path, List<Write> writes) throws Exception;
 
-    void setXattr(String path, String name, String value) throws Exception;
-
     /** Returns the octal mode, the uid and the gid. */
     List<String> stat(String path) throws Exception;
+  }
+
+  /** Has extended attributes. */
+  interface Xattrs extends InPlace {
+    void setXattr(String path, String name, String value) throws Exception;
   }
 
   /** Has snapshots and clones. */

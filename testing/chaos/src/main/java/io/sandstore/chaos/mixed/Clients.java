@@ -3,9 +3,13 @@ package io.sandstore.chaos.mixed;
 import io.sandstore.rpc.PosixException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
+import java.util.SplittableRandom;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** All clients of one seed, and the choice of the next one. */
 final class Clients {
@@ -22,11 +26,17 @@ final class Clients {
   /** Holds each client as often as its weight. */
   private final List<Client> weighted = new ArrayList<>();
 
+  /** These take half the turns of the Java clients, by draws that leave a seed's others alone. */
+  private final Map<Actor, Client> nfs = new EnumMap<>(Actor.class);
+
+  private final SplittableRandom nfsTurns;
+
   private Client last;
 
-  Clients(Deployment deployment, Random random) throws Exception {
+  Clients(Deployment deployment, Random random, long seed) throws Exception {
     this.deployment = deployment;
     this.random = random;
+    nfsTurns = new SplittableRandom(~seed);
     List<Actor> actors = new ArrayList<>(Actor.ALL);
     Collections.shuffle(actors, random);
     admin = new JavaClient(Actor.ADMIN, deployment.admin());
@@ -42,6 +52,7 @@ final class Clients {
       weighted.addAll(Collections.nCopies(45, s3(actor)));
       weighted.addAll(Collections.nCopies(20, new JavaClient(actor, deployment.library(actor))));
       weighted.add(new CliClient(actor, deployment));
+      nfs.put(actor, new NfsMountClient(actor, deployment));
     }
     mount.awaitReady();
     writeBack.awaitReady();
@@ -58,7 +69,9 @@ final class Clients {
 
   /** Returns all clients but the command line, which is too slow to use often. */
   List<Client> longRunning() {
-    return weighted.stream().distinct().filter(client -> !(client instanceof CliClient)).toList();
+    return Stream.concat(weighted.stream().distinct(), nfs.values().stream())
+        .filter(client -> !(client instanceof CliClient))
+        .toList();
   }
 
   /**
@@ -72,7 +85,11 @@ final class Clients {
             .filter(client -> type.isInstance(client) && (anyone || preferred.test(client.actor())))
             .toList();
     boolean repeat = last == writeBack && able.contains(last) && random.nextInt(5) < 3;
-    return type.cast(repeat ? last : able.get(random.nextInt(able.size())));
+    Client drawn = repeat ? last : able.get(random.nextInt(able.size()));
+    Client substitute = nfs.getOrDefault(drawn.actor(), drawn);
+    boolean replaced =
+        drawn instanceof JavaClient && type.isInstance(substitute) && nfsTurns.nextBoolean();
+    return type.cast(replaced ? substitute : drawn);
   }
 
   /**

@@ -5,6 +5,7 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
+import io.sandstore.host.Host;
 import io.sandstore.host.Subject;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Authority;
@@ -81,6 +82,7 @@ final class Deployment implements AutoCloseable {
   private final List<Process> processes = new ArrayList<>();
   private final List<Path> mountPoints = new ArrayList<>();
   private final Map<Actor, SandstoreClient> libraries = new ConcurrentHashMap<>();
+  private final List<Action> closers = new CopyOnWriteArrayList<>();
 
   Deployment(Path checkout, Path directory, Plan plan, Journal journal) throws IOException {
     this.checkout = checkout;
@@ -202,11 +204,25 @@ final class Deployment implements AutoCloseable {
     return libraries.computeIfAbsent(
         actor,
         _ -> {
-          Certificates own = new Certificates(certificate(actor.account));
-          return new SandstoreClient(
-              JvmHost.create(8, Telemetry.NONE, Optional.of(own)),
-              ClientConfig.of(cluster.seeds()).withTimeout(TIMEOUT));
+          SandstoreClient library = connect(host(actor));
+          closeAtEnd(library::close);
+          return library;
         });
+  }
+
+  /** Returns a new host with an actor's certificate. */
+  Host host(Actor actor) {
+    Certificates own = new Certificates(certificate(actor.account));
+    return JvmHost.create(8, Telemetry.NONE, Optional.of(own));
+  }
+
+  /** Returns a new client, which the caller closes. */
+  SandstoreClient connect(Host host) {
+    return new SandstoreClient(host, ClientConfig.of(cluster.seeds()).withTimeout(TIMEOUT));
+  }
+
+  void closeAtEnd(Action close) {
+    closers.add(close);
   }
 
   /** Prepares a run of {@code bin/sandstore}. */
@@ -253,13 +269,13 @@ final class Deployment implements AutoCloseable {
     try {
       // A client that cannot reach its cluster would block for its whole timeout.
       List<Thread> closing =
-          libraries.values().stream()
+          closers.stream()
               .map(
-                  library ->
+                  closer ->
                       Thread.startVirtualThread(
                           new FutureTask<>(
                               () -> {
-                                library.close();
+                                closer.run();
                                 return true;
                               })))
               .toList();

@@ -262,7 +262,7 @@ record FileOperations(World world) {
   private void setNote(String path) throws Exception {
     String value = "n" + world.random.nextInt(1000);
     update(
-        Client.InPlace.class,
+        Client.Xattrs.class,
         "set " + Entry.NOTE + "=" + value,
         path,
         actor -> model().may(actor, path, Tree.WRITE),

@@ -18,7 +18,7 @@ import java.util.EnumSet;
 import java.util.List;
 
 /** The Java library, in the test's own process. */
-record JavaClient(Actor actor, SandstoreClient library) implements Client.InPlace, Client.Copies {
+record JavaClient(Actor actor, SandstoreClient library) implements Client.Xattrs, Client.Copies {
 
   @Override
   public String kind() {

@@ -24,7 +24,7 @@ import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 
 /** A FUSE mount with one actor's certificate. */
-final class MountClient implements Client.InPlace {
+final class MountClient implements Client.Xattrs {
 
   /** The JDK reports these only as text. {@code bin/mixed} fixes the locale. */
   private static final Map<String, Errno> ERRORS =

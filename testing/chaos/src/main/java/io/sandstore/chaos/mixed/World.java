@@ -69,7 +69,7 @@ final class World {
     journal = deployment.journal;
     features = plan.features();
     random = new Random(new SplittableRandom(plan.seed()).nextLong());
-    clients = new Clients(deployment, random);
+    clients = new Clients(deployment, random, plan.seed());
     endNanos = System.nanoTime() + duration.toNanos();
   }
 
