@@ -13,6 +13,7 @@ import io.sandstore.text.Escapes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -218,9 +219,16 @@ public final class ContextCommands {
 
   @Command(name = "list", description = "List the contexts, without secrets. * marks the current.")
   static final class Show extends Subcommand {
+    @Option(names = "--json", description = "print JSON")
+    boolean json;
+
     @Override
     void run(ContextEditor editor) throws IOException {
       Contexts contexts = editor.file().read();
+      if (json) {
+        Output.json(contexts.all().stream().map(each -> fields(each, contexts)).toList());
+        return;
+      }
       if (contexts.all().isEmpty()) {
         Output.error("there are no contexts: create one with 'sandstore context add'");
         return;
@@ -243,6 +251,16 @@ public final class ContextCommands {
       if (!contexts.current().isEmpty()) {
         editor.warnIfOverridden(contexts.current());
       }
+    }
+
+    private static Map<String, Object> fields(Context context, Contexts contexts) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      fields.put("name", context.name());
+      fields.put("current", contexts.isCurrent(context));
+      fields.put("target", context.get(Setting.TARGET));
+      fields.put("s3_endpoint", context.get(Setting.S3_ENDPOINT));
+      fields.put("certs", context.get(Setting.CERTS));
+      return fields;
     }
 
     private static String cell(Context context, Setting setting) {

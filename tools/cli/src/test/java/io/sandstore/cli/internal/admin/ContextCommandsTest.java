@@ -106,6 +106,20 @@ class ContextCommandsTest {
   }
 
   @Test
+  void jsonListHasNoSecrets() throws IOException {
+    assertThat(run(0, "list --json")).isEqualToIgnoringWhitespace("[]");
+    Path keys = Files.writeString(directory.resolve("keys"), "ann a-secret-of-enough-length\n");
+    Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rw-------"));
+    run(0, "add a -t a1 --s3-endpoint http://a1:9000 --s3-keys " + keys);
+    assertThat(run(0, "list --json"))
+        .isEqualToIgnoringWhitespace(
+            """
+            [{"name": "a", "current": true, "target": "a1:9070",
+              "s3_endpoint": "http://a1:9000", "certs": ""}]
+            """);
+  }
+
+  @Test
   void invalidInputChangesNothing() throws IOException {
     run(0, "add a -t a1");
     String before = Files.readString(directory.resolve("contexts"));
