@@ -34,6 +34,7 @@ head -c "${mebibytes}M" /dev/urandom >/mnt/source/large
 cp /mnt/source/large /run/large
 for round in $(seq 0 "$rounds"); do bin/sandstore put -q /mnt/source "/$round"; done
 delay_link
+# shellcheck disable=SC2119 # no options
 start_mount
 
 for round in $(seq 0 "$rounds"); do

@@ -37,6 +37,7 @@ read_cold() {
 start_nodes raft one
 secret=$(head -c 24 /dev/urandom | base32)
 SANDSTORE_S3_KEYS="key $secret" bin/sandstore s3 --listen 127.0.0.1:9000 >/mnt/gateway.log 2>&1 &
+# shellcheck disable=SC2119 # no options
 start_mount
 for round in $(seq 0 "$rounds"); do mkdir -p "$point/bucket/$round"; done
 start_rclone
