@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../clients/python"
 python=$(../../.ci/python-env gate)
-"$python" -m ruff format --config pyproject.toml --check . ../../examples
-"$python" -m ruff check --config pyproject.toml . ../../examples
+"$python" -m ruff format --config pyproject.toml --check . ../../examples ../../testing/kubernetes
+"$python" -m ruff check --config pyproject.toml . ../../examples ../../testing/kubernetes
 "$python" -m mypy
 "$python" -m pytest --ignore tests/pytorch "$@"
