@@ -64,8 +64,17 @@ final class SimulatedKubectl {
           "rolebinding", ".rbac.authorization.k8s.io",
           "storageclass", ".storage.k8s.io",
           "lease", ".coordination.k8s.io");
-  private static final List<String> CLUSTER_WIDE =
-      List.of("node", "namespace", "persistentvolume", "storageclass");
+  static final List<String> CLUSTER_WIDE =
+      List.of(
+          "node",
+          "namespace",
+          "persistentvolume",
+          "storageclass",
+          "csidriver",
+          "clusterrole",
+          "clusterrolebinding",
+          "volumesnapshotclass",
+          "volumesnapshotcontent");
 
   private final SimulatedCluster cluster;
 
@@ -74,6 +83,9 @@ final class SimulatedKubectl {
 
   /** The version in which this cluster has disruption budgets. */
   String policy = "policy/v1";
+
+  /** The kinds that every API group reports, in lower case. */
+  final List<String> customKinds = new ArrayList<>();
 
   SimulatedKubectl(SimulatedCluster cluster) {
     this.cluster = cluster;
@@ -172,6 +184,12 @@ final class SimulatedKubectl {
   }
 
   private Answer raw(String path) {
+    if (path.matches("/apis/[^/]+/v1")) {
+      List<Map<String, Object>> kinds = customKinds.stream().map(k -> object("kind", k)).toList();
+      return kinds.isEmpty()
+          ? Answer.refused("NotFound", "the server could not find the requested resource")
+          : Answer.of(text(".resources", object("resources", kinds)));
+    }
     if (!path.endsWith("/proxy/readyz")) {
       return Answer.of("{}");
     }
@@ -214,6 +232,9 @@ final class SimulatedKubectl {
     }
     for (String word : line.words().get(1).split(",")) {
       String kind = kind(word);
+      if (cluster.denied.contains("list " + kind)) {
+        throw new Refusal("Forbidden", "cannot list resource " + kind);
+      }
       cluster
           .all(kind)
           .filter(
@@ -251,7 +272,10 @@ final class SimulatedKubectl {
             .allMatch(
                 part -> {
                   String[] sides = part.split("=", 2);
-                  Object value = labels.get(sides[0].replaceFirst("^!", ""));
+                  Object value = labels.get(sides[0].replace("!", ""));
+                  if (sides[0].endsWith("!")) {
+                    return !sides[1].equals(value);
+                  }
                   if (part.startsWith("!")) {
                     return value == null;
                   }
