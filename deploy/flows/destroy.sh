@@ -17,7 +17,16 @@ else
   find_volumes
   [ -z "$volumes" ] || die "namespace $NAMESPACE does not exist, but its Sand Store volumes remain:" "$volumes" \
     "to locate their data: $kube_words describe pv"
-  say "deleted: nothing, context $KUBE_CONTEXT has no namespace $NAMESPACE"
+  # The chart's cluster-wide objects outlive their namespace.
+  require_removable_chart
+  destroy_chart_objects
+  if [ -n "$chart_objects" ]; then
+    say "deleted:"
+    printf '%s\n' "$chart_objects" | sed 's/^/   /'
+  else
+    say "deleted: nothing, context $KUBE_CONTEXT has no namespace $NAMESPACE"
+  fi
+  report_chart_exceptions
 fi
 sandstore_context remove 2>/dev/null || true # this flow also runs in a checkout that was not built
 find_elsewhere

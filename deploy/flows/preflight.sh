@@ -9,6 +9,10 @@ preflight() {
   require_rights
   require_pull_secret
   refuse_foreign
+  require_removable_chart
+  # They would be taken for the user's own certificates, and then be deleted.
+  [ -z "$issued" ] || die "cert-manager issued these Secrets for a Helm release; nothing was deleted" "$issued" \
+    "delete the release and its data first: make k8s-destroy"
   refuse_taken_port NODE_PORT
   [ -z "$S3" ] || refuse_taken_port S3_PORT
   for file in "$rendered"/*.yaml; do dry_run "$file"; done
@@ -155,7 +159,7 @@ require_quota() {
   ask quotas get resourcequota -o 'jsonpath={range .items[*]}{.metadata.name}|{.status.hard}|{.status.used}{"\n"}{end}'
   [ -n "$quotas" ] || return 0
   ask pods get pods -l "$OURS" -o 'jsonpath={range .items[*]}pod|{.spec.containers[*].resources.requests.cpu}|{.spec.containers[*].resources.requests.memory}|{.spec.containers[*].resources.limits.cpu}|{.spec.containers[*].resources.limits.memory}{"\n"}{end}'
-  ask claims get pvc -l "$OURS" -o 'jsonpath={range .items[*]}claim|{.spec.resources.requests.storage}{"\n"}{end}'
+  ask claims get pvc -l "$DATA_CLAIMS" -o 'jsonpath={range .items[*]}claim|{.spec.resources.requests.storage}{"\n"}{end}'
   ask wanted create --dry-run=client -f "$rendered" -o "jsonpath=wanted|{.spec.replicas}|{$of.requests.cpu}|{$of.requests.memory}|{$of.limits.cpu}|{$of.limits.memory}|{.spec.volumeClaimTemplates[*].spec.resources.requests.storage}{\"\\n\"}"
   find_ours "$kinds"
   short=$({ printf '%s\n' "$pods" "$claims" "$wanted" && printf '%s\n' "$ours" | sed 's/^/object|/' && cat "$rendered"/*.yaml "$scratch/secrets.yaml" && printf 'quota|%s\n' "$quotas" | sed 's/^\([^q]\)/quota|\1/'; } | awk '

@@ -78,8 +78,8 @@ class PlantedInFlowsTest {
         "volumes of before",
         edit(
             "teardown",
-            "  change delete pvc -l \"$OURS\" --ignore-not-found --wait=false\n",
-            "  kube delete pvc -l \"$OURS\" --ignore-not-found --wait=false || true\n"),
+            "  change delete pvc -l \"$DATA_CLAIMS\" --ignore-not-found --wait=false\n",
+            "  kube delete pvc -l \"$DATA_CLAIMS\" --ignore-not-found --wait=false || true\n"),
         edit(
             "teardown",
             "  for what in claims volumes services 'other objects'; do",
@@ -319,7 +319,7 @@ class PlantedInFlowsTest {
         "could not find the following map entries:\n  [Key[kind=persistentvolumeclaim, namespace=default, name=only-labelled]",
         edit(
             "teardown",
-            "  change delete pvc -l \"$OURS\"",
+            "  change delete pvc -l \"$DATA_CLAIMS\"",
             "  change delete pvc -l app=sandstore")),
     VOLUMES_ARE_OURS_BY_THEIR_CLASS(
         5,
