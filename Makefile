@@ -115,9 +115,15 @@ test: | jdk tools linted ## lint and the tests of the gate, or some tests: MODUL
 test-python: build ## lint, type-check and test the Python package; needs micromamba or PYTHON=..., and the ports of 'make up'
 	@testing/python.sh
 
-.PHONY: test-long
+.PHONY: test-long release-check
+# Each suite has its own default profile.
+LONG = $(if $(filter file,$(origin PROFILE)),env -u PROFILE) testing/long.sh
+
 test-long: | jdk tools ## the long suites: all, SUITE=mutation,soak for some, SUITE=list for their names
-	@testing/long.sh $(SUITE)
+	@$(LONG) $(SUITE)
+
+release-check: | jdk tools ## run all long suites on this commit, except those that already passed on it, and print one table
+	@$(LONG) --release $(SUITE)
 
 # A JVM that tracks all threads keeps those of every simulated process that was killed, and all they hold.
 sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (count), STEPS=2000, PROFILE=raft

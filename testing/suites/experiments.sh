@@ -1,6 +1,21 @@
 #!/usr/bin/env bash
-# Runs one short experiment on ext4 through to its report.
-# Needs: root losetup mkfs.ext4 fio
+# Runs two short experiments on ext4 through to their reports: the file phases, and the four machine learning workloads.
+# Needs: root losetup mkfs.ext4 fio micromamba etcd
 . testing/suites/lib.sh
 
 make experiment SUBSTRATES=ext4 ROUNDS=1 EXPERIMENT_FLAGS="--duration 1 --warm-up 0 --disk-size 5"
+
+
+out=target/experiments-workloads
+sizes="-W samples=300 -W batch-size=16 -W checkpoint-mib=8 -W model-mib=8 -W value-mib=4 -W lookups=100"
+rm -rf $out
+make experiment WORKLOAD=training,checkpoint,model-load,kvcache PROFILES="${PROFILES:-training,kvcache}" SUBSTRATES=ext4 ROUNDS=1 \
+  EXPERIMENT_FLAGS="--duration 1 --warm-up 0 --disk-size 5 --memory 96 --out $out $sizes"
+
+cat $out/*/report.md
+if grep -E 'skipped|puts of .* failed' $out/*/report.md; then exit 1; fi
+for metric in 'accelerator utilisation' 'save / local' {safetensors,gguf}' mapped' {vllm,lmcache}' hit rate'; do
+  for file in report.md report.html results.csv; do
+    grep -qF "$metric," $out/*/$file || { echo "$file lacks the metric '$metric'" >&2 && exit 1; }
+  done
+done
