@@ -85,7 +85,7 @@ find_chart_objects() {
 find_issued() {
   local wanted present name
   issued=''
-  [[ $namespaced = *certificate*/* ]] || return 0
+  grep -q '^certificate[./]' <<<"$namespaced" || return 0
   ask wanted get certificate.cert-manager.io -l "$OURS" -o 'jsonpath={.items[*].spec.secretName}'
   ask present get secret -l "!$MARK" -o 'jsonpath={.items[*].metadata.name}'
   for name in $wanted; do

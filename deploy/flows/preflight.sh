@@ -9,6 +9,7 @@ preflight() {
   require_rights
   require_pull_secret
   refuse_foreign
+  find_backups
   require_removable_chart
   # They would be taken for the user's own certificates, and then be deleted.
   [ -z "$issued" ] || die "cert-manager issued these Secrets for a Helm release; nothing was deleted" "$issued" \

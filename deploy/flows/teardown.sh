@@ -64,6 +64,19 @@ await_gone() {
   done
 }
 
+# Sets backups to the claims that hold them, or ends the flow if one is labelled as the cluster's data.
+find_backups() {
+  local mounted data name
+  ask backups get pvc -l "$OURS,component=backup" -o name
+  ask mounted get cronjob -l "$OURS,component=backup" -o 'jsonpath={.items[*].spec.jobTemplate.spec.template.spec.volumes[*].persistentVolumeClaim.claimName}'
+  for name in $mounted; do
+    ask data get pvc -l "$DATA_CLAIMS" -o 'jsonpath={.items[*].metadata.name}'
+    [[ " $data " != *" $name "* ]] || die "the claim $name holds backups, but has the labels of the cluster's data; nothing was deleted" \
+      "to keep it: $kube_words label pvc $name component=backup --overwrite"
+    backups=$(lines "$backups" "persistentvolumeclaim/$name" | sort -u)
+  done
+}
+
 find_own_class() { ask ours get storageclass -l "$OURS" --field-selector="metadata.name=$OWN_CLASS" -o name; }
 
 # A StorageClass belongs to the whole cluster: it goes only where nobody else uses it.
@@ -81,7 +94,7 @@ destroy_storage_class() {
 
 # Removes every trace of Sand Store, data included, and proves it.
 destroy() {
-  local before what there pods_left services_left claims_left volumes_left backups
+  local before what there pods_left services_left claims_left volumes_left
   doing="listing the existing objects"
   before='' class_stays='' known="nothing was deleted yet"
   require_removable_chart
@@ -91,7 +104,7 @@ destroy() {
   done
   find_own_class
   before=$(lines "$before" "$ours" "$chart_objects")
-  ask backups get pvc -l "$OURS,component=backup" -o name
+  find_backups
   find_foreign sandstore
   if [ -n "$foreign" ]; then
     say "not deleted, because they have no label $MARK:"

@@ -69,6 +69,10 @@ class DestroyFlowTest {
     return labels("app", "sandstore-csi");
   }
 
+  private static Map<String, Object> volumeOf(String claim) {
+    return object("persistentVolumeClaim", object("claimName", claim));
+  }
+
   /** As after {@code helm template | kubectl apply}: no annotation names the namespace. */
   private void driver(String namespace, String name) {
     var plugin = object("name", "plugin", "args", List.of("csi", "--name=" + name));
@@ -164,7 +168,7 @@ class DestroyFlowTest {
 
     cluster.objects.remove(new Key("pod", "shop", "inline"));
     put("persistentvolumeclaim", "shop", "data", "spec", object("volumeName", "of-default"));
-    var claims = List.of(object("persistentVolumeClaim", object("claimName", "data")));
+    var claims = List.of(volumeOf("data"));
     put("pod", "shop", "reader", "spec", object("volumes", claims));
     put("pod", "elsewhere", "unrelated", "spec", object("volumes", claims));
     assertThat(refused(flow))
@@ -175,11 +179,19 @@ class DestroyFlowTest {
   @Test
   void theClaimOfTheBackupsIsKeptAndNamed() throws Exception {
     var metadata = ofChart();
-    map(metadata, "labels").put("component", "backup");
     cluster.bind(put("persistentvolumeclaim", "default", "backups", "metadata", metadata));
+    put("persistentvolumeclaim", "default", "unlabelled");
     Set<Key> before = objects();
+    var job = put("cronjob", "default", "sandstore-backup", "metadata", ofChart());
+    map(map(job, "metadata"), "labels").put("component", "backup");
+    var pod = map(map(map(map(map(job, "spec"), "jobTemplate"), "spec"), "template"), "spec");
+    pod.put("volumes", List.of(volumeOf("backups"), volumeOf("unlabelled")));
+    assertThat(refused("destroy")).contains("label pvc backups component=backup");
+
+    map(metadata, "labels").put("component", "backup");
     assertThat(run("destroy", "destroyed", "DESTROY_TIMEOUT=3"))
-        .contains("NOT deleted, because it holds backups: persistentvolumeclaim/backups");
+        .contains("holds backups: persistentvolumeclaim/backups")
+        .contains("holds backups: persistentvolumeclaim/unlabelled");
     cluster.advance(10_000);
     assertThat(objects()).isEqualTo(before);
   }
