@@ -41,7 +41,7 @@ endif
 endif
 
 .PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim linted jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
-	k8s-rollback k8s-scale k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
+	k8s-generate k8s-rollback k8s-scale k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | awk -F ':[^#]*## ' '{ printf "%-17s %s\n", $$1, $$2 }'
@@ -181,6 +181,9 @@ clean: ## delete all build output
 # What a file of somewhere else says is understood here; what lies in profiles/, where the image is built.
 k8s-build: $(if $(filter %.conf,$(PROFILE)),build) ## build a profile's image, push it and write manifests/ for 'kubectl apply': REGISTRY_URL=..., PROFILE=raft
 	@deploy/flows/build.sh
+
+k8s-generate: ## regenerate the manifests in deploy/ from the Helm chart; needs Helm
+	@deploy/generate.sh
 
 k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, including its data and any experiment substrate
 	@deploy/flows/destroy.sh

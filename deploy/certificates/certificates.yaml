@@ -1,4 +1,5 @@
-# Renews the certificates 90 days before they expire. The account can access only Sand Store's own Secrets.
+# Generated from deploy/helm/sandstore by 'make k8s-generate', which overwrites edits.
+# This account can access only Sand Store's own Secrets.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -40,6 +41,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: sandstore-certi
 subjects:
   - {kind: ServiceAccount, name: sandstore-certificates}
 ---
+# Renews the certificates 90 days before they expire.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -62,11 +64,7 @@ spec:
           automountServiceAccountToken: true
           enableServiceLinks: false
           restartPolicy: Never
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 10001
-            runAsGroup: 10001
-            seccompProfile: {type: RuntimeDefault}
+          securityContext: {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
           tolerations:
             - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
           containers:
@@ -76,10 +74,7 @@ spec:
               resources:
                 requests: {cpu: 50m, memory: 128Mi}
                 limits: {cpu: "1", memory: 384Mi}
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities: {drop: [ALL]}
+              securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
               volumeMounts:
                 - {name: tmp, mountPath: /tmp}
           volumes:

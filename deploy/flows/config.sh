@@ -2,10 +2,11 @@
 # shellcheck shell=bash
 
 # Sets manifests_sum: a checksum of what an update does not change. Comments mean nothing to a cluster, and
-# configuration is compared by key.
+# configuration is compared by key. A release that changes the manifests raises the version here and in update.sh, so
+# that it can update older deployments.
 find_manifests_sum() {
   local file
-  manifests_sum=v3-$(for file in deploy/k8s/*.yaml "$overlay"/*.yaml; do
+  manifests_sum=v4-$(for file in deploy/k8s/*.yaml "$overlay"/*.yaml; do
     [ -f "$file" ] || continue
     [ "$file" = deploy/k8s/configmap.yaml ] || sed -E -e '/^[[:space:]]*(#.*)?$/d' -e "s/[[:space:]]+#[^\"']*$//" "$file"
   done | cksum | tr -s ' ' '-')

@@ -1,6 +1,8 @@
 # Where Sand Store runs and how large it is. The deploy chooses, and notes its choices on the StatefulSet; the
 # flows after it read them there. Sourced.
 # shellcheck shell=bash
+# shellcheck source=/dev/null
+source "$flows/memory.env"
 CHOICES='ENVIRONMENT ARCH REPLICAS NODE_MB CACHE_MB CPUS CLAIM_GB STORAGE_CLASS NODE_PORT CLIENTS'
 
 # Gives each of CHOICES a value, or ends the flow. Sets overlay, the environment's folder, and choices, as
@@ -54,22 +56,21 @@ has_load_balancer() { [ -f "$overlay/load-balancer.yaml" ]; }
 
 override() { settings=$(grep -v "^$1=" <<<"$settings")$'\n'$1=$2; }
 
-# Sets pod_mb, and java_options where those of the image do not fit: it is made for 640 MiB and 256 of blocks.
+# Sets pod_mb, and java_options where those of the image do not fit.
 divide_memory() {
-  local blocks buffers_mb=144 jvm_mb=$((92 + NODE_MB / 16)) compiler=''
+  local blocks buffers_mb=$BUFFERS_MB jvm_mb=$((JVM_MB + NODE_MB / JVM_DIVISOR)) compiler=''
   blocks=$(setting SANDSTORE_MEMORY_MB) # those of a profile that keeps them in memory, on top of all else
   if [ -n "$blocks" ] && [ -n "$CACHE_MB" ]; then
     blocks=$CACHE_MB
     override SANDSTORE_MEMORY_MB "$blocks"
   fi
-  if [ "$NODE_MB" -lt 512 ]; then
-    # The optimising compiler alone takes tens of MiB while it works.
-    buffers_mb=48 compiler=' -XX:TieredStopAtLevel=1 -XX:-UseTransparentHugePages'
+  if [ "$NODE_MB" -lt "$SMALL_BELOW_MB" ]; then
+    buffers_mb=$SMALL_BUFFERS_MB compiler=" $SMALL_OPTIONS"
     override SANDSTORE_BUFFERS 2
   fi
   pod_mb=$((NODE_MB + ${blocks:-0} + $(rocksdb_mb))) java_options=''
-  if [ "$NODE_MB" != 640 ] || [ "${blocks:-0}" -gt 256 ]; then
-    java_options="-Xmx$((NODE_MB - buffers_mb - jvm_mb))m -Xmn$((NODE_MB / 20))m -XX:MaxDirectMemorySize=$((144 + ${blocks:-0}))m$compiler"
+  if [ "$NODE_MB" != "$IMAGE_NODE_MB" ] || [ "${blocks:-0}" -gt "$IMAGE_CACHE_MB" ]; then
+    java_options="-Xmx$((NODE_MB - buffers_mb - jvm_mb))m -Xmn$((NODE_MB / YOUNG_DIVISOR))m -XX:MaxDirectMemorySize=$((BUFFERS_MB + ${blocks:-0}))m$compiler"
   fi
 }
 

@@ -10,7 +10,8 @@ require_gateway() {
 
 require_gateway_port() {
   ! has_load_balancer || die "the S3 gateway needs a NodePort, but environment '$ENVIRONMENT' uses a load balancer" \
-    "deploy without S3=1, and run 'sandstore s3' on your clients' machines: see docs/guides/s3.md"
+    "deploy without S3=1, and run 'sandstore s3' on your clients' machines: see docs/guides/s3.md" \
+    "or install the Helm chart, which has a load balancer and an Ingress for S3: see docs/operations/helm.md"
   require_number S3_PORT 30000 32767 "the NodePort for S3"
   [ "$S3_PORT" != "$NODE_PORT" ] || die "S3_PORT and NODE_PORT are both $S3_PORT: use different ports"
 }

@@ -72,7 +72,7 @@ require_same_manifests() {
   find_manifests_sum
   case $set_manifests in
   '' | by-hand | "$manifests_sum") ;;
-  v3-*) die "the manifests in deploy/k8s and $overlay differ from the deployed ones, and an update changes code and configuration only" \
+  v4-*) die "the manifests in deploy/k8s and $overlay differ from the deployed ones, and an update changes code and configuration only" \
     "apply them: make k8s-deploy PROFILE=$PROFILE $set_choices (deletes all data); or revert the change" ;;
   *) say "the manifests are not compared: an earlier release recorded their checksum in another format" ;;
   esac

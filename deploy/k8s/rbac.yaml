@@ -1,4 +1,5 @@
-# A node may patch the nodes' pods, for their labels, and nothing else in the cluster.
+# Generated from deploy/helm/sandstore by 'make k8s-generate', which overwrites edits.
+# A node may patch the nodes' pods, to keep its entry label current.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -26,8 +27,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: sandstore}
 subjects:
   - {kind: ServiceAccount, name: sandstore}
 ---
-# Who may reach the nodes, where the network plug-in enforces it. A pod's own machine always may: so do probes, and
-# an API server that runs there.
+# Who may reach the nodes, if the network plug-in enforces it. A pod's own machine always may, which admits probes.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -42,7 +42,7 @@ spec:
       from:
         - podSelector: {matchLabels: {app: sandstore, component: node}}
         - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/client: "true"}}}
-        # Who comes by the NodePort. Most plug-ins count pods in, until you narrow it to your clients' network.
+        # Clients of the NodePort. Most plug-ins include pods here, until you narrow it to your clients' network.
         - ipBlock: {cidr: 0.0.0.0/0}
     - ports: [{port: 9080, protocol: TCP}]
       from:

@@ -1,5 +1,5 @@
-# Gives every pod a name of its own, sandstore-0.sandstore-headless and so on. Peers must find each
-# other before they are Ready, because together they become it.
+# Generated from deploy/helm/sandstore by 'make k8s-generate', which overwrites edits.
+# Gives each pod a name, such as sandstore-0.sandstore-headless. Peers must find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,6 +1,5 @@
-# From outside: any node's port 30080 is the primary's client port. Pods begin as entries; those that
-# follow a primary take their label back, so that the primary is left (see PodLabel). Whatever pod a
-# request hits, it works: a follower forwards.
+# Generated from deploy/helm/sandstore by 'make k8s-generate', which overwrites edits.
+# Leads to the primary: followers remove their entry label. A follower that still gets a request forwards it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,5 @@
-# The control plane. One replica: while it is away no cluster can be founded, and nothing else stops.
+# Generated from deploy/helm/sandstore by 'make k8s-generate', which overwrites edits.
+# The control plane. While it is down, no cluster can be bootstrapped; a running one is not affected.
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,11 +42,8 @@ spec:
           imagePullPolicy: IfNotPresent
           command:
             - etcd
-            - --name=etcd-cluster-0
             - --data-dir=/data/etcd
             - --listen-client-urls=https://0.0.0.0:2379
-            - --advertise-client-urls=https://etcd-cluster-0.etcd-cluster:2379
-            - --listen-peer-urls=http://127.0.0.1:2380
             - --cert-file=/certs/tls.crt
             - --key-file=/certs/tls.key
             - --trusted-ca-file=/certs/ca.crt
@@ -54,7 +52,10 @@ spec:
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --auto-compaction-mode=periodic
             - --auto-compaction-retention=1h
-          # etcdctl in this container is etcd's root: that is the CN of the server's own certificate.
+            - --name=etcd-cluster-0
+            - --advertise-client-urls=https://etcd-cluster-0.etcd-cluster:2379
+            - --listen-peer-urls=http://127.0.0.1:2380
+          # etcdctl in this container is etcd's root, which is the CN of the server's own certificate.
           env:
             - {name: ETCDCTL_ENDPOINTS, value: "https://localhost:2379"}
             - {name: ETCDCTL_CERT, value: /certs/tls.crt}
@@ -71,10 +72,7 @@ spec:
           resources:
             requests: {cpu: 50m, memory: 128Mi}
             limits: {cpu: "1", memory: 256Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: certs, mountPath: /certs, readOnly: true}

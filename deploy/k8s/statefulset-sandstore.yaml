@@ -1,17 +1,14 @@
-# The data plane. The flows replace the image by the digest that was pushed last.
+# Generated from deploy/helm/sandstore by 'make k8s-generate', which overwrites edits.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: sandstore
-  # The deploy puts its own mark in place of by-hand, on every object: what carries one is ours. And a
-  # checksum of these files, so that an update can say that they changed.
   labels: {app: sandstore, sandstore.io/instance: by-hand, component: node}
   annotations: {sandstore.io/manifests: by-hand}
 spec:
   serviceName: sandstore-headless
   replicas: 3
-  # All at once: a pod is Ready only in a quorum, which the first alone would never be. Updates go
-  # one by one all the same.
+  # A pod is ready only in a quorum, so all start at once. Updates still replace one at a time.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
@@ -29,9 +26,9 @@ spec:
     spec:
       serviceAccountName: sandstore
       automountServiceAccountToken: true
-      # Kubernetes would set SANDSTORE_CLIENT_SERVICE_HOST and the like, which no node knows.
+      # Kubernetes would set SANDSTORE_CLIENT_SERVICE_HOST and the like, which a node rejects.
       enableServiceLinks: false
-      # Handing over, 4 s for the word to spread, answering what was taken.
+      # Covers the handover, 4 s for the Service to drop the pod, and requests in flight.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -72,14 +69,19 @@ spec:
           ports:
             - {name: client, containerPort: 9070}
             - {name: http, containerPort: 9080}
-          # Live: the process answers; it does so from its first second, also while it reads its log.
+          # A node has an hour to open this port. It does so before it replays its log or converts its metadata.
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 3600
           livenessProbe:
             httpGet: {path: /livez, port: http}
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Ready: in the quorum, caught up, blocks there. An election of seconds takes nobody out.
+          # Ready means in the quorum and caught up. A short election does not make a pod unready.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 1
@@ -88,10 +90,7 @@ spec:
           resources:
             requests: {cpu: 250m, memory: 640Mi}
             limits: {cpu: "2", memory: 640Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}

@@ -1,5 +1,5 @@
-# The gateway for S3, which 'make k8s-deploy S3=1' adds to the cluster: any node's port 30900. It keeps
-# nothing of its own. Whoever has a line of the Secret sandstore-s3, which the deploy makes, may do everything.
+# Generated from deploy/helm/sandstore by 'make k8s-generate', which overwrites edits.
+# The S3 gateways, which keep no state. A key in the Secret sandstore-s3 has full access.
 apiVersion: v1
 kind: Service
 metadata:
@@ -32,14 +32,10 @@ spec:
       enableServiceLinks: false
       # 5 s until the Service has dropped the pod, and 20 s for requests in flight.
       terminationGracePeriodSeconds: 30
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        seccompProfile: {type: RuntimeDefault}
+      securityContext: {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
       tolerations:
         - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
-      # The gateway wants a file for its owner's eyes only, and a Secret's are root's. An environment gets dumped.
+      # The gateway needs a keys file that only its owner can read, and a Secret's files belong to root.
       initContainers:
         - name: keys
           image: sandstore-node:raft-latest
@@ -47,10 +43,7 @@ spec:
           resources:
             requests: {cpu: 100m, memory: 640Mi}
             limits: {cpu: "2", memory: 640Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
             - {name: keys, mountPath: /keys, readOnly: true}
@@ -67,13 +60,17 @@ spec:
             - {name: SANDSTORE_CERTS, value: /certs}
           ports:
             - {name: s3, containerPort: 9000}
+          startupProbe:
+            tcpSocket: {port: s3}
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 600
           livenessProbe:
             tcpSocket: {port: s3}
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Ready: the cluster answers it.
           readinessProbe:
             httpGet: {path: /-/healthz, port: s3}
             periodSeconds: 2
@@ -82,10 +79,7 @@ spec:
           resources:
             requests: {cpu: 100m, memory: 640Mi}
             limits: {cpu: "2", memory: 640Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
             - {name: certs, mountPath: /certs, readOnly: true}

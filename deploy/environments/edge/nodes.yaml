@@ -11,9 +11,3 @@ spec:
         - name: sandstore
           # A box that restarts without its uplink still has the image, which is named by its digest.
           imagePullPolicy: IfNotPresent
-          # Several JVMs that start at once on a slow box need longer than the liveness probe waits.
-          startupProbe:
-            httpGet: {path: /livez, port: http}
-            periodSeconds: 2
-            timeoutSeconds: 5
-            failureThreshold: 300

@@ -14,7 +14,10 @@ environment: laptop
 
 # The number of nodes, 1 to 32. An upgrade grows the cluster, or drains nodes and shrinks it: see
 # docs/operations/scaling.md. The profiles chain, relay and kvcache have 1 to 7, which cannot change.
-replicas: 3
+# Default: unchanged, at first 3.
+replicas: null
+# The number of a failed revision. It confirms that the upgrade after it is meant to shrink the cluster.
+shrinkAfter: null
 # The number of nodes that vote, 3 or 5. Default: unchanged, at first 3.
 voters: null
 # Memory per node in MiB: 640, 256 or 2048 by environment. The profile large needs at least 512.
@@ -42,9 +45,26 @@ etcd:
   image: rancher/mirrored-coreos-etcd:v3.5.12
 
 s3:
-  # Adds two gateways. Not available for cloud.
+  # Adds S3 gateways.
   enabled: false
+  # The number of gateways. Default: 2.
+  replicas: null
   nodePort: 30900
+  service:
+    # NodePort, LoadBalancer or ClusterIP. Default: ClusterIP with an Ingress, else LoadBalancer in cloud, else NodePort.
+    type: null
+    # The address ranges that a load balancer admits. Default: the value "clients".
+    clients: []
+    annotations: {}
+  ingress:
+    enabled: false
+    # Required: the name at which clients reach the gateways.
+    host: ""
+    # Default: the cluster's default IngressClass.
+    className: ""
+    # A Secret with the host's certificate. Default: plain HTTP.
+    tlsSecret: ""
+    annotations: {}
   # A Secret whose key "keys" has lines of an access key and its secret. Default: a random key in sandstore-s3.
   keysSecret: ""
   # The octal mode of new buckets, such as "700". Default: 755.
@@ -78,8 +98,44 @@ csi:
   inline: {maxSize: 10Gi, maxFiles: 100000, maxVolumes: 128}
   # The name of the StorageClass and the VolumeSnapshotClass.
   className: sandstore
-  # Images of the standard CSI sidecars. Without the provisioner, only static and inline volumes work.
+  # Adds the controller and the StorageClass. Without them, only static and inline volumes work.
+  controller: true
+  # Images of the standard CSI sidecars. Default: pinned ones from registry.k8s.io, the snapshotter only if the cluster
+  # has the snapshot CRDs. If you set the provisioner, only the sidecars that you set run.
   sidecars: {provisioner: "", resizer: "", snapshotter: ""}
+
+# Settings for the pods of nodes, etcd, s3, csiController, csiNode, csiMount, backup and jobs (hooks, certificates and
+# the test). Each takes resources, tolerations, affinity, nodeSelector, priorityClassName, labels and annotations.
+# See docs/operations/helm.md.
+workloads: {}
+
+# Objects for the Prometheus Operator. "labels" must match the selectors of your Prometheus.
+monitoring:
+  serviceMonitor:
+    enabled: false
+    labels: {}
+    interval: 15s
+    # For HTTPS. Default: ca.crt of the certificate's Secret, and the Service's name.
+    tlsConfig: {}
+  prometheusRule:
+    enabled: false
+    labels: {}
+
+# A CronJob that runs 'sandstore backup'. See docs/operations/helm.md.
+backup:
+  enabled: false
+  schedule: "43 2 * * *"
+  # The directory to back up.
+  source: /
+  # Includes users, groups and S3 keys.
+  accounts: false
+  # The repository: a PersistentVolumeClaim of yours, or s3://BUCKET/PREFIX.
+  claim: ""
+  url: ""
+  # The store that has the bucket, as for s3.origin. The secret is required.
+  store: {endpoint: "", region: "", secret: "", caSecret: ""}
+  # A Secret whose key "key" has 32 random bytes that encrypt the backups. Keep a copy outside the cluster.
+  keySecret: ""
 
 # HTTPS instead of HTTP. "secret" names a Secret of yours with tls.crt and tls.key. Without one, the certificate comes
 # from the cluster's CA, or from tls.certManager.issuer.

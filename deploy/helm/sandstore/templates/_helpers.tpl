@@ -3,20 +3,40 @@
 app: sandstore, sandstore.io/instance: helm
 {{- end }}
 
-{{/* The sizes, as YAML: the values with the environment's defaults, as in deploy/environments. */}}
+{{/* Not empty if lookups reach a cluster. They do not in 'helm template', and so not under Argo CD. */}}
+{{- define "sandstore.connected" -}}
+{{- if or (lookup "v1" "ServiceAccount" .Release.Namespace "default") (lookup "v1" "Namespace" "" "kube-system") }}true{{ end }}
+{{- end }}
+
+{{/* The number of nodes: the value, or else the deployed number, or else 3. */}}
+{{- define "sandstore.replicas" -}}
+{{- if .Values.replicas }}
+{{- int .Values.replicas }}
+{{- else }}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace "sandstore" }}
+{{- $recorded := dig "metadata" "annotations" "sandstore.io/nodes" "0" $live }}
+{{- max $recorded (ternary (dig "spec" "replicas" 0 $live) 0 (not (include "sandstore.fixedSize" .))) | default 3 }}
+{{- end }}
+{{- end }}
+
+{{/* Lines of NAME=VALUE, as YAML. */}}
+{{- define "sandstore.variables" -}}
+{{- regexReplaceAll "(?m)^(\\w+)=" . "${1}: " }}
+{{- end }}
+
+{{/* The sizes, as YAML: the values with the environment's defaults. */}}
 {{- define "sandstore.sizes" -}}
-{{- $defaults := get (dict
-  "laptop" (dict "nodeMb" 640 "cacheMb" 256 "cpus" 2 "claimGb" 20)
-  "edge" (dict "nodeMb" 256 "cacheMb" 64 "cpus" 1 "claimGb" 4)
-  "cloud" (dict "nodeMb" 2048 "cacheMb" 2048 "cpus" 4 "claimGb" 100)) .Values.environment }}
+{{- $defaults := include "sandstore.variables" (.Files.Get (printf "files/%s.env" .Values.environment)) | fromYaml }}
+{{- $memory := include "sandstore.variables" (.Files.Get "files/memory.env") | fromYaml }}
+memory: {{ toJson $memory }}
 {{- $inMemory := or (has (include "sandstore.baseProfile" .) (list "chain" "relay" "kvcache")) (and .Values.cacheMb (not (has (include "sandstore.baseProfile" .) (list "raft" "flash" "read" "training" "large")))) }}
-nodeMb: {{ .Values.nodeMb | default $defaults.nodeMb | int }}
-cacheMb: {{ if $inMemory }}{{ .Values.cacheMb | default $defaults.cacheMb | int }}{{ else }}0{{ end }}
+nodeMb: {{ .Values.nodeMb | default $defaults.NODE_MB | int }}
+cacheMb: {{ if $inMemory }}{{ .Values.cacheMb | default $defaults.CACHE_MB | default $memory.IMAGE_CACHE_MB | int }}{{ else }}0{{ end }}
 {{- $metadata := dig "SANDSTORE_METADATA_MB" (ternary 128 0 (eq (include "sandstore.baseProfile" .) "large")) (default dict .Values.settings) }}
 {{- if and $metadata (not (int $metadata)) }}{{ fail "settings.SANDSTORE_METADATA_MB must be a number of MiB, without a unit" }}{{ end }}
 metadataMb: {{ if $metadata }}{{ add $metadata 64 }}{{ else }}0{{ end }}
-cpus: {{ .Values.cpus | default $defaults.cpus | int }}
-claimGb: {{ .Values.claimGb | default $defaults.claimGb | int }}
+cpus: {{ .Values.cpus | default $defaults.CPUS | int }}
+claimGb: {{ .Values.claimGb | default $defaults.CLAIM_GB | int }}
 storageClass: {{ .Values.storageClass | default "sandstore-local-ssd" | quote }}
 nodePort: {{ .Values.nodePort | default (ternary "30080" "any" (and (eq .Release.Namespace "default") (ne .Values.environment "cloud"))) | quote }}
 {{- end }}
@@ -24,10 +44,12 @@ nodePort: {{ .Values.nodePort | default (ternary "30080" "any" (and (eq .Release
 {{/* The JVM options for sizes that the image's own do not fit; otherwise empty. Takes the sizes. */}}
 {{- define "sandstore.javaOptions" -}}
 {{- $node := int .nodeMb }}
-{{- $small := lt $node 512 }}
-{{- if or (ne $node 640) (gt (int .cacheMb) 256) -}}
--Xmx{{ sub $node (add (ternary 48 144 $small) 92 (div $node 16)) }}m -Xmn{{ div $node 20 }}m -XX:MaxDirectMemorySize={{ add 144 .cacheMb }}m
-{{- if $small }} -XX:TieredStopAtLevel=1 -XX:-UseTransparentHugePages{{ end }}
+{{- $memory := .memory }}
+{{- $small := lt $node (int $memory.SMALL_BELOW_MB) }}
+{{- if or (ne $node (int $memory.IMAGE_NODE_MB)) (gt (int .cacheMb) (int $memory.IMAGE_CACHE_MB)) -}}
+-Xmx{{ sub $node (add (ternary $memory.SMALL_BUFFERS_MB $memory.BUFFERS_MB $small) $memory.JVM_MB (div $node $memory.JVM_DIVISOR)) }}m
+{{- printf " -Xmn%dm -XX:MaxDirectMemorySize=%dm" (div $node $memory.YOUNG_DIVISOR) (add $memory.BUFFERS_MB .cacheMb) }}
+{{- if $small }} {{ $memory.SMALL_OPTIONS }}{{ end }}
 {{- end }}
 {{- end }}
 
@@ -79,12 +101,12 @@ topologySpreadConstraints:
 {{/* The number of nodes that bootstrap the cluster. Further ones join it. A custom profile may not support that. */}}
 {{- define "sandstore.founders" -}}
 {{- $most := ternary 3 7 (has (include "sandstore.baseProfile" .) (list "raft" "flash" "read" "training" "large")) }}
-{{- dig "data" "SANDSTORE_NODES" (min .Values.replicas $most) (lookup "v1" "ConfigMap" .Release.Namespace "sandstore-config-helm") }}
+{{- dig "data" "SANDSTORE_NODES" (min (include "sandstore.replicas" .) $most) (lookup "v1" "ConfigMap" .Release.Namespace "sandstore-config-helm") }}
 {{- end }}
 
 {{/* The number of nodes with a certificate. The pod template lists them, so scaling up to nine restarts no pod. */}}
 {{- define "sandstore.prepared" -}}
-{{- max 9 .Values.replicas }}
+{{- max 9 (include "sandstore.replicas" .) }}
 {{- end }}
 
 {{- define "sandstore.addresses" -}}
@@ -129,7 +151,34 @@ topologySpreadConstraints:
 {{/* The values that cannot change after the installation. */}}
 {{- define "sandstore.fixed" -}}
 {{- $sizes := include "sandstore.sizes" . | fromYaml -}}
-profile={{ .Values.profile }} environment={{ .Values.environment }}{{ if include "sandstore.fixedSize" . }} replicas={{ .Values.replicas }}{{ end }} claimGb={{ $sizes.claimGb }} storageClass={{ $sizes.storageClass }} tls.mode={{ .Values.tls.mode }}
+profile={{ .Values.profile }} environment={{ .Values.environment }}{{ if include "sandstore.fixedSize" . }} replicas={{ include "sandstore.replicas" . }}{{ end }} claimGb={{ $sizes.claimGb }} storageClass={{ $sizes.storageClass }} tls.mode={{ .Values.tls.mode }}
+{{- end }}
+
+{{/* The type of the gateways' Service. */}}
+{{- define "sandstore.s3ServiceType" -}}
+{{- $exposed := ternary "LoadBalancer" "NodePort" (eq .Values.environment "cloud") }}
+{{- (.Values.s3.service).type | default (ternary $exposed "ClusterIP" (not (.Values.s3.ingress).enabled)) }}
+{{- end }}
+
+{{/* The variables by which a container reaches another object store. Takes s3.origin or backup.store. */}}
+{{- define "sandstore.storeEnv" -}}
+- {name: SANDSTORE_CERTS, value: /certs}
+{{- with .endpoint }}
+- {name: AWS_ENDPOINT_URL, value: {{ quote . }}}
+{{- end }}
+{{- with .region }}
+- {name: AWS_REGION, value: {{ quote . }}}
+{{- end }}
+{{- if .caSecret }}
+- {name: AWS_CA_BUNDLE, value: /origin-ca/ca.crt}
+{{- end }}
+{{- if .secret }}
+{{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" "AWS_SESSION_TOKEN" }}
+- name: {{ . }}
+  valueFrom:
+    secretKeyRef: {name: {{ quote $.secret }}, key: {{ . }}, optional: {{ eq . "AWS_SESSION_TOKEN" }}}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* The fields that the CSI driver's two pods on each machine share. */}}

@@ -1,21 +1,16 @@
 {{- if eq .Values.environment "cloud" }}
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: sandstore
-  labels: { {{ include "sandstore.labels" $ }} }
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: sandstore, component: node}
+{{- $budgets := dict "sandstore" "node" "etcd-cluster" "etcd" }}
+{{- if .Values.s3.enabled }}{{ $_ := set $budgets "sandstore-s3" "s3" }}{{ end }}
+{{- range $name, $component := $budgets }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: etcd-cluster
+  name: {{ $name }}
   labels: { {{ include "sandstore.labels" $ }} }
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {app: sandstore, component: etcd}
+    matchLabels: {app: sandstore, component: {{ $component }}}
+{{- end }}
 {{- end }}

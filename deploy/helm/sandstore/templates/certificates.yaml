@@ -1,46 +1,12 @@
 {{- define "sandstore.certificatesJob" -}}
 backoffLimit: 3
 template:
-  metadata:
-    labels: { {{ include "sandstore.labels" $ }}, component: certificates}
-  spec:
-    serviceAccountName: sandstore-certificates
-    automountServiceAccountToken: true
-    enableServiceLinks: false
-    restartPolicy: Never
-    securityContext: {{ include "sandstore.user" $ }}
-    {{- include "sandstore.pod" $ | nindent 4 }}
-    containers:
-      - name: certificates
-        image: {{ quote $.Values.image }}
-        args:
-          - certs
-          - maintain-secrets
-          {{- if and .Values.s3.enabled (not .Values.s3.keysSecret) }}
-          - --s3-key
-          {{- end }}
-          {{- if ne .Values.tls.mode "generate" }}
-          - --existing
-          {{- else if include "sandstore.httpsHosts" . }}
-          - {{ printf "--https-host=%s" (include "sandstore.httpsHosts" .) | quote }}
-          {{- end }}
-          - --nodes={{ eq .Values.tls.mode "generate" | ternary (include "sandstore.founders" .) .Values.replicas }}
-          - --max-nodes={{ include "sandstore.prepared" . }}
-          - --instance=helm
-          - --etcd-prefix=/sandstore
-        resources:
-          requests: {cpu: 50m, memory: 128Mi}
-          limits: {cpu: "1", memory: 384Mi}
-        securityContext: {{ include "sandstore.restricted" $ }}
-        volumeMounts:
-          - {name: tmp, mountPath: /tmp}
-    volumes:
-      - name: tmp
-        emptyDir: {medium: Memory, sizeLimit: 32Mi}
+  {{- include "sandstore.workload" (list $ "jobs" (include "sandstore.certificatesPod" $)) | nindent 2 }}
 {{- end }}
 
 {{- $generate := eq .Values.tls.mode "generate" }}
 {{- $job := include "sandstore.certificatesJob" . }}
+# This account can access only Sand Store's own Secrets.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -113,4 +79,38 @@ spec:
       labels: { {{ include "sandstore.labels" $ }} }
     spec:
       {{- $job | nindent 6 }}
+{{- end }}
+
+{{- define "sandstore.certificatesPod" -}}
+metadata:
+  labels: { {{ include "sandstore.labels" $ }}, component: certificates}
+spec:
+  serviceAccountName: sandstore-certificates
+  automountServiceAccountToken: true
+  enableServiceLinks: false
+  restartPolicy: Never
+  securityContext: {{ include "sandstore.user" $ }}
+  {{- include "sandstore.pod" $ | nindent 2 }}
+  containers:
+    - name: certificates
+      image: {{ quote $.Values.image }}
+      {{- $args := list "certs" "maintain-secrets" }}
+      {{- if and .Values.s3.enabled (not .Values.s3.keysSecret) }}{{ $args = append $args "--s3-key" }}{{ end }}
+      {{- $nodes := include "sandstore.founders" . }}
+      {{- if ne .Values.tls.mode "generate" }}
+      {{- $args = append $args "--existing" }}
+      {{- $nodes = include "sandstore.replicas" . }}
+      {{- else if include "sandstore.httpsHosts" . }}
+      {{- $args = append $args (printf "--https-host=%s" (include "sandstore.httpsHosts" .) | quote) }}
+      {{- end }}
+      args: [{{ join ", " $args }}, --nodes={{ $nodes }}, --max-nodes={{ include "sandstore.prepared" . }}, --instance=helm, --etcd-prefix=/sandstore]
+      resources:
+        requests: {cpu: 50m, memory: 128Mi}
+        limits: {cpu: "1", memory: 384Mi}
+      securityContext: {{ include "sandstore.restricted" $ }}
+      volumeMounts:
+        - {name: tmp, mountPath: /tmp}
+  volumes:
+    - name: tmp
+      emptyDir: {medium: Memory, sizeLimit: 32Mi}
 {{- end }}

@@ -1,15 +1,16 @@
 {{/* Rejects values that cannot work, before anything is changed. Renders no object. */}}
 {{- $sizes := include "sandstore.sizes" . | fromYaml }}
 {{- $cloud := eq .Values.environment "cloud" }}
+{{- $wanted := include "sandstore.replicas" . | int }}
 
 {{- if not .Values.image }}
   {{- fail "image is required: run 'make k8s-build', then add --set image=$(cat target/k8s/raft.image)" }}
 {{- end }}
-{{- if and (include "sandstore.fixedSize" .) (or .Values.voters (gt (int .Values.replicas) 7)) }}
+{{- if and (include "sandstore.fixedSize" .) (or .Values.voters (gt $wanted 7)) }}
   {{- fail (printf "profile %s has fixed members: replicas must be at most 7, and voters cannot be set" .Values.profile) }}
 {{- end }}
-{{- if gt (int .Values.voters) (int .Values.replicas) }}
-  {{- fail (printf "voters=%v needs at least as many replicas, not %v" .Values.voters .Values.replicas) }}
+{{- if gt (int .Values.voters) $wanted }}
+  {{- fail (printf "voters=%v needs at least as many replicas, not %v" .Values.voters $wanted) }}
 {{- end }}
 {{- if and $sizes.metadataMb (lt (int $sizes.nodeMb) 512) }}
   {{- fail (printf "nodeMb must be at least 512 for profile %s, not %v: metadata in RocksDB needs heap for pending changes and row caches. Raise nodeMb, or choose another profile" .Values.profile $sizes.nodeMb) }}
@@ -25,10 +26,35 @@
 {{- if and (not $cloud) .Values.clients }}
   {{- fail "clients has no effect: only the environment cloud has a load balancer" }}
 {{- end }}
-{{- if and $cloud .Values.s3.enabled }}
-  {{- fail "the S3 gateway needs a NodePort, but the environment cloud uses a load balancer: set s3.enabled=false" }}
+{{- $s3Type := include "sandstore.s3ServiceType" . }}
+{{- $service := default dict .Values.s3.service }}
+{{- $ingress := default dict .Values.s3.ingress }}
+{{- if and (not .Values.s3.enabled) (or .Values.s3.replicas (compact (values $service)) $ingress.enabled) }}
+  {{- fail "s3.replicas, s3.service and s3.ingress have no effect: set s3.enabled=true" }}
 {{- end }}
-{{- if and .Values.s3.enabled (eq (toString .Values.s3.nodePort) $sizes.nodePort) }}
+{{- if and (eq $s3Type "LoadBalancer") (not (or $service.clients .Values.clients)) }}
+  {{- fail "s3.service.type=LoadBalancer needs s3.service.clients: the address ranges that may reach it" }}
+{{- end }}
+{{- if and $service.clients (ne $s3Type "LoadBalancer") }}
+  {{- fail "s3.service.clients has no effect: set s3.service.type=LoadBalancer" }}
+{{- end }}
+{{- if and $ingress.enabled (not $ingress.host) }}
+  {{- fail "s3.ingress.host is required: the name at which clients reach the gateways" }}
+{{- end }}
+{{- $backup := default dict .Values.backup }}
+{{- $store := default dict $backup.store }}
+{{- if $backup.enabled }}
+  {{- if eq (not $backup.claim) (not $backup.url) }}
+    {{- fail "backup needs one repository: set either backup.claim or backup.url" }}
+  {{- end }}
+  {{- if and $backup.url (not $store.secret) }}
+    {{- fail "backup.url needs backup.store.secret: a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }}
+  {{- end }}
+  {{- if and $backup.claim (compact (values $store)) }}
+    {{- fail "backup.store has no effect: it belongs to backup.url" }}
+  {{- end }}
+{{- end }}
+{{- if and .Values.s3.enabled (eq $s3Type "NodePort") (eq (toString .Values.s3.nodePort) $sizes.nodePort) }}
   {{- fail "s3.nodePort and nodePort must differ" }}
 {{- end }}
 {{- $origin := default dict .Values.s3.origin }}
@@ -83,11 +109,17 @@
 {{- end }}
 
 {{/* The rest needs a cluster: 'helm template' finds nothing. */}}
-{{- if or (lookup "v1" "ServiceAccount" .Release.Namespace "default") (lookup "v1" "Namespace" "" "kube-system") }}
+{{- if include "sandstore.connected" . }}
   {{- $needed := concat .Values.imagePullSecrets (compact $ownHttps) (compact (list $origin.secret $origin.caSecret (ternary .Values.s3.keysSecret "" .Values.s3.enabled))) }}
+  {{- if $backup.enabled }}
+    {{- $needed = concat $needed (compact (list $backup.keySecret $store.secret $store.caSecret)) }}
+    {{- if and $backup.claim (not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $backup.claim)) }}
+      {{- fail (printf "backup.claim: the claim %s does not exist in namespace %s" $backup.claim .Release.Namespace) }}
+    {{- end }}
+  {{- end }}
   {{- if eq .Values.tls.mode "existing" }}
     {{- $needed = concat $needed (list "sandstore-client-tls" "sandstore-etcd-tls" "etcd-cluster-tls") }}
-    {{- range until (int .Values.replicas) }}{{ $needed = append $needed (printf "sandstore-%d-tls" .) }}{{ end }}
+    {{- range until $wanted }}{{ $needed = append $needed (printf "sandstore-%d-tls" .) }}{{ end }}
   {{- end }}
   {{- range $needed }}
     {{- if not (lookup "v1" "Secret" $.Release.Namespace .) }}
@@ -108,11 +140,20 @@
   {{- if and $deployed (ne $deployed $fixed) }}
     {{- fail (printf "the stored data depends on values that an upgrade cannot change. Deployed: %s. Requested: %s" $deployed $fixed) }}
   {{- end }}
-  {{- $wanted := int $.Values.replicas }}
   {{- $running := int .spec.replicas }}
   {{- $recorded := dig "metadata" "annotations" "sandstore.io/nodes" "0" . | int }}
-  {{- if and (eq $recorded $wanted) (gt $running $wanted) }}
+  {{- if and $recorded (le $recorded $wanted) (gt $running $wanted) }}
     {{- fail (printf "the cluster was grown to %d nodes without Helm: upgrade with --set replicas=%d first" $running $running) }}
+  {{- end }}
+  {{- /* After a failure, --reuse-values takes the values of the last successful revision, which may have fewer nodes. */}}
+  {{- if gt $recorded $wanted }}
+    {{- $last := sub $.Release.Revision 1 }}
+    {{- $record := printf "sh.helm.release.v1.%s.v%d" $.Release.Name $last }}
+    {{- $status := or (lookup "v1" "Secret" $.Release.Namespace $record) (lookup "v1" "ConfigMap" $.Release.Namespace $record) | dig "metadata" "labels" "status" "deployed" }}
+    {{- $draining := lookup "batch/v1" "Job" $.Release.Namespace "sandstore-drain" | dig "metadata" "annotations" "sandstore.io/nodes" "0" | int }}
+    {{- if and (ne $status "deployed") (ne $draining $wanted) (ne (int64 $.Values.shrinkAfter) $last) }}
+      {{- fail (printf "the cluster has %d nodes, and replicas=%d may be left over from before revision %d failed. To keep them, set replicas=%d. To shrink, add shrinkAfter=%d" $recorded $wanted $last $recorded $last) }}
+    {{- end }}
   {{- end }}
   {{- if and $recorded (ne $recorded $wanted) (lt $wanted 3) }}
     {{- fail (printf "replicas can change only to 3 or more, not %d" $wanted) }}
@@ -134,8 +175,8 @@
   {{- if and .enabled (not (and .driverName .kubeletDir .className .inline .sidecars)) }}
     {{- fail "csi lacks its default values: upgrade with --reset-then-reuse-values instead of --reuse-values" }}
   {{- end }}
-  {{- if and (compact (values (default dict .sidecars))) (not (and .enabled .sidecars.provisioner)) }}
-    {{- fail "csi.sidecars has no effect: set csi.enabled=true and csi.sidecars.provisioner" }}
+  {{- if and (compact (values (default dict .sidecars))) (or (not .enabled) (eq (toString .controller) "false")) }}
+    {{- fail "csi.sidecars has no effect: set csi.enabled=true and csi.controller=true" }}
   {{- end }}
   {{- if and .enabled (gt (len (printf "%s/plugins_registry/%s.sock" .kubeletDir .driverName)) 106) }}
     {{- fail "csi.kubeletDir and csi.driverName are too long for a socket path: use at most 83 characters in total" }}

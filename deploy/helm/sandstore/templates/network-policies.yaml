@@ -1,3 +1,4 @@
+# Who may reach the nodes, if the network plug-in enforces it. A pod's own machine always may, which admits probes.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -15,10 +16,14 @@ spec:
       from:
         - podSelector: {matchLabels: {app: sandstore, component: node}}
         - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/client: "true"}}}
+        # Clients of the NodePort. Most plug-ins include pods here, until you narrow it to your clients' network.
         - ipBlock: {cidr: 0.0.0.0/0}
     - ports: [{port: 9080, protocol: TCP}]
       from:
         - {namespaceSelector: {}, podSelector: {matchLabels: {sandstore.io/monitor: "true"}}}
+        {{- if ((.Values.monitoring).serviceMonitor).enabled }}
+        - {namespaceSelector: {}, podSelector: {matchLabels: {app.kubernetes.io/name: prometheus}}}
+        {{- end }}
     {{- end }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -14,10 +14,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    resourceNames:
-      {{- range until (include "sandstore.prepared" . | int) }}
-      - sandstore-{{ . }}
-      {{- end }}
+    resourceNames: [{{ range until (include "sandstore.prepared" . | int) }}{{ if . }}, {{ end }}sandstore-{{ . }}{{ end }}]
     verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

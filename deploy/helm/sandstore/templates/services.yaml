@@ -1,4 +1,5 @@
 {{- $sizes := include "sandstore.sizes" . | fromYaml }}
+# Gives each pod a name, such as sandstore-0.sandstore-headless. Peers must find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,6 +13,7 @@ spec:
     - {name: client, port: 9070, targetPort: client}
     - {name: http, port: 9080, targetPort: http}
 ---
+# Leads to the primary: followers remove their entry label. A follower that still gets a request forwards it.
 apiVersion: v1
 kind: Service
 metadata:

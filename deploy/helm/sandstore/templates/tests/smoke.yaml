@@ -1,5 +1,8 @@
 apiVersion: v1
 kind: Pod
+{{ include "sandstore.workload" (list $ "jobs" (include "sandstore.smokePod" $)) }}
+
+{{- define "sandstore.smokePod" -}}
 metadata:
   name: sandstore-smoke
   labels: { {{ include "sandstore.labels" $ }}, component: test, sandstore.io/client: "true"}
@@ -28,3 +31,4 @@ spec:
       secret: {secretName: sandstore-client-tls}
     - name: tmp
       emptyDir: {sizeLimit: 64Mi}
+{{- end }}
