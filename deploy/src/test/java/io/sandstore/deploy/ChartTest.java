@@ -37,15 +37,15 @@ class ChartTest {
 
   @TempDir Path directory;
 
-  private static Shell.Result template(String values) throws Exception {
-    return template(CHART, values);
+  static Shell.Result template(String values) throws Exception {
+    return template("helm", CHART, values);
   }
 
-  private static Shell.Result template(String chart, String values) throws Exception {
+  static Shell.Result template(String helm, String chart, String values) throws Exception {
     List<String> command =
         new ArrayList<>(
             List.of(
-                "helm",
+                helm,
                 "template",
                 "sandstore",
                 chart,
@@ -91,6 +91,7 @@ class ChartTest {
       assertThat(chart.remove("Job/sandstore-drain") == null)
           .as("lacks the drain hook")
           .isEqualTo(values.matches("profile=(chain|relay).*"));
+      chart.remove("ConfigMap/sandstore-size");
       assertThat(chart.keySet()).isEqualTo(manifests.keySet()).contains("Job/sandstore-setup");
       chart.forEach((name, object) -> assertThat(object).as(name).isEqualTo(manifests.get(name)));
     }
@@ -170,7 +171,20 @@ class ChartTest {
         "s3.enabled=true s3.origin.secret=key | set s3.attach",
         "s3.origin.endpoint=http://key:secret@127.0.0.1 | endpoint",
         "csi.sidecars.provisioner=image | set csi.enabled=true",
-        "csi.enabled=true csi.sidecars.resizer=image | csi.sidecars.provisioner",
+        "csi.enabled=true csi.controller=false csi.sidecars.resizer=image | csi.controller=true",
+        "workloads.gateway.priorityClassName=high | gateway",
+        "workloads.s3.resources.limits.memory=1GB | memory",
+        "workloads.etcd.tolerations[0].effect=Never | effect",
+        "workloads.jobs.labels.team=7 | team",
+        "workloads.nodes.labels.component=mine | cannot set component",
+        "workloads.nodes.resources.limits.memory=1Gi | use nodeMb",
+        "s3.replicas=3 | set s3.enabled=true",
+        "s3.enabled=true s3.replicas=0 | replicas",
+        "s3.enabled=true s3.ingress.enabled=true | s3.ingress.host is required",
+        "s3.enabled=true s3.service.type=LoadBalancer | needs s3.service.clients",
+        "backup.enabled=true | either backup.claim or backup.url",
+        "backup.enabled=true backup.url=s3://a | needs backup.store.secret",
+        "backup.schedule=daily | schedule",
         "csi.enabled=true csi.inline=null | --reset-then-reuse-values",
         "csi.inline.maxSize=0Gi | maxSize",
         "csi.kubeletDir=relative | kubeletDir",
@@ -219,14 +233,14 @@ class ChartTest {
         Files.writeString(target, text);
       }
     }
-    return template(copy.toString(), values);
+    return template("helm", copy.toString(), values);
   }
 
   @Test
   void upgradeToLargePreparesTheNodesAndChangesOnlyNewPods() throws Exception {
     String change = upgrade("raft", "raft", "profile=large").succeeds().output();
     assertThat(change)
-        .containsIgnoringWhitespaces("- profile - change - \"large\" - --no-wait - --memory-added")
+        .contains("[profile, change, \"large\", --no-wait, --memory-added,")
         .contains("name: sandstore-convert", "SANDSTORE_PROFILE: \"raft\"", "memory: 832Mi")
         .contains("{name: SANDSTORE_PROFILE, value: \"large\"}");
     assertThat(upgrade("raft", "large", "profile=large").succeeds().output())
@@ -286,7 +300,7 @@ class ChartTest {
         .doesNotContain("get, create");
   }
 
-  private static String print(
+  static String print(
       List<Map<String, Object>> objects, String kind, String name, String template) {
     return objects.stream()
         .filter(object -> object.get("kind").equals(kind))
@@ -339,8 +353,15 @@ class ChartTest {
   }
 
   @Test
-  void csiControllerHasOnlyTheSidecarsWithAnImage() throws Exception {
-    assertThat(objects("csi.enabled=true"))
+  void csiControllerHasPinnedSidecarsOrOnlyTheGivenOnes() throws Exception {
+    assertThat(
+            print(
+                objects("csi.enabled=true"),
+                "Deployment",
+                "sandstore-csi-controller",
+                "{.spec.template.spec.containers[*].image}"))
+        .matches("\\S+( registry.k8s.io/sig-storage/csi-\\w+:v[\\d.]+@sha256:\\w{64}){2}");
+    assertThat(objects("csi.enabled=true csi.controller=false"))
         .extracting(object -> object.get("kind"))
         .contains("CSIDriver", "DaemonSet")
         .doesNotContain("Deployment", "ClusterRole");
@@ -351,6 +372,13 @@ class ChartTest {
         .isEqualTo("plugin provisioner snapshotter");
     assertThat(print(objects, "VolumeSnapshotClass", "sandstore", "{.driver}"))
         .isEqualTo("csi.sandstore.io");
+  }
+
+  @Test
+  void generatedFilesAreUpToDate() throws Exception {
+    new Shell(ManifestsTest.ROOT, Map.of())
+        .run(Duration.ofMinutes(1), List.of("deploy/generate.sh", "--check"))
+        .succeeds();
   }
 
   @Test

@@ -2,6 +2,9 @@ package io.sandstore.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.sandstore.client.SandstoreClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -144,6 +147,63 @@ class HelmTest {
 
   @Test
   @Order(5)
+  void cronJobWritesAnEncryptedBackupThatRestores() throws Exception {
+    String claim =
+        """
+        apiVersion: v1
+        kind: PersistentVolumeClaim
+        metadata:
+          name: backups
+          labels: {app: sandstore, sandstore.io/instance: helm}
+        spec:
+          accessModes: [ReadWriteOnce]
+          storageClassName: sandstore-local-ssd
+          resources: {requests: {storage: 1Gi}}
+        ---
+        apiVersion: v1
+        kind: Secret
+        metadata:
+          name: backup-key
+          labels: {app: sandstore, sandstore.io/instance: helm}
+        stringData: {key: the-32-bytes-of-this-test-s-key.}
+        """;
+    String values =
+        "backup.enabled=true,backup.claim=backups,backup.keySecret=backup-key,backup.source=/upgrade"
+            + ",workloads.backup.labels.team=a,s3.replicas=1";
+    upgrade(values, WAIT).fails("the Secret backup-key does not exist");
+    here.kubectl("apply", "-f", Files.writeString(temporary.resolve("c.yaml"), claim).toString());
+    upgrade(values, WAIT).succeeds();
+    assertThat(here.field("deployment/sandstore-s3", "{.spec.replicas}")).isEqualTo("1");
+
+    String from = "--from=cronjob/sandstore-backup";
+    here.kubectl("create", "job", "backup", from);
+    here.kubectl("wait", "--for=condition=Complete", "--timeout=170s", "job/backup");
+    JsonNode job =
+        new ObjectMapper()
+            .readTree(here.kubectl("create", "job", "restore", from, "--dry-run=client", "-ojson"));
+    ArrayNode arguments = (ArrayNode) job.at("/spec/template/spec/containers/0/args");
+    arguments.removeAll();
+    List.of("restore", "--key-file=/key/key", "/backup/repository", "/restored")
+        .forEach(arguments::add);
+    Path file = Files.writeString(temporary.resolve("restore.json"), job.toString());
+    here.kubectl("create", "-f", file.toString());
+    here.kubectl("wait", "--for=condition=Complete", "--timeout=170s", "job/restore");
+    here.kubectl("delete", "job", "backup", "restore");
+
+    Path certificates = here.secret("sandstore-client-tls").toAbsolutePath();
+    Shell client =
+        here.with("SANDSTORE_SEEDS", endpoint().address())
+            .with("SANDSTORE_CERTS", certificates.toString());
+    String original = temporary.resolve("original").toString();
+    String restored = temporary.resolve("restored").toString();
+    client.run(LIMIT, List.of("bin/sandstore", "get", "/upgrade", original)).succeeds();
+    client.run(LIMIT, List.of("bin/sandstore", "get", "/restored", restored)).succeeds();
+    assertThat(Path.of(restored)).isNotEmptyDirectory();
+    here.run(LIMIT, List.of("diff", "-r", original, restored)).succeeds();
+  }
+
+  @Test
+  @Order(6)
   void uninstallKeepsTheDataForAnInstallWithExistingSecrets() throws Exception {
     String image = "--set=image=" + ofPod("sandstore-0", "{.spec.containers[0].image}");
     helm("uninstall", "store", "--wait", "--cascade=foreground", WAIT).succeeds();

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Grows and shrinks a deployment under load on a real cluster, which is wiped afterwards. */
 @Tag("long")
@@ -52,9 +54,11 @@ class ScalingOnKubernetesTest {
   }
 
   private static Shell.Result helm(String words) throws Exception {
-    String line =
-        "helm --namespace=default --kube-context=%s %s --timeout=8m"
-            .formatted(Shell.CONTEXT, words);
+    return helm("helm", words + " --timeout=8m");
+  }
+
+  private static Shell.Result helm(String program, String words) throws Exception {
+    String line = program + " --namespace=default --kube-context=" + Shell.CONTEXT + " " + words;
     return here.run(LIMIT, List.of(line.split(" ", -1)));
   }
 
@@ -76,7 +80,7 @@ class ScalingOnKubernetesTest {
     }
   }
 
-  private static void awaitSize(int nodes) throws Exception {
+  static void awaitSize(int nodes) throws Exception {
     Shell.await(
         nodes + " pods and members",
         LIMIT,
@@ -152,7 +156,7 @@ class ScalingOnKubernetesTest {
   }
 
   @Test
-  void helmDrainsBeforeAnUpgradeOrRollbackStopsPods() throws Exception {
+  void helmDrainsBeforeAnUpgradeStopsPods() throws Exception {
     String image = Files.readString(ManifestsTest.ROOT.resolve("target/k8s/raft.image")).strip();
     helm("install store %s --wait --wait-for-jobs --set=environment=edge,image=%s"
             .formatted(ChartTest.CHART, image))
@@ -164,9 +168,36 @@ class ScalingOnKubernetesTest {
       assertThat(members()).hasSize(5).noneMatch(Member::getLearner);
       upgrade("replicas=3,voters=3").succeeds();
       awaitSize(3);
-      upgrade("replicas=4").succeeds(); // on the volume of a removed node
+      load.verify();
+    }
+    assertThat(firstPods()).isEqualTo(pods);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"helm3", "helm"})
+  void helmShrinksOnlyOnRequestAfterAFailedUpgrade(String program) throws Exception {
+    String image = Files.readString(ManifestsTest.ROOT.resolve("target/k8s/raft.image")).strip();
+    String chart = " store " + ChartTest.CHART + " --wait --timeout=8m";
+    String upgrade = "upgrade" + chart + " --reuse-values --set=";
+    String failingGrowth = upgrade + "replicas=4 --timeout=2s";
+    String unrelated = upgrade + "csi.inline.maxVolumes=64";
+    helm(program, "install" + chart + " --wait-for-jobs --set=environment=edge,image=" + image)
+        .succeeds();
+    String pods = firstPods();
+    try (Load load = new Load(endpoint(), "/helm", PAUSE)) {
+      helm(program, failingGrowth).fails("UPGRADE FAILED");
       awaitSize(4);
-      helm("rollback store --wait").succeeds();
+      helm(program, unrelated).succeeds();
+      awaitSize(4);
+      helm(program, "rollback store 1 --wait --timeout=8m").succeeds();
+      awaitSize(3);
+
+      helm(program, upgrade + "replicas=3").succeeds();
+      helm(program, failingGrowth).fails("UPGRADE FAILED"); // on the volume of a removed node
+      awaitSize(4);
+      helm(program, unrelated).fails("set replicas=4", "shrinkAfter=6");
+      awaitSize(4);
+      helm(program, upgrade + "shrinkAfter=6").succeeds();
       awaitSize(3);
       load.verify();
     }
