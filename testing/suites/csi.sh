@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The CSI driver, installed by Helm on a real single-node cluster: static and inline volumes, restarts, an outage.
+# The CSI driver, installed by Helm on a real single-node cluster: volumes, datasets, upgrades, restarts, an outage.
 # Needs: root git curl perl helm
 . testing/suites/lib.sh
 [ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster

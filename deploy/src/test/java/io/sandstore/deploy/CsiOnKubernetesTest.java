@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,6 +40,7 @@ class CsiOnKubernetesTest {
   private static final int NODE_UID = 10001;
   private static final String SHARED = "/.csi/volumes/shared";
   private static final String CLAIM = "persistentVolumeClaim: {claimName: shared}";
+  private static final String ABORT = "umount --force --lazy --no-canonicalize /plugin/mount";
   private static final String POD =
       """
       ---
@@ -57,6 +60,37 @@ class CsiOnKubernetesTest {
         volumes: [{name: data, %s}]
       """;
 
+  /** Both containers hold a lock and append numbers, each to its own file, without fsync. */
+  private static final String APPENDER =
+      """
+      apiVersion: v1
+      kind: Pod
+      metadata: {name: appender, labels: {test: csi}}
+      spec:
+        terminationGracePeriodSeconds: 1
+        securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 2000}
+        containers:
+          - name: whole
+            image: debian:bookworm-slim
+            command: &append
+              - sh
+              - -ec
+              - |
+                rm -f /data/numbers /data/expected /data/stop
+                exec 3>>/data/numbers
+                flock 3
+                i=0
+                until [ -e /data/stop ]; do i=$((i+1)); echo $i >&3; sleep 0.02; done
+                seq $i >/data/expected
+                while :; do ls /data >/dev/null; sleep 1; done
+            volumeMounts: [{name: data, mountPath: /data}]
+          - name: part
+            image: debian:bookworm-slim
+            command: *append
+            volumeMounts: [{name: data, mountPath: /data, subPath: part}]
+        volumes: [{name: data, persistentVolumeClaim: {claimName: shared}}]
+      """;
+
   private final Shell here = new Shell(ManifestsTest.ROOT, Map.of());
   @TempDir static Path temporary;
   private SandstoreClient client;
@@ -73,7 +107,7 @@ class CsiOnKubernetesTest {
             "store",
             ChartTest.CHART,
             "--set=image=" + image,
-            "--set=csi.enabled=true,csi.kubeletDir=" + kubeletDirectory(),
+            "--set=csi.enabled=true,csi.controller=false,csi.kubeletDir=" + kubeletDirectory(),
             "--set=socketVolume.hostPath.path=" + sockets,
             "--wait",
             "--wait-for-jobs",
@@ -259,13 +293,111 @@ class CsiOnKubernetesTest {
 
   @Test
   @Order(7)
-  void replacedMountPodDisconnectsOldPodsAndServesNewOnes() throws Exception {
-    run(idle("old", CLAIM));
-    exec("old", "echo kept >/data/kept").succeeds();
-    here.kubectl("delete", "pods", "-l", "component=csi-mount");
-    exec("old", "touch /data/new").fails("Transport endpoint is not connected");
-    run(idle("new", CLAIM));
-    assertThat(output("new", "cat /data/kept")).isEqualTo("kept");
+  void volumesSurviveUpgradesRollbacksAndDeletedPods() throws Exception {
+    run(APPENDER);
+    here.make("k8s-build", "DOCKER_BUILD_FLAGS=--label round=2").succeeds();
+    String image = Files.readString(here.checkout().resolve("target/k8s/raft.image")).strip();
+    String before = mountPods();
+    helm(
+            "upgrade",
+            "store",
+            ChartTest.CHART,
+            "--reuse-values",
+            "--set=image=" + image,
+            "--wait",
+            "--timeout=7m")
+        .succeeds();
+    awaitAppends();
+    assertThat(mountPods()).doesNotContain(before);
+    helm("rollback", "store", "--wait", "--timeout=7m").succeeds();
+    awaitAppends();
+
+    here.kubectl("set", "env", "daemonset/sandstore-csi-mount", "_JAVA_OPTIONS=-XX:+NoSuchOption");
+    Shell.await(
+        "the new mount pod fails",
+        LIMIT,
+        () -> here.kubectl("get", "pods", "-l", "component=csi-mount").contains("CrashLoop"));
+    long size = client.stat(SHARED + "/numbers").size();
+    Shell.await("the old one serves", LIMIT, () -> client.stat(SHARED + "/numbers").size() > size);
+    here.kubectl("set", "env", "daemonset/sandstore-csi-mount", "_JAVA_OPTIONS-");
+    awaitAppends();
+
+    for (String pods : List.of("component=csi-mount", "component in (csi-mount,csi-node)")) {
+      here.kubectl("delete", "pods", "-l", pods);
+      awaitAppends();
+    }
+    for (String directory : List.of("/data", "/data/part")) {
+      String check =
+          "cd %s; if flock -n numbers true; then exit 1; fi; touch stop; until [ -s expected ]; do sleep 1; done; cmp expected numbers";
+      exec("appender", check.replace("%s", directory)).succeeds();
+    }
+    assertThat(restarts()).isEqualTo("0 0");
+
+    // Aborting the connection has the effect of losing both pods at once.
+    here.tryKubectl("exec", "daemonset/sandstore-csi-mount", "--", "sh", "-c", ABORT);
+    Shell.await("the containers restart", LIMIT, () -> !restarts().matches("0 .*|.* 0"));
+    for (String log : List.of("/stop", "/part/stop")) {
+      Shell.await(
+          "they have their volumes",
+          LIMIT,
+          () -> Attempts.get(() -> client.stat(SHARED + log), Errno.ENOENT).isEmpty());
+    }
+    awaitAppends();
+  }
+
+  private String mountPods() throws Exception {
+    return here.kubectl("get", "pods", "-l", "component=csi-mount", "-o", "name").strip();
+  }
+
+  private String restarts() throws Exception {
+    return here.field("pod/appender", "{.status.containerStatuses[*].restartCount}");
+  }
+
+  /** Waits until one mount pod is left, and both containers have appended through it. */
+  private void awaitAppends() throws Exception {
+    here.kubectl("rollout", "status", "daemonset/sandstore-csi-mount");
+    here.kubectl("rollout", "status", "daemonset/sandstore-csi-node");
+    Shell.await("one mount pod is left", LIMIT, () -> mountPods().lines().count() == 1);
+    for (String log : List.of(SHARED + "/numbers", SHARED + "/part/numbers")) {
+      long size = size(log);
+      Shell.await(log + " grows", LIMIT, () -> size(log) > size);
+    }
+  }
+
+  private long size(String path) throws IOException {
+    return Attempts.get(() -> client.stat(path).size(), Errno.ENOENT).orElse(0L);
+  }
+
+  @Test
+  @Order(9)
+  void readOnlyVolumeMountGrantsNoPrivileges() throws Exception {
+    run(
+        idle("root", CLAIM).replace("runAsUser: 1000", "runAsUser: 0")
+            + idle("user", CLAIM).replace("/data}", "/data, readOnly: true}"));
+    exec("root", "cp /usr/bin/id /data/id; chmod 6755 /data/id; mknod -m 666 /data/zero c 1 5")
+        .succeeds();
+    assertThat(output("user", "/data/id -u")).isEqualTo("1000");
+    exec("user", "head -c 1 /data/zero").fails("cannot open");
+    assertThat(client.stat(SHARED + "/id").mode()).isEqualTo(06755);
+  }
+
+  @Test
+  @Order(10)
+  void podReadsADatasetInPlaceAndOwnsItsVolumeThroughFsGroup() throws Exception {
+    client.mkdirs("/datasets/images/train");
+    here.kubectl("apply", "-f", "deploy/examples/dataset-volume.yaml");
+    try {
+      String claim = "persistentVolumeClaim: {claimName: images, readOnly: true}";
+      String pods = idle("trainer", claim) + idle("grouped", inline(""));
+      run(pods.replace("supplementalGroups: [2000]", "fsGroup: 3000"));
+      assertThat(output("trainer", "ls /data")).isEqualTo("train");
+      exec("trainer", "mkdir /data/new").fails("Read-only file system");
+      assertThat(output("grouped", "touch /data/new; stat -c %g /data/new")).isEqualTo("3000");
+    } finally {
+      deletePods();
+      here.kubectl("delete", "-f", "deploy/examples/dataset-volume.yaml");
+    }
+    assertThat(client.stat("/datasets/images/train").gid()).isNotEqualTo(3000);
   }
 
   @Test

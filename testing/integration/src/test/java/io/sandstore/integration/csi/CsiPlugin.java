@@ -82,6 +82,13 @@ public final class CsiPlugin implements AutoCloseable {
     start();
   }
 
+  /** Sends SIGTERM, and starts a replacement once the process has exited. */
+  public void stopAndRestart() throws Exception {
+    process.destroy();
+    assertThat(process.waitFor(TestCluster.LIMIT)).isTrue();
+    start();
+  }
+
   /** Returns the process's output after it has exited with an error. */
   String awaitFailure() throws Exception {
     assertThat(process.waitFor(TestCluster.LIMIT)).isTrue();

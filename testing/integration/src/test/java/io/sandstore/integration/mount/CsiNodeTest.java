@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.grpc.Status.Code;
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.integration.TestCluster;
@@ -15,8 +16,10 @@ import io.sandstore.integration.csi.CsiPlugin;
 import io.sandstore.wire.csi.NodeGetVolumeStatsResponse;
 import io.sandstore.wire.csi.NodePublishVolumeRequest;
 import io.sandstore.wire.csi.PublishedVolume;
+import io.sandstore.wire.csi.Reference;
 import io.sandstore.wire.csi.VolumeUsage;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -38,6 +41,8 @@ import org.junit.jupiter.api.io.TempDir;
 class CsiNodeTest {
   private static final String INLINE = "/.csi/inline/machine";
   private static final int MNT_DETACH = 2;
+  private static final int ENODATA = 61;
+  private static final String CAPABILITY = "security.capability";
 
   @TempDir static Path directory;
   private static MountedCluster cluster;
@@ -53,7 +58,7 @@ class CsiNodeTest {
     cluster =
         new MountedCluster(directory, new TestCluster(directory.resolve("cluster"), Map.of()));
     client = cluster.nodes.client();
-    mount = cluster.mount("mount", "--allow-other");
+    mount = cluster.mount("mount", "--allow-other", "--hide-privileges");
     plugin =
         new CsiPlugin(
             cluster.nodes,
@@ -207,6 +212,99 @@ class CsiNodeTest {
   }
 
   @Test
+  void privilegesAreStoredButHiddenFromTheKernel() throws Exception {
+    Path target = publishWithFile("privileges");
+    String file = target.resolve("file").toString();
+    String stored = "/.csi/volumes/privileges";
+    assertThat(SystemCalls.call("chmod", file, 06755)).isZero();
+    assertThat(SystemCalls.call("mknod", target + "/null", 0020666, 0x103L)).isZero();
+    byte[] capability = new byte[20];
+    capability[3] = 2; // Revision 2, little-endian.
+    client.inode(client.stat(stored + "/file").inode()).xattrs().set(CAPABILITY, capability);
+
+    assertThat(Files.getAttribute(Path.of(file), "unix:mode")).isEqualTo(0100755);
+    assertThat(Files.getAttribute(target.resolve("null"), "unix:rdev")).isEqualTo(0L);
+    assertThat(SystemCalls.call("getxattr", file, CAPABILITY, MemorySegment.NULL, 0L))
+        .isEqualTo(-ENODATA);
+    assertThat(client.stat(stored + "/file").mode()).isEqualTo(06755);
+    assertThat(client.stat(stored + "/null").device()).isEqualTo(0x103);
+  }
+
+  private static NodePublishVolumeRequest.Builder withGroup(String id, String pod, String group) {
+    NodePublishVolumeRequest.Builder request = request(id, pod);
+    request.getVolumeCapabilityBuilder().getMountBuilder().setVolumeMountGroup(group);
+    return request;
+  }
+
+  @Test
+  void fsGroupGetsExistingAndNewFiles() throws Exception {
+    String stored = "/.csi/volumes/group";
+    Files.createDirectory(publishWithFile("group").resolve("deep"));
+    TestCluster.write(client, stored + "/deep/file", new byte[1]);
+    client.setattr(stored + "/deep/file", AttributeChange.NONE.withMode(0600));
+    assertFails(Code.INVALID_ARGUMENT, () -> publish(withGroup("group", "bad", "2147483648")));
+    publish(withGroup("group", "unchanged", "3000").setReadonly(true));
+    assertThat(client.stat(stored).gid()).isNotEqualTo(3000);
+
+    Files.writeString(publish(withGroup("group", "member", "3000")).resolve("deep/new"), "");
+    for (String name : List.of("", "/file", "/deep", "/deep/file", "/deep/new")) {
+      assertThat(client.stat(stored + name).gid()).as(name).isEqualTo(3000);
+    }
+    assertThat(client.stat(stored + "/deep/file").mode()).isEqualTo(0660);
+  }
+
+  @Test
+  void usualMountOptionsAreAccepted() throws Exception {
+    publishWithFile("options");
+    NodePublishVolumeRequest.Builder request = request("options", "noatime");
+    request.getVolumeCapabilityBuilder().getMountBuilder().addMountFlags("noatime");
+    publish(request);
+    assertThat(publish(request).resolve("file")).hasContent("options");
+    request.getVolumeCapabilityBuilder().getMountBuilder().addMountFlags("suid");
+    assertFails(Code.INVALID_ARGUMENT, () -> publish(request));
+  }
+
+  @Test
+  void datasetIsReadOnlyUnlessGrantedAndIsNeverChangedOrDeleted() throws Exception {
+    String id = "/data/set";
+    client.mkdirs(id);
+    TestCluster.write(client, id + "/file", new byte[] {'a'});
+    var before = client.stat(id);
+    assertFails(Code.PERMISSION_DENIED, () -> publish(request(id, "dataset")));
+    Path reader = publish(withGroup(id, "dataset", "3000").setReadonly(true));
+    assertThatThrownBy(() -> Files.delete(reader.resolve("file")))
+        .hasMessageContaining("Read-only");
+    Path writer = publish(withGroup(id, "granted", "3000").putVolumeContext("writable", "true"));
+    Files.writeString(writer.resolve("file"), "b");
+    assertThat(reader.resolve("file")).hasContent("b");
+    plugin.call("Node/NodeGetVolumeStats", published(id, reader), EMPTY);
+
+    Path scratch = publish(inline(id, "inline dataset"));
+    assertThat(scratch).isEmptyDirectory();
+    assertThat(plugin.create(volume(id, 100)).getVolumeId()).doesNotContain("/");
+    unpublish(id, scratch);
+    unpublish(id, reader);
+    unpublish(id, writer);
+    awaitNoInlineVolumes();
+    plugin.call("Controller/DeleteVolume", Reference.newBuilder().setId(id), EMPTY);
+    assertThat(client.readAll(id + "/file")).isEqualTo(new byte[] {'b'});
+    assertThat(client.stat(id).gid()).isEqualTo(before.gid());
+    assertThat(client.stat(id).mode()).isEqualTo(before.mode());
+  }
+
+  @Test
+  void datasetPathFollowsNoLinkAndExposesNoVolume() throws Exception {
+    client.mkdirs("/links/real/child");
+    client.symlink("real", "/links/link");
+    for (String id : List.of("/links/link", "/links/link/child")) {
+      assertFails(Code.FAILED_PRECONDITION, () -> publish(request(id, "none").setReadonly(true)));
+    }
+    for (String id : List.of("/", "/.csi", "//.csi", "/links/../.csi", "/links/missing")) {
+      assertFails(Code.NOT_FOUND, () -> publish(request(id, "none").setReadonly(true)));
+    }
+  }
+
+  @Test
   void unpublishLeavesLocalFilesAndOtherMountsAlone() throws Exception {
     Path local = Files.createDirectories(directory.resolve("local/child"));
     assertFails(Code.FAILED_PRECONDITION, () -> unpublish("any", local.getParent()));
@@ -257,7 +355,7 @@ class CsiNodeTest {
     unpublish("dead", first);
     MountedCluster.unmount(mount, "--lazy");
     assertFails(Code.UNAVAILABLE, () -> publish(request("dead", "third")));
-    cluster.mount("mount", "--allow-other");
+    cluster.mount("mount", "--allow-other", "--hide-privileges");
     assertThat(publish(request("dead", "second")).resolve("file")).hasContent("dead");
   }
 }
