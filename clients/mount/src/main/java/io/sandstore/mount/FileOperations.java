@@ -108,6 +108,10 @@ final class FileOperations {
     files.flushAll();
   }
 
+  void flushForSuccessor() {
+    files.flushForSuccessor();
+  }
+
   void checkLocks(long handle) throws IOException {
     files.get(handle).file().checkLocks();
   }

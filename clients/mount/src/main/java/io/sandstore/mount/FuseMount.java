@@ -28,8 +28,15 @@ public final class FuseMount implements Closeable {
    * @param allowOther others than the user who mounts may use it
    * @param readOnly nothing may be changed
    * @param cache files that are open for writing use the page cache too
+   * @param hidePrivileges the kernel sees no setuid and setgid bits, capabilities or device numbers
    */
-  public record Options(String source, boolean allowOther, boolean readOnly, boolean cache) {}
+  public record Options(
+      String source, boolean allowOther, boolean readOnly, boolean cache, boolean hidePrivileges) {
+
+    public Options(String source, boolean allowOther, boolean readOnly, boolean cache) {
+      this(source, allowOther, readOnly, cache, false);
+    }
+  }
 
   private static final Logger LOG = LoggerFactory.getLogger(FuseMount.class);
 
@@ -201,6 +208,7 @@ public final class FuseMount implements Closeable {
     } else {
       session.start();
       point.raiseReadAhead();
+      kept.setResends(session.resends());
     }
     return new FuseMount(point, operations, session);
   }
@@ -217,8 +225,9 @@ public final class FuseMount implements Closeable {
       ShownPlaces places,
       @Nullable ByteBuffer writeBackMemory) {
     KernelNotifier notifier = new DeviceNotifier(kernel, fd);
+    Privileges privileges = options.hidePrivileges ? Privileges.HIDDEN : Privileges.SHOWN;
     return (client, ids) ->
-        new Operations(client, options.cache, writeBackMemory, ids, notifier, places);
+        new Operations(client, options.cache, privileges, writeBackMemory, ids, notifier, places);
   }
 
   /** No mount of nothing, nor on nothing. */
@@ -256,7 +265,7 @@ public final class FuseMount implements Closeable {
       String more =
           ",nosuid,nodev%s,subtype=sandstore,fsname=%s"
               .formatted(options.readOnly ? ",ro" : "", source);
-      int mounted = new Fusermount(kernel).mount(point.directory(), common + more);
+      int mounted = Fusermount.mount(point.directory(), common + more);
       result = kernel.join(fd, mounted);
       kernel.close(mounted);
     }
@@ -277,6 +286,15 @@ public final class FuseMount implements Closeable {
     if (waiting.join(limit)) {
       operations.closeAll();
     }
+  }
+
+  /**
+   * Stops serving and flushes all files, so that a successor with the same {@link Kept} loses
+   * nothing. The process must then exit without closing this mount or its client.
+   */
+  public void suspend() throws InterruptedException {
+    session.suspend();
+    operations.cluster().latest().flushForSuccessor();
   }
 
   /** Unmounts it, also while programs use it; what they wrote is kept. Does not wait for them. */

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class FuseRequest {
 
+  /** The offset of the flags in the body of a read or write. */
+  private static final int IO_FLAGS = 20;
+
   private final int opcode;
   private final long unique;
   private final long node;
@@ -83,6 +86,13 @@ final class FuseRequest {
   /** A process before this one had it, too, and did not answer. */
   boolean isResent() {
     return (unique & Fuse.RESENT) != 0;
+  }
+
+  /** Returns true if the kernel fills its page cache with this request, or writes it back. */
+  boolean transfersPages() {
+    int flags = body.limit() < IO_FLAGS + 4 ? 0 : body.getInt(IO_FLAGS);
+    return (opcode == Fuse.READ && (flags & Fuse.READ_LOCKOWNER) == 0)
+        || (opcode == Fuse.WRITE && (flags & Fuse.WRITE_CACHE) != 0);
   }
 
   /** The inode that it is about; the root is 1. */

@@ -107,6 +107,8 @@ final class FuseSession {
   private final BufferPool buffers = new BufferPool(BUFFERS, BUFFER_BYTES);
   private final Map<Long, Running> running = new ConcurrentHashMap<>();
   private final List<Thread> readers = new ArrayList<>();
+  private final RequestGate gate = new RequestGate();
+  private volatile boolean resends;
 
   /** Threads that wait for a request. */
   private final AtomicInteger waiting = new AtomicInteger();
@@ -146,7 +148,9 @@ final class FuseSession {
             .map(FuseRequest::name)
             .collect(Collectors.toSet()));
     for (FuseRequest request : again) {
-      serve(request);
+      if (gate.enter(request)) {
+        serve(request);
+      }
     }
     start();
   }
@@ -184,6 +188,16 @@ final class FuseSession {
     for (int i = 0; i < READERS; i++) {
       readers.add(Thread.ofPlatform().name("fuse " + i).start(this::read));
     }
+  }
+
+  /** Returns true if the kernel has offered this process what {@link #takeOver} needs. */
+  boolean resends() {
+    return resends;
+  }
+
+  /** Completes the running requests, and leaves all later ones to a successor. */
+  void suspend() throws InterruptedException {
+    gate.close();
   }
 
   /** Waits until nothing is mounted any more, and what was asked is done. */
@@ -245,6 +259,9 @@ final class FuseSession {
     try {
       boolean large = count > SMALL_BYTES;
       FuseRequest request = large ? FuseRequest.in(buffer, count) : copy(memory, count);
+      if (!gate.enter(request)) {
+        return false;
+      }
       if (here && request.opcode() != Fuse.INTERRUPT && request.opcode() != Fuse.SETLKW) {
         running.put(request.unique(), new Running(Thread.currentThread(), request));
         run(request, large ? null : memory);
@@ -330,6 +347,7 @@ final class FuseSession {
           own == null ? spare : own);
       handler.answered(request);
       request.releaseBuffer();
+      gate.leave(request);
     }
     long millis = (System.nanoTime() - begin) / 1_000_000;
     if (millis > SLOW.toMillis() && request.opcode() != Fuse.SETLKW) {
@@ -399,7 +417,8 @@ final class FuseSession {
       offered |= Integer.toUnsignedLong(request.nextInt()) << 32;
     }
     long agreed = offered & wanted;
-    if ((offered & Fuse.HAS_RESEND) == 0) {
+    resends = (offered & Fuse.HAS_RESEND) != 0;
+    if (!resends) {
       LOG.warn("on Linux before 6.9, the mount is lost if this process is killed");
     }
     if ((wanted & ~offered & Fuse.HAS_SYNCFS) != 0) {

@@ -4,7 +4,6 @@ import io.sandstore.client.Handover;
 import io.sandstore.client.WriteBack;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +12,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * What outlives the process that serves a mount, because another one holds it as well: the device's
@@ -23,6 +23,16 @@ public final class Kept {
 
   /** The device, in the keeper and in whoever it starts. */
   static final int DEVICE = 3;
+
+  /**
+   * Another release may inherit the state (decision 90). Raise this with every change to the layout
+   * or meaning of any part, including node IDs and file handles, which the kernel remembers.
+   */
+  private static final byte VERSION = 1;
+
+  // Offsets in the header, the same in every version.
+  private static final int RESENDS_AT = 1;
+  private static final int VERSION_AT = 2;
 
   private static final Path NOTES = Path.of("/proc/self/fd/4");
   private static final Path NOTES_WITHOUT_PROC = Path.of("/dev/fd/4");
@@ -71,17 +81,49 @@ public final class Kept {
     Path directory =
         Files.isWritable(MEMORY) ? MEMORY : Path.of(System.getProperty("java.io.tmpdir"));
     Path notes = Files.createTempFile(directory, "sandstore-mount-", "");
-    try (RandomAccessFile file = new RandomAccessFile(notes.toFile(), "rw")) {
-      file.write(new byte[BYTES]); // all of it: where there is no room, here and not later
+    try {
+      initialize(notes);
     } catch (IOException e) {
       Files.delete(notes);
       throw e;
     }
-    List<String> command = new ArrayList<>(List.of("sh", "-c", script(), "sandstore-mount"));
-    command.add(notes.toString());
-    command.add(device);
+    return command(notes.toString(), device, server);
+  }
+
+  /** As {@link #keeper(List)}, for a caller that passes the device and the state as 3 and 4. */
+  public static List<String> keeperWithDescriptors(List<String> server) throws IOException {
+    return command("", "", server);
+  }
+
+  private static List<String> command(String notes, String device, List<String> server)
+      throws IOException {
+    List<String> command =
+        new ArrayList<>(List.of("sh", "-c", script(), "sandstore-mount", notes, device));
     command.addAll(server);
     return command;
+  }
+
+  /** Writes the state of a new mount. All of it, so that a lack of space shows now. */
+  public static void initialize(Path state) throws IOException {
+    byte[] empty = new byte[BYTES];
+    empty[VERSION_AT] = VERSION;
+    Files.write(state, empty, StandardOpenOption.WRITE);
+  }
+
+  /** Returns why this release cannot continue the mount that has this state. Changes nothing. */
+  public static Optional<String> whyNotResumable(Path state) throws IOException {
+    ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES);
+    try (FileChannel channel = FileChannel.open(state)) {
+      channel.read(header, 0);
+      if (header.get(VERSION_AT) != VERSION || channel.size() != BYTES) {
+        return Optional.of(
+            "its state has version %d and %d bytes, but this release needs version %d and %d bytes"
+                .formatted(header.get(VERSION_AT), channel.size(), VERSION, BYTES));
+      }
+    }
+    return header.get(RESENDS_AT) == 0
+        ? Optional.of("a takeover needs Linux 6.9 or later")
+        : Optional.empty();
   }
 
   private static String script() throws IOException {
@@ -119,6 +161,11 @@ public final class Kept {
 
   void mounted() {
     header.put(0, (byte) 1);
+  }
+
+  /** Records whether the kernel can resend requests to a successor. */
+  void setResends(boolean resends) {
+    header.put(RESENDS_AT, (byte) (resends ? 1 : 0));
   }
 
   /** See {@link NodeIds}. */

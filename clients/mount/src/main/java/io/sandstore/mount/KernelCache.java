@@ -42,6 +42,7 @@ final class KernelCache implements InodeCache.Listener {
 
   private final NodeIds ids;
   private final KernelNotifier notifier;
+  private final Privileges privileges;
   private final KernelPages pages;
   private final InodeCache inodes;
   private final Clock clock;
@@ -61,7 +62,8 @@ final class KernelCache implements InodeCache.Listener {
 
   private long namesPausedUntil;
 
-  KernelCache(SandstoreClient client, NodeIds ids, KernelNotifier notifier) {
+  KernelCache(SandstoreClient client, NodeIds ids, KernelNotifier notifier, Privileges privileges) {
+    this.privileges = privileges;
     this.ids = ids;
     this.notifier = notifier;
     this.inodes = InodeCache.enable(client, this);
@@ -92,7 +94,7 @@ final class KernelCache implements InodeCache.Listener {
       record(attributes, stat.inode());
     }
     return new Replies.Attributes(
-        stat,
+        privileges.show(stat),
         leased.map(InodeCache.Inode::holeBytes).orElse(holeBytes),
         granted ? TIMEOUT : Duration.ZERO);
   }

@@ -19,6 +19,7 @@ final class KernelException extends IOException {
   static final int ENOTTY = 25;
   static final int ERANGE = 34;
   static final int ENOSYS = 38;
+  static final int ENODATA = 61;
   static final int ESTALE = 116;
   static final int EILSEQ = 84;
   static final int EOPNOTSUPP = 95;

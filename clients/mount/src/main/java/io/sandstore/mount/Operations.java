@@ -58,6 +58,7 @@ final class Operations implements FuseSession.Handler {
 
   private final SandstoreClient client;
   private final Callers callers;
+  private final Privileges privileges;
   private final NodeIds ids;
   private final KernelCache kernel;
   private final InodeCache inodes;
@@ -80,15 +81,17 @@ final class Operations implements FuseSession.Handler {
   Operations(
       SandstoreClient client,
       boolean cachesWriters,
+      Privileges privileges,
       @Nullable ByteBuffer writeBackMemory,
       NodeIds ids,
       KernelNotifier notifier,
       ShownPlaces places) {
     this.client = client;
+    this.privileges = privileges;
     this.ids = ids;
     this.places = places;
     this.callers = new Callers(client);
-    this.kernel = new KernelCache(client, ids, notifier);
+    this.kernel = new KernelCache(client, ids, notifier, privileges);
     this.inodes = kernel.inodes();
     this.entries = new DirectoryEntries(ids, notifier, inodes.clock());
     this.durability = new Durability(client, writeBackMemory);
@@ -98,6 +101,10 @@ final class Operations implements FuseSession.Handler {
 
   void start() {
     files.start();
+  }
+
+  void flushForSuccessor() {
+    files.flushForSuccessor();
   }
 
   void closeAll() {
@@ -158,7 +165,8 @@ final class Operations implements FuseSession.Handler {
       case Fuse.SYNCFS -> syncDirectory(request, 0);
       case Fuse.DESTROY -> Replies.NOTHING;
       case Fuse.SETXATTR, Fuse.GETXATTR, Fuse.LISTXATTR, Fuse.REMOVEXATTR ->
-          XattrOperations.handle(request, callers.of(request).inode(request.node()).xattrs());
+          XattrOperations.handle(
+              request, callers.of(request).inode(request.node()).xattrs(), privileges);
       case Fuse.IOCTL ->
           throw new KernelException(KernelException.ENOTTY, "ioctl is not supported");
       default -> files.handle(request);

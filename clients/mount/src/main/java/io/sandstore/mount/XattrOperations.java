@@ -14,16 +14,23 @@ final class XattrOperations {
 
   private XattrOperations() {}
 
-  static ByteBuffer handle(FuseRequest request, ExtendedAttributes attributes) throws IOException {
+  static ByteBuffer handle(
+      FuseRequest request, ExtendedAttributes attributes, Privileges privileges)
+      throws IOException {
     return switch (request.opcode()) {
       case Fuse.SETXATTR -> set(request, attributes);
       case Fuse.GETXATTR -> {
         int room = request.nextInt();
-        yield sized(attributes.get(name(request.skip(4))), room);
+        String name = name(request.skip(4));
+        if (privileges.hides(name)) {
+          throw new KernelException(KernelException.ENODATA, "hidden attribute " + name);
+        }
+        yield sized(attributes.get(name), room);
       }
       case Fuse.LISTXATTR -> {
         int room = request.nextInt();
-        yield sized(listing(attributes.list()), room);
+        List<String> names = attributes.list();
+        yield sized(listing(names.stream().filter(name -> !privileges.hides(name)).toList()), room);
       }
       default -> {
         attributes.remove(name(request));

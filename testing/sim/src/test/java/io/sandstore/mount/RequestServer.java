@@ -40,6 +40,7 @@ public final class RequestServer {
         new Operations(
             client,
             false,
+            Privileges.SHOWN,
             null,
             new NodeIds(0),
             new NoKernelCache(),

@@ -16,8 +16,10 @@ import java.util.regex.Pattern;
  *
  * @param device identifies the FUSE connection; its bind mounts have the same
  * @param root the directory of the file system that is mounted here
+ * @param point where it is mounted
  */
-public record MountEntry(long id, String device, String root, List<String> options, String type) {
+public record MountEntry(
+    long id, String device, String root, String point, List<String> options, String type) {
   private static final Pattern ESCAPE = Pattern.compile("\\\\[0-7]{3}");
 
   /** Returns the topmost mount on a directory. */
@@ -31,13 +33,18 @@ public record MountEntry(long id, String device, String root, List<String> optio
 
   /** Like {@link #at}, for an absolute path without links. */
   public static Optional<MountEntry> atRealPath(String real) throws IOException {
+    return all().stream().filter(mount -> mount.point.equals(real)).reduce((lower, upper) -> upper);
+  }
+
+  /** Returns the mounts of this process's namespace, each after those that it covers. */
+  public static List<MountEntry> all() throws IOException {
     // Other mount points may have names that are not UTF-8.
     return new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8)
         .lines()
         .map(line -> List.of(line.split(" ", -1)))
-        .filter(fields -> fields.size() > 9 && unescape(fields.get(4)).equals(real))
-        .reduce((lower, upper) -> upper)
-        .map(MountEntry::parse);
+        .filter(fields -> fields.size() > 9)
+        .map(MountEntry::parse)
+        .toList();
   }
 
   private static MountEntry parse(List<String> fields) {
@@ -47,6 +54,7 @@ public record MountEntry(long id, String device, String root, List<String> optio
         Long.parseLong(fields.getFirst()),
         fields.get(2),
         root,
+        unescape(fields.get(4)),
         List.of(fields.get(5).split(",")),
         fields.get(fields.indexOf("-") + 1));
   }

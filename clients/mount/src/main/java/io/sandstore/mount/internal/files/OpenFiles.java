@@ -10,6 +10,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -176,6 +178,20 @@ public final class OpenFiles {
     }
     if (failure != null) {
       throw failure;
+    }
+  }
+
+  /**
+   * Flushes all files at once. This includes those that wrote into another one's buffer, for which
+   * a successor would otherwise report a loss.
+   */
+  public void flushForSuccessor() {
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (OpenFile file : byHandle.values()) {
+        if (file.needsFlush()) {
+          threads.execute(() -> flushOne(file));
+        }
+      }
     }
   }
 

@@ -11,6 +11,7 @@ import io.sandstore.host.jvm.Certificates;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.Kept;
 import io.sandstore.mount.MountPoint;
+import io.sandstore.mount.internal.handover.MountRelay;
 import io.sandstore.mount.internal.nfs.NfsMount;
 import io.sandstore.mount.internal.nfs.SystemMounts;
 import io.sandstore.testkit.ErrorText;
@@ -21,6 +22,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.Callable;
@@ -111,6 +113,27 @@ public final class MountCommand implements Callable<Integer> {
   String log = "";
 
   @Option(
+      names = "--hide-privileges",
+      description =
+          "hide setuid and setgid bits, file capabilities and device numbers, so that nosuid and "
+              + "nodev hold also in a container's bind mount")
+  boolean hidePrivileges;
+
+  @Option(
+      names = "--handover",
+      paramLabel = "LOCAL_DIR",
+      description =
+          "stay in the foreground, and pass the mount between the processes that share this "
+              + "directory, as the CSI driver's pods do")
+  Optional<Path> handover = Optional.empty();
+
+  @Option(
+      names = "--ready-file",
+      paramLabel = "FILE",
+      description = "with --handover, create this file once this process can serve the mount")
+  Optional<Path> readyFile = Optional.empty();
+
+  @Option(
       names = "--kept",
       hidden = true,
       description = "internal: started by the mount's supervisor")
@@ -123,11 +146,14 @@ public final class MountCommand implements Callable<Integer> {
       throw new IllegalArgumentException(
           "--allow-other, --cache and --writeback need FUSE on Linux: omit them for an NFS mount");
     }
+    checkHandoverOptions();
     MountPoint point = mountPoint();
     if (!kept) { // A restarted mount does not respond yet, so no path may be resolved.
       diskCache.requireOutside(point.directory());
     }
-    if (!foreground && !kept) {
+    if (handover.isPresent() && !kept) {
+      relay(handover.get(), point);
+    } else if (!foreground && !kept) {
       startInBackground(point);
     } else if (nfs) {
       serveNfs(point.directory());
@@ -135,6 +161,38 @@ public final class MountCommand implements Callable<Integer> {
       serve(point);
     }
     return 0;
+  }
+
+  private void checkHandoverOptions() {
+    if (nfs && (hidePrivileges || handover.isPresent())) {
+      throw new IllegalArgumentException("--hide-privileges and --handover need FUSE on Linux");
+    }
+    if (handover.isPresent() && (foreground || writeBack || cache || !log.isEmpty())) {
+      throw new IllegalArgumentException(
+          "--handover cannot be combined with --foreground, --writeback, --cache or --log");
+    }
+    if (readyFile.isPresent() && handover.isEmpty()) {
+      throw new IllegalArgumentException("--ready-file needs --handover");
+    }
+  }
+
+  private void relay(Path shared, MountPoint point) throws IOException, InterruptedException {
+    // A process that cannot reach the cluster must not offer to replace one that can.
+    try (SandstoreClient client = client(seeds.host(16), Optional.empty())) {
+      client.inode(1).stat();
+    }
+    List<String> server = command(point.directory());
+    Map<String, String> variables = serverVariables();
+    MountRelay relay = new MountRelay(shared, point, readyFile);
+    Runtime.getRuntime().addShutdownHook(new Thread(relay::stop, "end"));
+    relay.run(server, variables);
+  }
+
+  private Map<String, String> serverVariables() {
+    return seeds
+        .certificates()
+        .map(own -> Map.of(Certificates.VARIABLE, own.toAbsolutePath().toString()))
+        .orElse(Map.of());
   }
 
   private MountPoint mountPoint() throws IOException {
@@ -189,7 +247,8 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   private void serve(MountPoint point) throws IOException, InterruptedException {
-    FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
+    FuseMount.Options options =
+        new FuseMount.Options(seeds.text(), allowOther, readOnly, cache, hidePrivileges);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
     try (CacheOptions.Opened disk = diskCache.open(host);
@@ -214,11 +273,15 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   /** Told to stop: whoever serves has a little time to write what it has. */
-  private static void end(Future<FuseMount> mounted, CacheOptions.Opened disk) {
+  private void end(Future<FuseMount> mounted, CacheOptions.Opened disk) {
     try (disk) {
       FuseMount mount = mounted.get(ENDS_WITHIN.toSeconds(), TimeUnit.SECONDS);
-      mount.close();
-      mount.awaitEnd(ENDS_WITHIN);
+      if (handover.isPresent()) {
+        mount.suspend(); // The relay unmounts, if no successor comes.
+      } else {
+        mount.close();
+        mount.awaitEnd(ENDS_WITHIN);
+      }
     } catch (IOException e) {
       Output.error(ErrorText.of(e));
     } catch (CancellationException | ExecutionException | TimeoutException e) {
@@ -242,11 +305,7 @@ public final class MountCommand implements Callable<Integer> {
         new ProcessBuilder(nfs ? Kept.keeperWithoutDevice(server) : Kept.keeper(server))
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()));
-    seeds
-        .certificates()
-        .ifPresent(
-            own ->
-                keeper.environment().put(Certificates.VARIABLE, own.toAbsolutePath().toString()));
+    keeper.environment().putAll(serverVariables());
     Process process = keeper.start();
     seeds.watch(); // The notice of the background process goes to its log.
     process.getOutputStream().close();
@@ -304,6 +363,10 @@ public final class MountCommand implements Callable<Integer> {
     if (writeBack) {
       command.add("--writeback");
     }
+    if (hidePrivileges) {
+      command.add("--hide-privileges");
+    }
+    handover.ifPresent(shared -> command.add("--handover=" + shared));
     command.addAll(diskCache.arguments());
     return command;
   }
