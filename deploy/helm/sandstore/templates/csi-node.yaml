@@ -11,6 +11,7 @@ spec:
   attachRequired: false
   # Required for isolation: the kubelet then marks inline volumes, whatever their attributes claim.
   podInfoOnMount: true
+  # The driver applies fsGroup itself, so the kubelet never walks a dataset. Immutable before Kubernetes 1.29.
   fsGroupPolicy: None
   volumeLifecycleModes: [Persistent, Ephemeral]
 ---
@@ -20,8 +21,10 @@ metadata:
   name: sandstore-csi-mount
   labels: {app: sandstore-csi, component: csi-mount}
 spec:
-  # Replacing this pod disconnects every volume on its machine: drain the machine first.
-  updateStrategy: {type: OnDelete}
+  # The old pod serves until the new one is ready to take over its mount.
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels: {app: sandstore-csi, component: csi-mount}
   template:
@@ -31,24 +34,21 @@ spec:
       {{- include "sandstore.csiMachinePod" $ | nindent 6 }}
       # The mount reads a caller's supplementary groups from /proc.
       hostPID: true
+      # Up to 60 s until another pod holds the mount, and 100 s to flush.
+      terminationGracePeriodSeconds: 180
       containers:
         - name: mount
           image: {{ quote .Values.image }}
           command: [sh, -ec]
           args:
             - |
-              # A killed predecessor leaves its dead mount.
-              while umount --lazy --no-canonicalize /plugin/mount 2>/dev/null; do :; done
+              rm -f /tmp/ready
               chmod 700 /plugin
-              mkdir -p /plugin/mount
-              : >/tmp/mount.log
-              /opt/jre/bin/java --enable-native-access=ALL-UNNAMED -cp /opt/sandstore/sandstore-cli-current.jar \
-                io.sandstore.cli.Main mount --allow-other --log /tmp/mount.log /plugin/mount >/tmp/started
-              keeper=$(sed -n 's/.*supervised by process \([0-9]*\).*/\1/p' /tmp/started)
-              trap 'kill "$keeper"; wait; exit 0' TERM
-              tail --pid="$keeper" -n +1 -q -f /tmp/started /tmp/mount.log &
-              wait
-              exit 1
+              # A call on an inherited mount would wait for this pod.
+              grep -q " /plugin/mount " /proc/self/mounts || mkdir -p /plugin/mount
+              exec /opt/jre/bin/java --enable-native-access=ALL-UNNAMED -Xmx96m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+                -cp /opt/sandstore/sandstore-cli-current.jar io.sandstore.cli.Main \
+                mount --allow-other --hide-privileges --handover=/handover --ready-file=/tmp/ready /plugin/mount
           env:
             - {name: SANDSTORE_CERTS, value: /certs}
             - {name: SANDSTORE_SEEDS, value: {{ include "sandstore.addresses" . | quote }}}
@@ -56,14 +56,17 @@ spec:
             - {name: JAVA_TOOL_OPTIONS, value: "-Dsun.net.inetaddr.ttl=5 -Dsun.net.inetaddr.negative.ttl=0"}
           # No liveness probe and no memory limit: both would kill the supervisor together with the mount.
           readinessProbe:
-            exec: {command: [grep, -q, " /plugin/mount fuse.sandstore ", /proc/self/mounts]}
-            periodSeconds: 10
+            exec: {command: [test, -e, /tmp/ready]}
+            periodSeconds: 5
             timeoutSeconds: 5
           resources:
             requests: {cpu: 100m, memory: 768Mi}
           securityContext: {privileged: true, readOnlyRootFilesystem: true}
           volumeMounts:
             - {name: plugin, mountPath: /plugin, mountPropagation: Bidirectional}
+            - {name: handover, mountPath: /handover}
+            # Its mount table shows whether volumes are in use.
+            - {name: pods, mountPath: /pods, mountPropagation: HostToContainer}
             - {name: certs, mountPath: /certs, readOnly: true}
             - {name: tmp, mountPath: /tmp}
             {{- if .Values.socketVolume }}
@@ -74,6 +77,8 @@ spec:
         - {{ merge (dict "name" "sockets") . | toJson }}
         {{- end }}
         - {name: plugin, hostPath: {path: {{ $home }}, type: DirectoryOrCreate}}
+        - {name: handover, hostPath: {path: {{ $home }}/handover, type: DirectoryOrCreate}}
+        - {name: pods, hostPath: {path: {{ $csi.kubeletDir }}/pods, type: Directory}}
         - {name: certs, secret: {secretName: sandstore-client-tls}}
         - {name: tmp, emptyDir: {}}
 ---
@@ -90,6 +95,8 @@ spec:
       labels: {app: sandstore-csi, component: csi-node, sandstore.io/client: "true"}
     spec:
       {{- include "sandstore.csiMachinePod" $ | nindent 6 }}
+      # This pod holds the mount while no mount pod runs, and then waits up to 60 s for one.
+      terminationGracePeriodSeconds: 180
       containers:
         - name: plugin
           {{- include "sandstore.csiContainer" $ | nindent 10 }}
@@ -99,6 +106,7 @@ spec:
             - --name={{ $csi.driverName }}
             - --node=$(NODE_NAME)
             - --mount={{ $home }}/mount
+            - --handover=/handover
             - --register=/registry/{{ $csi.driverName }}.sock
             - --inline-max-bytes={{ $csi.inline.maxSize }}
             - --inline-max-files={{ int64 $csi.inline.maxFiles }}
@@ -112,12 +120,14 @@ spec:
           volumeMounts:
             - {name: plugin, mountPath: {{ $home }}, mountPropagation: HostToContainer}
             - {name: pods, mountPath: {{ $csi.kubeletDir }}/pods, mountPropagation: Bidirectional}
+            - {name: handover, mountPath: /handover}
             - {name: registry, mountPath: /registry}
             - {name: certs, mountPath: /certs, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: plugin, hostPath: {path: {{ $home }}, type: DirectoryOrCreate}}
         - {name: pods, hostPath: {path: {{ $csi.kubeletDir }}/pods, type: Directory}}
+        - {name: handover, hostPath: {path: {{ $home }}/handover, type: DirectoryOrCreate}}
         - {name: registry, hostPath: {path: {{ $csi.kubeletDir }}/plugins_registry, type: Directory}}
         - {name: certs, secret: {secretName: sandstore-client-tls}}
         - {name: tmp, emptyDir: {sizeLimit: 64Mi}}

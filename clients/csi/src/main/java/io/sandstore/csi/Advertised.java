@@ -12,6 +12,7 @@ final class Advertised {
   private static final int CLONE_VOLUME = 7;
   private static final int EXPAND_VOLUME = 9;
   private static final int GET_VOLUME_STATS = 2;
+  private static final int VOLUME_MOUNT_GROUP = 6;
 
   static final Capabilities PLUGIN =
       of(CONTROLLER_SERVICE)
@@ -19,7 +20,7 @@ final class Advertised {
           .build();
   static final Capabilities CONTROLLER =
       of(CREATE_DELETE_VOLUME, CREATE_DELETE_SNAPSHOT, CLONE_VOLUME, EXPAND_VOLUME).build();
-  static final Capabilities NODE = of(GET_VOLUME_STATS).build();
+  static final Capabilities NODE = of(GET_VOLUME_STATS, VOLUME_MOUNT_GROUP).build();
 
   private Advertised() {}
 

@@ -8,7 +8,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeSet;
 
 /** Validates request fields. Every failure is INVALID_ARGUMENT. */
@@ -17,7 +16,6 @@ final class Arguments {
   static final String KUBERNETES_PREFIX = "csi.storage.k8s.io/";
 
   private static final int PATH_BYTES_MAX = 1024;
-  private static final Set<String> MOUNT_FLAGS = Set.of("ro", "rw", "noexec", "nosuid", "nodev");
 
   private Arguments() {}
 
@@ -81,8 +79,9 @@ final class Arguments {
         return Optional.of("the access mode is missing or unsupported");
       }
       // Mount options may contain secrets, so the message omits them.
-      if (!MOUNT_FLAGS.containsAll(capability.getMount().getMountFlagsList())) {
-        return Optional.of("unsupported mount option: use only " + new TreeSet<>(MOUNT_FLAGS));
+      if (!MountOptions.ACCEPTED.containsAll(capability.getMount().getMountFlagsList())) {
+        return Optional.of(
+            "unsupported mount option: use only " + new TreeSet<>(MountOptions.ACCEPTED));
       }
     }
     return Optional.empty();

@@ -18,10 +18,12 @@ import java.nio.file.Path;
 final class BindMounts {
   private static final long SYS_OPEN_TREE = 428;
   private static final long SYS_MOVE_MOUNT = 429;
+  private static final long SYS_OPENAT2 = 437;
   private static final long SYS_MOUNT_SETATTR = 442;
 
   private static final long AT_FDCWD = -100;
-  private static final long AT_SYMLINK_NOFOLLOW = 0x100;
+  private static final long O_PATH = 010000000;
+  private static final long RESOLVE_NO_SYMLINKS = 4;
   private static final long AT_EMPTY_PATH = 0x1000;
   private static final long OPEN_TREE_CLONE = 1;
   private static final long MOVE_MOUNT_F_EMPTY_PATH = 4;
@@ -31,6 +33,7 @@ final class BindMounts {
   private static final int MNT_DETACH = 2;
   private static final int UMOUNT_NOFOLLOW = 8;
   private static final int ENOSYS = 38;
+  private static final int ELOOP = 40;
   private static final int ENOTCONN = 107;
 
   private static final Linker.Option ERRNO = Linker.Option.captureCallState("errno");
@@ -49,28 +52,54 @@ final class BindMounts {
 
   private BindMounts() {}
 
+  /** A bind mount that is not visible before it is attached. */
+  record Tree(long descriptor) implements AutoCloseable {
+    void attach(Path target) throws IOException {
+      try (Arena arena = Arena.ofConfined()) {
+        MemorySegment empty = arena.allocateFrom("");
+        MemorySegment to = arena.allocateFrom(target.toString());
+        long flags = MOVE_MOUNT_F_EMPTY_PATH;
+        call("mount on " + target, SYSCALL, SYS_MOVE_MOUNT, descriptor, empty, AT_FDCWD, to, flags);
+      }
+    }
+
+    @Override
+    public void close() throws IOException {
+      call("close a mount", CLOSE, (int) descriptor);
+    }
+  }
+
   /**
-   * Mounts a directory atomically with its options. With mount(2) they would need a remount, which
-   * does not propagate from the plugin's container to the machine.
+   * Prepares a mount of a directory with its options. With mount(2) they would need a remount,
+   * which does not propagate from the plugin's container to the machine. Follows no symbolic link,
+   * because one in the cluster could lead to any directory of this container.
    */
-  static void bind(Path source, Path target, boolean readOnly, boolean noExec) throws IOException {
-    String action = "mount %s on %s".formatted(source, target);
+  static Tree open(Path source, MountOptions options) throws IOException {
+    String action = "mount " + source;
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment from = arena.allocateFrom(source.toString());
-      MemorySegment to = arena.allocateFrom(target.toString());
       MemorySegment empty = arena.allocateFrom("");
-      long set = (readOnly ? MOUNT_ATTR_RDONLY : 0) | (noExec ? MOUNT_ATTR_NOEXEC : 0);
+      MemorySegment how = arena.allocateFrom(JAVA_LONG, O_PATH, 0, RESOLVE_NO_SYMLINKS); // open_how
+      MemorySegment howBytes = MemorySegment.ofAddress(how.byteSize());
+      long set =
+          (options.readOnly() ? MOUNT_ATTR_RDONLY : 0) | (options.noExec() ? MOUNT_ATTR_NOEXEC : 0);
       MemorySegment attr = arena.allocateFrom(JAVA_LONG, set, 0, MS_PRIVATE, 0); // mount_attr
-      long flags = OPEN_TREE_CLONE | AT_SYMLINK_NOFOLLOW;
 
-      long tree =
-          call(action, SYSCALL, SYS_OPEN_TREE, AT_FDCWD, from, flags, MemorySegment.NULL, 0L);
+      long found = call(action, SYSCALL, SYS_OPENAT2, AT_FDCWD, from, how.address(), howBytes, 0L);
+      long tree;
+      try {
+        long flags = OPEN_TREE_CLONE | AT_EMPTY_PATH;
+        tree = call(action, SYSCALL, SYS_OPEN_TREE, found, empty, flags, MemorySegment.NULL, 0L);
+      } finally {
+        call(action, CLOSE, (int) found);
+      }
       try {
         call(action, SYSCALL, SYS_MOUNT_SETATTR, tree, empty, AT_EMPTY_PATH, attr, attr.byteSize());
-        call(action, SYSCALL, SYS_MOVE_MOUNT, tree, empty, AT_FDCWD, to, MOVE_MOUNT_F_EMPTY_PATH);
-      } finally {
+      } catch (IOException e) {
         call(action, CLOSE, (int) tree);
+        throw e;
       }
+      return new Tree(tree);
     }
   }
 
@@ -107,6 +136,7 @@ final class BindMounts {
     String reason =
         switch (errno) {
           case ENOSYS -> "Linux 5.12 or later is required";
+          case ELOOP -> "the path contains a symbolic link";
           case ENOTCONN -> "the process of the machine's mount has exited";
           default -> "errno " + errno;
         };

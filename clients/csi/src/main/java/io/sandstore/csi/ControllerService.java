@@ -178,7 +178,11 @@ final class ControllerService {
   private ValidateVolumeCapabilitiesResponse validate(ValidateVolumeCapabilitiesRequest request)
       throws IOException {
     Optional<String> reason = Arguments.whyUnsupported(request.getVolumeCapabilitiesList());
-    store.current().require(layout.volume(request.getVolumeId()));
+    if (Layout.isDataset(request.getVolumeId())) {
+      store.current().requireDataset(layout.dataset(request.getVolumeId()));
+    } else {
+      store.current().require(layout.volume(request.getVolumeId()));
+    }
     var response = ValidateVolumeCapabilitiesResponse.newBuilder();
     if (reason.isPresent()) {
       response.setMessage(reason.get());
@@ -221,7 +225,7 @@ final class ControllerService {
         .orElseThrow(() -> Errors.of(Code.NOT_FOUND, "snapshot %s does not exist", path));
   }
 
-  /** An invalid id identifies nothing, and deleting nothing succeeds. */
+  /** Succeeds without deleting anything for a dataset or an invalid id. */
   private Empty delete(Reference request, UnaryOperator<String> pathOf) throws IOException {
     if (Layout.isId(Arguments.required("the id", request.getId()))) {
       store.current().delete(pathOf.apply(request.getId()));

@@ -79,12 +79,15 @@ public final class CsiDriver implements AutoCloseable {
   public synchronized void start(Machine machine) throws IOException {
     InlineVolumes inline = new InlineVolumes(store, layout, machine);
     closers.push(inline::close);
+    Targets targets = new Targets(machine.mount(), name);
+    closers.push(targets::close);
     listen(
         socket,
         identity(),
         new ControllerService(store, layout).definition(),
-        new NodeService(store, layout, machine, inline).definition());
+        new NodeService(store, layout, machine, inline, targets).definition());
     inline.start();
+    targets.start();
   }
 
   /** The probe ignores the cluster: the plugin must run to unpublish during an outage. */

@@ -4,8 +4,9 @@ import io.grpc.Status.Code;
 import io.sandstore.host.internal.Digests;
 import java.util.HexFormat;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
-/** Maps CSI names and ids to paths in the cluster. No id maps to a path outside its own area. */
+/** Maps CSI names and ids to paths in the cluster. Only a dataset's id leads outside the root. */
 record Layout(String root) {
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,127}");
   private static final Pattern DIGEST = Pattern.compile("_[0-9a-f]{64}");
@@ -32,6 +33,27 @@ record Layout(String root) {
 
   String volume(String id) {
     return path("volumes", id);
+  }
+
+  /** Only the author of a PersistentVolume can choose such an id: the driver never creates one. */
+  static boolean isDataset(String id) {
+    return id.startsWith("/");
+  }
+
+  /** Returns the path of a dataset. It must not expose other volumes. */
+  String dataset(String id) {
+    boolean normalized =
+        !id.contains("\0")
+            && Stream.of(id.substring(1).split("/", -1))
+                .noneMatch(name -> name.isEmpty() || name.equals(".") || name.equals(".."));
+    if (!normalized || (id + "/").startsWith(root + "/") || root.startsWith(id + "/")) {
+      throw Errors.of(
+          Code.NOT_FOUND,
+          "invalid dataset %s: expected a normalized path that is neither in nor above %s",
+          Errors.quote(id),
+          root);
+    }
+    return id;
   }
 
   String snapshot(String id) {

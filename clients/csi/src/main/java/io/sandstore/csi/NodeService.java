@@ -6,12 +6,12 @@ import io.grpc.StatusRuntimeException;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.internal.MountEntry;
+import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.csi.Empty;
 import io.sandstore.wire.csi.NodeGetInfoResponse;
 import io.sandstore.wire.csi.NodeGetVolumeStatsResponse;
 import io.sandstore.wire.csi.NodePublishVolumeRequest;
 import io.sandstore.wire.csi.PublishedVolume;
-import io.sandstore.wire.csi.VolumeCapability;
 import io.sandstore.wire.csi.VolumeUsage;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
@@ -19,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,35 +30,25 @@ final class NodeService {
   /** The kubelet sets this key, overriding a pod's attribute of the same name. */
   private static final String EPHEMERAL = Arguments.KUBERNETES_PREFIX + "ephemeral";
 
-  private record Options(boolean readOnly, boolean noExec) {
-    static Options of(List<String> flags) {
-      return new Options(flags.contains("ro"), flags.contains("noexec"));
-    }
-
-    static Options of(NodePublishVolumeRequest request) {
-      Options flags = of(request.getVolumeCapability().getMount().getMountFlagsList());
-      VolumeCapability.Mode mode = request.getVolumeCapability().getAccessMode().getMode();
-      boolean reader =
-          mode == VolumeCapability.Mode.SINGLE_NODE_READER_ONLY
-              || mode == VolumeCapability.Mode.MULTI_NODE_READER_ONLY;
-      return new Options(request.getReadonly() || reader || flags.readOnly, flags.noExec);
-    }
-  }
+  private static final String WRITABLE = "writable";
 
   private final ClusterTracker<VolumeStore> store;
   private final Layout layout;
   private final CsiDriver.Machine machine;
   private final InlineVolumes inline;
+  private final Targets targets;
 
   NodeService(
       ClusterTracker<VolumeStore> store,
       Layout layout,
       CsiDriver.Machine machine,
-      InlineVolumes inline) {
+      InlineVolumes inline,
+      Targets targets) {
     this.store = store;
     this.layout = layout;
     this.machine = machine;
     this.inline = inline;
+    this.targets = targets;
   }
 
   ServerServiceDefinition definition() {
@@ -80,10 +71,18 @@ final class NodeService {
     String id = Arguments.required("the volume id", request.getVolumeId());
     Path target = Arguments.targetPath(request.getTargetPath());
     Arguments.requireSupported(List.of(request.getVolumeCapability()));
-    Options options = Options.of(request);
+    MountOptions options = MountOptions.of(request);
+    Optional<VolumeGroup> group =
+        Optional.of(request.getVolumeCapability().getMount().getVolumeMountGroup())
+            .filter(text -> !text.isEmpty())
+            .map(VolumeGroup::parse);
     boolean ephemeral = "true".equals(request.getVolumeContextMap().get(EPHEMERAL));
     String key = InlineVolumes.key(id, target);
-    String path = ephemeral ? inline.path(key) : layout.volume(id);
+    String path = ephemeral ? inline.path(key) : persistentPath(id);
+    boolean dataset = !ephemeral && Layout.isDataset(id);
+    if (dataset) {
+      requireGranted(request, options);
+    }
     if (isPublished(path, target, options)) {
       return Empty.getDefaultInstance();
     }
@@ -92,13 +91,15 @@ final class NodeService {
     try {
       if (ephemeral) {
         inline.create(key, request.getVolumeContextMap());
+      } else if (dataset) {
+        store.current().requireDataset(path);
       } else {
         store.current().require(path);
       }
-      detachAll(target);
-      Files.createDirectories(target);
-      BindMounts.bind(
-          machine.mount().resolve(path.substring(1)), target, options.readOnly, options.noExec);
+      if (group.isPresent() && !dataset && !options.readOnly()) {
+        store.current().setGroup(path, group.get());
+      }
+      targets.bind(path, target, options);
     } catch (IOException | RuntimeException e) {
       if (isNewInline) {
         inline.release(key); // The kubelet may never unpublish after a failure.
@@ -109,11 +110,33 @@ final class NodeService {
     return Empty.getDefaultInstance();
   }
 
+  private String persistentPath(String id) {
+    return Layout.isDataset(id) ? layout.dataset(id) : layout.volume(id);
+  }
+
+  /**
+   * A read-only bind mount does not protect a dataset: a container runtime may remount it writable
+   * unless the pod itself asks for a read-only volume.
+   */
+  private static void requireGranted(NodePublishVolumeRequest request, MountOptions options) {
+    Arguments.requireKnownKeys(request.getVolumeContextMap(), List.of(WRITABLE));
+    String writable = request.getVolumeContextOrDefault(WRITABLE, "false");
+    if (!writable.equals("true") && !writable.equals("false")) {
+      throw Errors.invalid("%s must be true or false, not %s", WRITABLE, Errors.quote(writable));
+    }
+    if (!request.getReadonly() && (writable.equals("false") || options.readOnly())) {
+      throw Errors.of(
+          Code.PERMISSION_DENIED,
+          "dataset %s is read-only: set readOnly: true in the pod's persistentVolumeClaim",
+          Errors.quote(request.getVolumeId()));
+    }
+  }
+
   /** Returns false also if the target is left over from an earlier mount of the cluster. */
-  private boolean isPublished(String path, Path target, Options options) throws IOException {
+  private boolean isPublished(String path, Path target, MountOptions options) throws IOException {
     MountEntry shared =
-        MountEntry.at(machine.mount())
-            .filter(mount -> mount.isSandstore() && mount.root().equals("/"))
+        targets
+            .shared()
             .orElseThrow(
                 () ->
                     Errors.of(
@@ -126,7 +149,7 @@ final class NodeService {
     }
     if (!existing.isSandstore()
         || !existing.root().equals(path)
-        || !Options.of(existing.options()).equals(options)) {
+        || !MountOptions.of(existing.options()).equals(options)) {
       throw Errors.of(
           Code.ALREADY_EXISTS, "%s is mounted with another volume or other options", target);
     }
@@ -137,7 +160,7 @@ final class NodeService {
   private Empty unpublish(PublishedVolume request) throws IOException {
     String id = Arguments.required("the volume id", request.getVolumeId());
     Path target = Arguments.targetPath(request.getTargetPath());
-    detachAll(target);
+    targets.detach(target);
     inline.release(InlineVolumes.key(id, target));
     if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS)) {
       try {
@@ -153,15 +176,6 @@ final class NodeService {
     return Empty.getDefaultInstance();
   }
 
-  private void detachAll(Path target) throws IOException {
-    for (var mount = MountEntry.at(target); mount.isPresent(); mount = MountEntry.at(target)) {
-      if (!mount.get().isSandstore() || mount.get().root().equals("/")) {
-        throw Errors.of(Code.FAILED_PRECONDITION, "the mount on %s is not a volume", target);
-      }
-      BindMounts.detach(target);
-    }
-  }
-
   private NodeGetVolumeStatsResponse stats(PublishedVolume request) throws IOException {
     String id = Arguments.required("the volume id", request.getVolumeId());
     String text = Arguments.required("the volume path", request.getTargetPath());
@@ -170,13 +184,19 @@ final class NodeService {
     }
     Path target = Arguments.targetPath(text);
     String key = InlineVolumes.key(id, target);
-    String path = inline.isActive(key) ? inline.path(key) : layout.volume(id);
+    String path = inline.isActive(key) ? inline.path(key) : persistentPath(id);
     if (MountEntry.at(target).filter(mount -> mount.root().equals(path)).isEmpty()) {
       throw notPublished(id, text);
     }
 
-    Quotas.Quota quota = store.current().require(path);
     var response = NodeGetVolumeStatsResponse.newBuilder();
+    if (Layout.isDataset(id) && !inline.isActive(key)) {
+      FileSystemStats stats = store.current().statfs(path);
+      long total = stats.getCapacityBytes();
+      long used = Math.max(0, total - stats.getAvailableBytes());
+      return response.addUsage(usage(VolumeUsage.Unit.BYTES, total, used)).build();
+    }
+    Quotas.Quota quota = store.current().require(path);
     response.addUsage(usage(VolumeUsage.Unit.BYTES, quota.bytesMax(), quota.bytes()));
     if (quota.filesMax() != Quotas.UNLIMITED) {
       response.addUsage(usage(VolumeUsage.Unit.INODES, quota.filesMax(), quota.files()));

@@ -13,6 +13,7 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -55,6 +56,25 @@ final class VolumeStore {
                     Code.FAILED_PRECONDITION,
                     "volume %s has no byte quota: set one with 'sandstore quota set'",
                     path));
+  }
+
+  /** Fails unless the path and all above it are directories, and not links to them. */
+  void requireDataset(String path) throws IOException {
+    int parentEnd = path.lastIndexOf('/');
+    if (parentEnd > 0) {
+      requireDataset(path.substring(0, parentEnd));
+    }
+    if (!exists(path)) {
+      throw Errors.of(Code.NOT_FOUND, "directory %s does not exist", Errors.quote(path));
+    }
+  }
+
+  FileSystemStats statfs(String path) throws IOException {
+    return quotas.statfs(path);
+  }
+
+  void setGroup(String path, VolumeGroup group) throws IOException {
+    group.apply(client, path);
   }
 
   /** Returns the source, time and size of a snapshot or a cloned volume. */

@@ -3,14 +3,19 @@ package io.sandstore.cli.internal.serve;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.connection.Seeds;
+import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.csi.CsiDriver;
+import io.sandstore.mount.MountPoint;
+import io.sandstore.mount.internal.handover.MountHolder;
 import io.sandstore.node.Node;
+import io.sandstore.testkit.ErrorText;
 import io.sandstore.text.Units;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -53,6 +58,14 @@ public final class CsiCommand implements Callable<Integer> {
   String mount = "";
 
   @Option(
+      names = "--handover",
+      paramLabel = "LOCAL_DIR",
+      description =
+          "the directory of 'sandstore mount --handover', to keep that mount alive while its "
+              + "process is replaced; requires --node")
+  Optional<Path> handover = Optional.empty();
+
+  @Option(
       names = "--register",
       paramLabel = "SOCKET",
       description = "socket to create in the kubelet's plugins_registry; requires --node")
@@ -85,7 +98,8 @@ public final class CsiCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    if (node.isEmpty() != mount.isEmpty() || (node.isEmpty() && !register.isEmpty())) {
+    boolean needsNode = !register.isEmpty() || handover.isPresent();
+    if (node.isEmpty() != mount.isEmpty() || (node.isEmpty() && needsNode)) {
       throw new IllegalArgumentException("the node service needs both --node and --mount");
     }
     long bytes = Units.BYTES.parse("--inline-max-bytes", inlineBytes, 1, Long.MAX_VALUE);
@@ -93,11 +107,15 @@ public final class CsiCommand implements Callable<Integer> {
     Path path = Location.local(socket).toAbsolutePath();
     ClientConfig config =
         ClientConfig.of(seeds.text()).withTimeout(Duration.ofSeconds(timeoutSeconds));
+    Optional<MountHolder> holder =
+        handover.isPresent()
+            ? Optional.of(MountHolder.follow(handover.get(), MountPoint.of(Path.of(mount))))
+            : Optional.empty();
 
     try (SandstoreClient client = new SandstoreClient(seeds.host(16), config);
         CsiDriver driver =
             new CsiDriver(client, Location.withoutUrl(root), name, Node.VERSION, path)) {
-      Runtime.getRuntime().addShutdownHook(new Thread(driver::close, "close"));
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(holder, driver), "close"));
       if (node.isEmpty()) {
         driver.start();
       } else {
@@ -109,6 +127,19 @@ public final class CsiCommand implements Callable<Integer> {
         driver.register(Path.of(register));
       }
       throw new IOException("the kubelet rejected the driver: " + driver.awaitRejection());
+    }
+  }
+
+  /** The driver keeps serving while this process alone holds the mount. */
+  private static void stop(Optional<MountHolder> holder, CsiDriver driver) {
+    try (driver) {
+      if (holder.isPresent()) {
+        holder.get().awaitSuccessor();
+      }
+    } catch (IOException e) {
+      Output.error(ErrorText.of(e));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
   }
 }
