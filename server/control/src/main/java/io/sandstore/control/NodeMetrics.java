@@ -117,10 +117,10 @@ final class NodeMetrics {
         "schedule_failures",
         "Scheduled snapshots of directories that failed",
         NodeStatus::getScheduleFailures);
-    counter("log_snapshots", "Snapshots taken", NodeStatus::getSnapshots);
+    counter("log_snapshots", "Log snapshots taken", NodeStatus::getSnapshots);
     counter(
         "log_snapshots_damaged",
-        "Corrupt local snapshots found and replaced",
+        "Corrupt log snapshots found and replaced",
         NodeStatus::getSnapshotsDamaged);
   }
 

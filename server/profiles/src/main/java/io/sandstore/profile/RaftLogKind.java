@@ -26,21 +26,21 @@ class RaftLogKind implements LogKind {
           "SANDSTORE_HEARTBEAT_MS",
           100,
           Settings.Unit.MILLISECONDS,
-          "interval between the leader's heartbeats");
+          "interval between the primary's heartbeats");
 
   private static final Settings.Key ELECTION =
       new Settings.Key(
           "SANDSTORE_ELECTION_MS",
           700,
           Settings.Unit.MILLISECONDS,
-          "election timeout: time without heartbeats after which a leader is replaced");
+          "election timeout: time without heartbeats after which a primary is replaced");
 
   private static final Settings.Key SNAPSHOT =
       new Settings.Key(
           "SANDSTORE_SNAPSHOT_MB",
           64,
           Settings.Unit.MEGABYTES,
-          "amount of log written between two snapshots");
+          "amount of log written between two log snapshots");
 
   private static final Settings.Key SEGMENT =
       new Settings.Key(

@@ -146,7 +146,7 @@ final class Commands {
               "Serve files",
               new Entry(
                   "mount",
-                  "Mount the cluster on a local directory (Linux, FUSE).",
+                  "Mount the cluster on a local directory.",
                   "sandstore mount /mnt/sand --target host:9070",
                   "sandstore mount --allow-other /mnt/sand"),
               new Entry("umount", "Unmount a mounted cluster.", "sandstore umount /mnt/sand"),

@@ -32,7 +32,8 @@ import picocli.CommandLine.Parameters;
             + "PLACE, a local directory or s3://BUCKET/PREFIX. Clients can keep writing. Later "
             + "backups to the same PLACE add only what is new, or what --check found corrupt. "
             + "An interrupted backup resumes. "
-            + "It keeps the snapshot backup-NAME in SOURCE until the next backup, or for 8 days, "
+            + "Above 100,000 entries, "
+            + "it keeps the snapshot backup-NAME in SOURCE until the next backup, or for 8 days, "
             + "to find what changes. If the cluster is too full for a snapshot, it reads the live "
             + "tree and prints a warning.")
 public final class BackupCommand extends RepositoryCommand {
@@ -57,7 +58,7 @@ public final class BackupCommand extends RepositoryCommand {
       names = "--large",
       description =
           "from feature level 11, like --release-snapshot; below it, allow a tree of more than about 100,000 "
-              + "files, which can pause other clients for seconds; not for profile chain")
+              + "files, which can pause other clients for seconds; not for memory profiles")
   boolean large;
 
   @Option(
