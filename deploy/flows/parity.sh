@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# The same image, profile and phases under Docker Compose and on Kubernetes on this computer, in turns
-# (A B A B): are the pods at least as fast? And what do the layers between cost: the NodePort, the
-# pod network, the volume? Writes target/parity/: the figures, a plot, the table.
+# Runs the same image and profile under Docker Compose and on Kubernetes on this computer, and compares their
+# throughput in alternating runs. Also measures the NodePort, the pod network and the volumes. Writes target/parity/.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/config.sh"
 source "$flows/compose-lib.sh"
-: "${ROUNDS:=3}"
-: "${DURATION:=10}"
+: "${ROUNDS:=1}" # each deploys both again
+: "${PAIRS:=12}" # runs of each phase on each side, per round
+: "${DURATION:=1}"
 : "${WARM_UP:=90}"
 : "${CONCURRENCY:=8}"
 : "${PHASES:=PING,WRITE,READ,STAT,CREATE,LISTDIR,SMALL_FILE,MIXED}"
@@ -15,12 +15,13 @@ source "$flows/compose-lib.sh"
 : "${GOAL:=0.9}"
 out=target/parity
 csv=$out/parity.csv
+network=''
 
-measure() { # label address phases [command that runs it]
-  local label=$1 address=$2 phases=$3
-  shift 3
-  "$@" bin/sandstore bench --target "$address" --phases "$phases" --concurrency "$CONCURRENCY" --duration "$DURATION" \
-    --warm-up "$WARM_UP" --csv "$csv" --label "$label"
+# Runs in the network namespace $network, if that is set.
+measure() { # csv phases (--cluster label address certificates)...
+  ${network:+nsenter "--net=$network"} bin/tool-java -Dsandstore.log=WARN -cp 'tools/experiment/target/classes:tools/cli/target/lib/*' \
+    io.sandstore.experiment.internal.runner.PairedBench --csv "$1" --phases "$2" "${@:3}" \
+    --pairs "$PAIRS" --concurrency "$CONCURRENCY" --duration "$DURATION" --warm-up "$WARM_UP"
 }
 
 # Prints the id of a process in the pod's container. Fails unless the pod runs on this computer and the caller is root.
@@ -52,8 +53,35 @@ primary_behind_published_port() {
   say "sandstore-0 did not become the primary: Compose has an extra hop"
 }
 
-# The pods share no volume, so their nodes use TLS between them. Compose's must do the same.
-export SANDSTORE_SOCKET_DIR=off
+start_compose() {
+  "$flows/compose-up.sh" >"$out/compose.log" 2>&1 || die "Compose did not start" "see: $out/compose.log"
+  fetch_compose_client
+  compose_certs=$SANDSTORE_CERTS
+  primary_behind_published_port
+}
+
+# Measures the running Compose cluster beside the pods, then removes it. By the machine's own address, as for the
+# NodePort: at 127.0.0.1 Docker puts a proxy between.
+compare_with_compose() { # csv
+  measure "$1" "$PHASES" --cluster kubernetes "$target" "$pod_certs" --cluster compose "${machine%:*}:$COMPOSE_PORT" "$compose_certs"
+  measure_volume compose compose exec -T sandstore-1
+  "$flows/compose-down.sh" >>"$out/compose.log" 2>&1
+}
+
+measure_layers() {
+  local primary container process
+  ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP} {.status.containerStatuses[0].containerID}{"\n"}{end}'
+  # shellcheck disable=SC2154 # ask has set it
+  read -r _ primary container <<<"$entries"
+  [ -n "$primary" ] || return 0
+  step "round $round of $ROUNDS: the same pods, with and without the NodePort"
+  WARM_UP=$DURATION measure "$out/nodeport.csv" "$LAYERS" --cluster kubernetes "$target" "$pod_certs" --cluster pod-address "$primary:9070" "$pod_certs" || return 0
+  process=$(pod_process "$container") || return 0
+  # A process has one network namespace, so these two cannot alternate.
+  step "round $round of $ROUNDS: the same pods, from outside and inside the primary's network"
+  WARM_UP=$DURATION measure "$out/cni.csv" "$LAYERS" --cluster pod-address "$primary:9070" "$pod_certs"
+  network=/proc/$process/ns/net WARM_UP=$DURATION measure "$out/cni.csv" "$LAYERS" --cluster inside 127.0.0.1:9070 "$pod_certs"
+}
 
 require_profile
 require_registry parity
@@ -67,44 +95,35 @@ find_pushed_image
 machine=${ENDPOINT:-}
 [ -n "$machine" ] || find_machine
 say "image: $image"
+export SANDSTORE_IMAGE=$image
 for ((round = 1; round <= ROUNDS; round++)); do
-  step "round $round of $ROUNDS: Docker Compose"
-  "$flows/compose-up.sh" >"$out/compose.log" 2>&1 || die "Compose did not start" "see: $out/compose.log"
-  export SANDSTORE_IMAGE=$image
-  fetch_compose_client
-  primary_behind_published_port
-  # By the machine's own address, as for the NodePort: at 127.0.0.1 Docker puts a proxy between.
-  measure compose "${machine%:*}:$COMPOSE_PORT" "$PHASES"
-  measure_volume compose compose exec -T sandstore-1
-  "$flows/compose-down.sh" >>"$out/compose.log" 2>&1
-  step "round $round of $ROUNDS: Kubernetes, through the NodePort"
+  step "round $round of $ROUNDS: deploying to Kubernetes"
   SANDSTORECONFIG=off "$flows/deploy.sh" >"$out/k8s.log" 2>&1 || die "the deploy failed" "see: $out/k8s.log"
   find_endpoint
   fetch_client
-  measure kubernetes "$target" "$PHASES"
-  ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP} {.status.containerStatuses[0].containerID}{"\n"}{end}'
-  # shellcheck disable=SC2154 # ask has set it
-  read -r _ primary container <<<"$entries"
-  if [ "$LAYERS" != none ] && [ -n "$primary" ]; then
-    step "round $round of $ROUNDS: the same pods, without the NodePort"
-    measure pod-address "$primary:9070" "$LAYERS"
-  fi
-  if [ "$LAYERS" != none ] && process=$(pod_process "$container"); then
-    step "round $round of $ROUNDS: the same pods, from inside the primary's network"
-    measure inside "127.0.0.1:9070" "$LAYERS" nsenter "--net=/proc/$process/ns/net"
-  fi
+  pod_certs=$SANDSTORE_CERTS
+  # The pods share no volume, so their nodes use TLS between them.
+  step "round $round of $ROUNDS: Kubernetes and Compose, both with TLS between the nodes"
+  SANDSTORE_SOCKET_DIR=off start_compose
+  compare_with_compose "$csv"
+  step "round $round of $ROUNDS: Kubernetes and Compose with its default, Unix sockets between the nodes"
+  start_compose
+  compare_with_compose "$out/sockets.csv"
+  [ "$LAYERS" = none ] || measure_layers
   measure_volume kubernetes kube exec sandstore-1 --
   "$flows/destroy.sh" >>"$out/k8s.log" 2>&1
 done
 
 if [ "$LAYERS" != none ]; then
   step "overhead of kube-proxy's NodePort"
-  bin/sandstore ratios "$csv" --of kubernetes --over pod-address 2>/dev/null | tee "$out/nodeport.txt" || say "the pod's address is not reachable from here"
+  bin/sandstore ratios "$out/nodeport.csv" --of kubernetes --over pod-address 2>/dev/null | tee "$out/nodeport.txt" || say "the pod's address is not reachable from here"
   step "overhead of the pod network (CNI)"
-  bin/sandstore ratios "$csv" --of pod-address --over inside 2>/dev/null | tee "$out/cni.txt" || say "not measured: it needs root and pods that run on this computer"
+  bin/sandstore ratios "$out/cni.csv" --of pod-address --over inside 2>/dev/null | tee "$out/cni.txt" || say "not measured: it needs root and pods that run on this computer"
 fi
 step "volume performance"
 sort "$out/volumes.txt"
-step "Kubernetes against Compose (results: $csv, plot: $out/parity.svg)"
+step "Kubernetes against Compose with Unix sockets"
+bin/sandstore ratios "$out/sockets.csv" --of kubernetes --over compose | tee "$out/sockets.txt"
+step "Kubernetes against Compose with TLS (results: $csv, plot: $out/parity.svg)"
 bin/sandstore ratios "$csv" --of kubernetes --over compose --at-least "$GOAL" --plot "$out/parity.svg" | tee "$out/parity.txt"
 [ "${PIPESTATUS[0]}" = 0 ] || die "Kubernetes is slower than Compose (results: $csv)"

@@ -64,7 +64,8 @@ public final class ChildProcess {
       MemorySegment pid = arena.allocate(JAVA_INT);
       MemorySegment words = strings(arena, command);
       MemorySegment named = strings(arena, environment);
-      int error = Libc.call("posix_spawnp", pid, program, actions, MemorySegment.NULL, words, named);
+      int error =
+          Libc.call("posix_spawnp", pid, program, actions, MemorySegment.NULL, words, named);
       Libc.call("posix_spawn_file_actions_destroy", actions);
       if (error == ENOENT) {
         throw new FileNotFoundException(program + " is not installed");
