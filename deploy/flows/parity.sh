@@ -47,10 +47,11 @@ primary_behind_published_port() {
   for _ in 1 2 3 4 5 6; do
     primary=$(bin/sandstore status --target "127.0.0.1:$COMPOSE_PORT" | awk '$3 == "PRIMARY" { print $1 }') || [ $? = 3 ] || continue
     [ "$primary" = sandstore-0 ] && return
-    [ -z "$primary" ] || compose restart "$primary" >/dev/null 2>&1
+    # With the third node stopped, the primary can hand over only to sandstore-0.
+    [ -z "$primary" ] || { compose stop "sandstore-$((3 - ${primary##*-}))" && compose restart "$primary"; } >/dev/null 2>&1
     compose up --detach --wait >/dev/null 2>&1
   done
-  say "sandstore-0 did not become the primary: Compose has an extra hop"
+  die "sandstore-0 did not become the primary, so Compose would have an extra hop" "run 'make compose-down', and try again"
 }
 
 start_compose() {

@@ -6,7 +6,7 @@
 
 make k8s-build
 # GOAL=0: this tests that the comparison works. Two-second phases are too short to compare throughput.
-ROUNDS=1 DURATION=2 WARM_UP=2 GOAL=0 PHASES=PING,WRITE,READ,CREATE LAYERS=PING make parity
+PAIRS=1 DURATION=2 WARM_UP=2 GOAL=0 PHASES=PING,WRITE,READ,CREATE LAYERS=PING make parity
 # 'make parity' leaves out a network layer that it cannot reach. Here the node is this machine, so it reaches both.
 for layer in nodeport cni; do
   grep -qi ping "target/parity/$layer.txt" || { echo "make parity did not measure the layer '$layer'" >&2; exit 1; }
