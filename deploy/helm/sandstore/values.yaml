@@ -99,7 +99,8 @@ csi:
   # The name of the StorageClass and the VolumeSnapshotClass.
   className: sandstore
   # Adds the controller and the StorageClass. Without them, only static and inline volumes work.
-  controller: true
+  # Default: unchanged, at first true.
+  controller: null
   # Images of the standard CSI sidecars. Default: pinned ones from registry.k8s.io, the snapshotter only if the cluster
   # has the snapshot CRDs. If you set the provisioner, only the sidecars that you set run.
   sidecars: {provisioner: "", resizer: "", snapshotter: ""}

@@ -12,6 +12,8 @@ metadata:
   labels: { {{ include "sandstore.labels" $ }} }
 spec:
   secretName: {{ $secret }}
+  secretTemplate:
+    labels: { {{ include "sandstore.labels" $ }} }
   issuerRef: {{ toJson $.Values.tls.certManager.issuer }}
   commonName: {{ base $holder }}
   uris: ["sandstore://{{ $.Release.Namespace }}/{{ $holder }}"]
@@ -33,6 +35,8 @@ metadata:
   labels: { {{ include "sandstore.labels" $ }} }
 spec:
   secretName: sandstore-https-tls
+  secretTemplate:
+    labels: { {{ include "sandstore.labels" $ }} }
   issuerRef: {{ toJson $.Values.tls.certManager.issuer }}
   commonName: sandstore-s3
   dnsNames: {{ toJson $names }}
@@ -49,6 +53,8 @@ metadata:
   labels: { {{ include "sandstore.labels" $ }} }
 spec:
   secretName: {{ $secret }}
+  secretTemplate:
+    labels: { {{ include "sandstore.labels" $ }} }
   issuerRef: {{ toJson $.Values.tls.certManager.etcdIssuer }}
   commonName: {{ $user }}
   dnsNames: [localhost, etcd-cluster, etcd-cluster-0.etcd-cluster, etcd-cluster-1.etcd-cluster, etcd-cluster-2.etcd-cluster]

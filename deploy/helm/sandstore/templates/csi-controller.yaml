@@ -1,6 +1,6 @@
 {{- /* Not labelled app: sandstore, because the make flows do not manage these objects. */}}
 {{- $csi := default dict .Values.csi }}
-{{- if and $csi.enabled (ne (toString $csi.controller) "false") }}
+{{- if and $csi.enabled (include "sandstore.hasController" .) }}
 {{- $sidecars := include "sandstore.sidecars" . | fromYaml }}
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
@@ -70,6 +70,19 @@ spec:
     matchLabels: {app: sandstore-csi, component: csi-controller}
   template:
     {{- include "sandstore.workload" (list $ "csiController" (include "sandstore.csiControllerPod" $)) | nindent 4 }}
+{{- end }}
+
+{{/*
+Not empty if the release runs the controller. Unless a value asks for it, a driver that was deployed without one stays
+so: its users may run their own, or be unable to pull the sidecars.
+*/}}
+{{- define "sandstore.hasController" -}}
+{{- $csi := .Values.csi }}
+{{- $driver := lookup "apps/v1" "DaemonSet" .Release.Namespace "sandstore-csi-node" }}
+{{- $owner := lookup "apps/v1" "Deployment" .Release.Namespace "sandstore-csi-controller" | dig "metadata" "annotations" "meta.helm.sh/release-name" "" }}
+{{- if kindIs "bool" $csi.controller }}
+{{- if $csi.controller }}true{{ end }}
+{{- else if or (not $driver) (eq $owner .Release.Name) ($csi.sidecars).provisioner }}true{{ end }}
 {{- end }}
 
 {{/*

@@ -294,6 +294,9 @@ class ChartTest {
             "sandstore-client-tls store client sandstore://default/client/client",
             "sandstore-etcd-tls etcd sandstore",
             "etcd-cluster-tls etcd root");
+    assertThat(objects)
+        .filteredOn(object -> object.get("kind").equals("Certificate"))
+        .allMatch(object -> text(".spec.secretTemplate.labels.app", object).equals("sandstore"));
     assertThat(objects).noneMatch(object -> object.get("kind").equals("CronJob"));
     assertThat(objects.toString())
         .contains("--existing", "verbs=[get]")

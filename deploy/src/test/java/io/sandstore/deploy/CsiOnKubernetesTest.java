@@ -121,7 +121,7 @@ class CsiOnKubernetesTest {
     here.kubectl("apply", "-f", "deploy/examples/static-volume.yaml");
   }
 
-  private static String kubeletDirectory() {
+  static String kubeletDirectory() {
     return ProcessHandle.allProcesses()
         .map(ProcessHandle::info)
         .filter(process -> process.command().orElse("").endsWith("/kubelet"))

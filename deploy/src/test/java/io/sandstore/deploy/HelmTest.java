@@ -64,6 +64,14 @@ class HelmTest {
     return new Load.Endpoint(here, here.machine() + ":30080");
   }
 
+  /** Runs a command that must succeed, with this test's own file of contexts. */
+  private String sandstore(String... words) throws Exception {
+    List<String> command = new ArrayList<>(List.of("bin/sandstore"));
+    command.addAll(List.of(words));
+    Shell client = here.with("SANDSTORECONFIG", temporary.resolve("contexts/config").toString());
+    return client.run(LIMIT, command).succeeds().output();
+  }
+
   private String ofPod(String pod, String path) throws Exception {
     return here.field("pod/" + pod, path);
   }
@@ -89,6 +97,10 @@ class HelmTest {
     assertThat(helm("test", "store", "--logs").succeeds().output())
         .contains("26 of 26 steps passed");
     here.make("k8s-status").succeeds();
+
+    sandstore("context", "add", "store", "--kubernetes", "--kube-context", Shell.CONTEXT, "--use");
+    sandstore("mkdir", "/first");
+    assertThat(sandstore("ls")).contains("first");
   }
 
   @Test
@@ -190,14 +202,10 @@ class HelmTest {
     here.kubectl("wait", "--for=condition=Complete", "--timeout=170s", "job/restore");
     here.kubectl("delete", "job", "backup", "restore");
 
-    Path certificates = here.secret("sandstore-client-tls").toAbsolutePath();
-    Shell client =
-        here.with("SANDSTORE_SEEDS", endpoint().address())
-            .with("SANDSTORE_CERTS", certificates.toString());
     String original = temporary.resolve("original").toString();
     String restored = temporary.resolve("restored").toString();
-    client.run(LIMIT, List.of("bin/sandstore", "get", "/upgrade", original)).succeeds();
-    client.run(LIMIT, List.of("bin/sandstore", "get", "/restored", restored)).succeeds();
+    sandstore("get", "/upgrade", original);
+    sandstore("get", "/restored", restored);
     assertThat(Path.of(restored)).isNotEmptyDirectory();
     here.run(LIMIT, List.of("diff", "-r", original, restored)).succeeds();
   }
