@@ -117,9 +117,8 @@ class HelmTest {
   @Test
   @Order(3)
   void upgradeUnderLoadFailsNoRequest() throws Exception {
-    Shell newer = here.copyTo(temporary.resolve("newer"));
-    newer.edit(CheckoutEdit.CHANGED_IMAGE);
-    String image = build(newer);
+    String image = build(here.with("DOCKER_BUILD_FLAGS", "--label=round=2"));
+    assertThat(image).isNotEqualTo(ofPod("sandstore-0", "{.spec.containers[0].image}"));
     try (Load load = new Load(endpoint(), "/upgrade");
         S3Load objects = new S3Load(here)) {
       upgrade("image=" + image, WAIT).succeeds();

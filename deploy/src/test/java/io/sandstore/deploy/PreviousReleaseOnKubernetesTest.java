@@ -34,8 +34,10 @@ class PreviousReleaseOnKubernetesTest {
   @BeforeAll
   static void build() throws Exception {
     here.make("k8s-build").succeeds();
-    String unpack = "git archive $1 deploy profiles | tar -x -C \"$2\" && ln -s \"$PWD/bin\" \"$2\"";
+    String unpack = "git archive $1 deploy profiles | tar -x -C \"$2\"";
     here.run(LIMIT, List.of("sh", "-c", unpack, "sh", RELEASE, older.toString())).succeeds();
+    Path launcher = Files.createDirectory(older.resolve("bin")).resolve("sandstore");
+    Files.createSymbolicLink(launcher, ManifestsTest.ROOT.resolve("bin/sandstore"));
   }
 
   @AfterEach
