@@ -60,7 +60,7 @@ class ChartOptionsTest {
   void workloadValuesReachOnlyThatWorkloadsPods(String workload, String names) throws Exception {
     String values =
         " @labels.team=a @annotations.note=b @nodeSelector.pool=c @priorityClassName=high"
-            + " @tolerations[0].key=d @resources.requests.cpu=7"
+            + " @tolerations[0].key=d @resources.requests.cpu=7m"
             + " @affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=e";
     String fields =
         "{@.metadata.labels.team} {@.metadata.annotations.note} {@.spec.nodeSelector.pool}"
@@ -78,7 +78,7 @@ class ChartOptionsTest {
       for (Map<String, Object> object : changed) {
         String job = object.get("kind").equals("CronJob") ? ".spec.jobTemplate" : "";
         assertThat(JsonPath.print(fields.replace("@", job + ".spec.template"), object))
-            .isEqualTo("a b c high 7 e d");
+            .isEqualTo("a b c high 7m e d");
         assertThat(ManifestsTest.unknownFields(models, object)).isEmpty();
       }
     }
