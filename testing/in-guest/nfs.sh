@@ -159,6 +159,21 @@ fails_with() {
   [[ $output == *"$message"* ]] || fail "expected '$message' from $*: $output"
 }
 
+# Docker lets every user bind all ports.
+unreserved_ports() {
+  local setting=/proc/sys/net/ipv4/ip_unprivileged_port_start
+  bin/sandstore umount $point
+  echo 0 >$setting
+  fails_with 'try --nfs-tcp' bin/sandstore mount --nfs $point
+  start_mount --nfs-tcp
+  echo text >$point/over-tcp
+  kill -KILL "$(pgrep -P "$supervisor" java)"
+  drop_caches
+  [ "$(cat $point/over-tcp)" = text ] || fail "the mount did not survive a kill"
+  echo 1024 >$setting
+  remount
+}
+
 full_quota() {
   mkdir $point/limited
   bin/sandstore quota set /limited --max-bytes 1MiB

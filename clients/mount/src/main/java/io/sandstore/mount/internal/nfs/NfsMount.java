@@ -5,6 +5,7 @@ import io.sandstore.host.Host;
 import io.sandstore.mount.internal.rpc.RpcListener;
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -26,11 +27,16 @@ public final class NfsMount implements Closeable {
   private final NfsService service;
   private final RpcListener listener;
 
-  /** Starts to listen. On Linux the port is a predecessor's, or 0 for any. */
-  private NfsMount(MountSecret secret, NfsService service, int uid, int port) throws IOException {
+  /** Starts to listen. The port is a predecessor's, or 0 for any. A Unix socket has none. */
+  private NfsMount(MountSecret secret, NfsService service, int uid, boolean openPort, int port)
+      throws IOException {
     this.secret = secret;
     this.service = service;
-    if (SYSTEM == SystemMounts.MACOS) {
+    if (openPort) {
+      this.listener =
+          RpcListener.start(
+              RpcListener.loopback(port), service, this::mayBeKernel, NfsService.RECORD_BYTES_MAX);
+    } else if (SYSTEM == SystemMounts.MACOS) {
       Path home = Path.of(System.getProperty("user.home"));
       this.listener = PrivateSocket.listen(home, uid, secret, service);
     } else {
@@ -39,10 +45,18 @@ public final class NfsMount implements Closeable {
     }
   }
 
+  /** Decides on a peer of an open port. On macOS, a user's mount connects from any port. */
+  private boolean mayBeKernel(SocketAddress peer) {
+    return (SYSTEM == SystemMounts.MACOS || PrivilegedPort.isPrivileged(peer))
+        && (!service.isConfirmed() || mayBeMounted());
+  }
+
   /**
    * Mounts a cluster, or continues the mount of a predecessor that was killed.
    *
    * @param client the caller closes it after the result
+   * @param openPort whether to listen on an unprivileged TCP port, which other users can take or
+   *     use while the kernel is not connected
    * @param state private memory with zeros, or what a predecessor left in it; empty if no process
    *     will follow this one
    */
@@ -51,6 +65,7 @@ public final class NfsMount implements Closeable {
       SandstoreClient client,
       Path directory,
       boolean readOnly,
+      boolean openPort,
       Optional<ByteBuffer> state)
       throws IOException {
     NfsOptions options = new NfsOptions(id("-u"), id("-g"), readOnly, SYSTEM == SystemMounts.MACOS);
@@ -58,28 +73,49 @@ public final class NfsMount implements Closeable {
     MountSecret secret = saved.map(SavedMount::secret).orElseGet(MountSecret::random);
     NfsService service = new NfsService(host, client, secret, options);
     if (saved.isPresent()) {
-      return resume(saved.get(), service, options.uid());
+      return resume(saved.get(), service, options.uid(), openPort);
     }
 
     checkMountPoint(directory);
-    if (SYSTEM == SystemMounts.LINUX) {
-      if (options.uid() != 0) {
-        throw new IOException("on Linux only root can mount NFS: use sudo, or omit --nfs");
-      }
-      PrivilegedPort.requireReserved(PrivilegedPort.SETTING);
+    if (SYSTEM == SystemMounts.LINUX && options.uid() != 0) {
+      throw new IOException("on Linux only root can mount NFS: use sudo, or omit --nfs");
     }
     client.inode(FileHandles.ROOT).stat(); // Fails with the reason if the cluster is unreachable.
-    NfsMount mount = new NfsMount(secret, service, options.uid(), 0);
+    NfsMount mount;
+    try {
+      if (!openPort) {
+        requirePrivateAddress();
+      }
+      mount = new NfsMount(secret, service, options.uid(), openPort, 0);
+    } catch (IOException e) {
+      service.close();
+      throw mountFailure(directory, e, !openPort);
+    }
     try {
       state.ifPresent(new SavedMount(mount.listener.port(), secret)::writeTo);
       // If another user was faster with the export path, this fails and the key is discarded.
       SystemCommand.run(SYSTEM.mountCommand(secret, mount.listener.address(), directory, readOnly));
     } catch (IOException e) {
       mount.close();
-      throw new IOException("cannot mount on %s: %s".formatted(directory, e.getMessage()), e);
+      throw mountFailure(directory, e, !openPort && SYSTEM == SystemMounts.MACOS);
     }
     service.confirmMount();
     return mount;
+  }
+
+  private static void requirePrivateAddress() throws IOException {
+    if (SYSTEM == SystemMounts.MACOS) {
+      PrivateSocket.requireSupported(System.getProperty("os.version", ""));
+    } else {
+      PrivilegedPort.requireReserved(PrivilegedPort.SETTING);
+    }
+  }
+
+  private static IOException mountFailure(Path directory, IOException cause, boolean suggestTcp) {
+    String remedy = "; if you trust all users of this machine, try --nfs-tcp (docs/guides/macos.md)";
+    return new IOException(
+        "cannot mount on %s: %s%s".formatted(directory, cause.getMessage(), suggestTcp ? remedy : ""),
+        cause);
   }
 
   /** Rejects a path that is no directory, or has a cluster mounted through NFS. */
@@ -99,14 +135,14 @@ public final class NfsMount implements Closeable {
     }
   }
 
-  private static NfsMount resume(SavedMount saved, NfsService service, int uid) throws IOException {
+  private static NfsMount resume(SavedMount saved, NfsService service, int uid, boolean openPort) throws IOException {
     Path directory =
         SYSTEM
             .directoryOf(saved.secret())
             .orElseThrow(() -> new IOException("cannot restart the server: its mount is gone"));
     service.confirmMount();
     try {
-      return new NfsMount(saved.secret(), service, uid, saved.port());
+      return new NfsMount(saved.secret(), service, uid, openPort, saved.port());
     } catch (IOException e) {
       // The kernel must not wait forever, or continue with a program that has the address now.
       SYSTEM.unmount(directory, true, true);

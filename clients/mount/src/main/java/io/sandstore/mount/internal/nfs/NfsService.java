@@ -65,6 +65,10 @@ public final class NfsService implements RpcService, Closeable {
     confirmed.complete(true);
   }
 
+  boolean isConfirmed() {
+    return confirmed.getNow(false);
+  }
+
   @Override
   public Response accept(byte[] record, Peer peer) {
     RpcCall call;

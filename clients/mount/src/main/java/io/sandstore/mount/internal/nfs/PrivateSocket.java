@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
+import java.util.regex.Pattern;
 
 /**
  * The server's address on macOS: a Unix socket in a directory that only its user can enter. No
@@ -18,7 +19,7 @@ import java.util.Set;
  */
 final class PrivateSocket {
 
-  /** macOS has 104 bytes for a socket's path. */
+  /** macOS has 104 bytes for a socket's path and its terminator, and Java uses fewer. */
   static final int PATH_BYTES_MAX = 100;
 
   /** Not in a temporary directory, from which macOS removes old files. */
@@ -29,7 +30,16 @@ final class PrivateSocket {
   private static final Set<PosixFilePermission> PRIVATE =
       PosixFilePermissions.fromString("rwx------");
 
+  private static final Pattern BEFORE_13_3 = Pattern.compile("(1[0-2]|13\\.[0-2])(\\..*)?|13");
+
   private PrivateSocket() {}
+
+  /** Fails on a macOS whose client fails large writes with EMSGSIZE when the socket is full. */
+  static void requireSupported(String macOsVersion) throws IOException {
+    if (BEFORE_13_3.matcher(macOsVersion).matches()) {
+      throw new IOException("NFS over a Unix socket needs macOS 13.3, not " + macOsVersion);
+    }
+  }
 
   /**
    * Listens on the socket of a mount, in place of a killed predecessor.

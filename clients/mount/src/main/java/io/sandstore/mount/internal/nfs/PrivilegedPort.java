@@ -75,7 +75,7 @@ final class PrivilegedPort {
         NfsService.RECORD_BYTES_MAX);
   }
 
-  private static boolean isPrivileged(SocketAddress peer) {
+  static boolean isPrivileged(SocketAddress peer) {
     return peer instanceof InetSocketAddress inet && inet.getPort() < END;
   }
 }

@@ -24,13 +24,17 @@ public enum SystemMounts {
   record Entry(String exportPath, Path directory) {}
 
   private static final String EXPORT = ":(" + MountSecret.EXPORT_PREFIX + "\\S+)";
+  private static final String LOOPBACK = Pattern.quote(RpcListener.ADDRESS);
   private static final Pattern LINUX_LINE =
-      Pattern.compile(Pattern.quote(RpcListener.ADDRESS) + EXPORT + " (\\S+) nfs .*");
+      Pattern.compile(LOOPBACK + EXPORT + " (\\S+) nfs .*");
   private static final Pattern MACOS_LINE =
-      Pattern.compile("<[^>]*>" + EXPORT + " on (.+) \\(nfs[,)].*");
+      Pattern.compile("(?:<[^>]*>|" + LOOPBACK + ")" + EXPORT + " on (.+) \\(nfs[,)].*");
 
   /** The volume of macOS that has the users' files. The mount table may show paths below it. */
   private static final String DATA_VOLUME = "/System/Volumes/Data";
+
+  /** Several calls of this size fit into the buffers of a Unix socket. */
+  private static final int SOCKET_IO_BYTES = 256 << 10;
 
   public static SystemMounts current() {
     return System.getProperty("os.name", "").startsWith("Mac") ? MACOS : LINUX;
@@ -75,22 +79,24 @@ public enum SystemMounts {
 
   // --- Commands ---
 
-  /** Returns the command for a server on a Unix socket on macOS, or on a port on Linux. */
+  /** Returns the command for a server on a loopback port or, on macOS, on a Unix socket. */
   List<String> mountCommand(
       MountSecret secret, SocketAddress server, Path directory, boolean readOnly) {
+    boolean tcp = server instanceof InetSocketAddress;
     String port =
-        this == MACOS
-            ? ((UnixDomainSocketAddress) server).getPath().toString()
-            : Integer.toString(((InetSocketAddress) server).getPort());
-    int bytes = NfsService.IO_BYTES_MAX;
+        tcp
+            ? Integer.toString(((InetSocketAddress) server).getPort())
+            : ((UnixDomainSocketAddress) server).getPath().toString();
+    int bytes = tcp ? NfsService.IO_BYTES_MAX : SOCKET_IO_BYTES;
     String common =
         "vers=3,port=%s,mountport=%s,hard,actimeo=1,rsize=%s,wsize=%s,nosuid,nodev%s,"
             .formatted(port, port, bytes, bytes, readOnly ? ",ro" : "");
-    String host = this == MACOS ? "<" + port + ">" : RpcListener.ADDRESS;
-    String source = host + ":" + secret.exportPath();
+    String source = (tcp ? RpcListener.ADDRESS : "<" + port + ">") + ":" + secret.exportPath();
     if (this == MACOS) {
       // ticotsord is a Unix stream socket. With nolocks for locallocks, every lock would fail.
-      String own = "proto=ticotsord,intr,locallocks,nfc,noquota,nonegnamecache,deadtimeout=120";
+      String own =
+          (tcp ? "tcp" : "proto=ticotsord")
+              + ",intr,locallocks,nfc,noquota,nonegnamecache,deadtimeout=120";
       return List.of("/sbin/mount_nfs", "-o", common + own, source, directory.toString());
     }
     // With -i and addr, the kernel needs neither mount.nfs nor rpcbind.

@@ -14,6 +14,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -77,6 +78,17 @@ class PrivateSocketTest {
     Files.move(moved, directory);
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx--x---"));
     assertThatThrownBy(() -> listen(home, uid)).hasMessageContaining("mode 700");
+  }
+
+  @Test
+  void macOsBefore13Point3IsRejected() throws IOException {
+    for (String version : List.of("11.7", "12.7.6", "13", "13.0", "13.2.1")) {
+      assertThatThrownBy(() -> PrivateSocket.requireSupported(version))
+          .hasMessageEndingWith("needs macOS 13.3, not " + version);
+    }
+    for (String version : List.of("13.3", "13.10", "14.0", "26.1")) {
+      PrivateSocket.requireSupported(version);
+    }
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.sandstore.mount.internal.nfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.mount.internal.rpc.RpcListener;
 import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
@@ -18,9 +19,10 @@ class SystemMountsTest {
         /dev/disk3s5 on /System/Volumes/Data (apfs, local, journaled)
         </tmp/other>:/other on /Users/ann/other (nfs)
         </Users/ann b/s>:/sandstore-0a1b on /Users/ann/my data (2) (nfs, nodev, nosuid, mounted by ann)
+        127.0.0.1:/sandstore-2c3d on /Users/ann/tcp (nfs)
         """;
     assertThat(SystemMounts.MACOS.parse(table))
-        .containsExactly(new SystemMounts.Entry(EXPORT, Path.of("/Users/ann/my data (2)")));
+        .containsExactly(new SystemMounts.Entry(EXPORT, Path.of("/Users/ann/my data (2)")), new SystemMounts.Entry("/sandstore-2c3d", Path.of("/Users/ann/tcp")));
   }
 
   @Test
@@ -41,8 +43,19 @@ class SystemMountsTest {
     List<String> command = SystemMounts.MACOS.mountCommand(secret, socket, Path.of("/d"), true);
     assertThat(command).startsWith("/sbin/mount_nfs").endsWith("</s>:" + secret.exportPath(), "/d");
     assertThat(command.get(2).split(","))
-        .contains("proto=ticotsord", "port=/s", "mountport=/s")
+        .contains("proto=ticotsord", "port=/s", "mountport=/s", "rsize=262144", "wsize=262144")
         .contains("hard", "locallocks", "nfc", "nosuid", "ro")
         .doesNotContain("tcp", "nolocks", "soft", "");
+  }
+
+  @Test
+  void macOsMountsAPortOverTcp() {
+    MountSecret secret = MountSecret.random();
+    List<String> command =
+        SystemMounts.MACOS.mountCommand(secret, RpcListener.loopback(4711), Path.of("/d"), false);
+    assertThat(command).endsWith("127.0.0.1:" + secret.exportPath(), "/d");
+    assertThat(command.get(2).split(","))
+        .contains("tcp", "port=4711", "mountport=4711", "hard", "locallocks")
+        .doesNotContain("proto=ticotsord", "resvport", "ro", "");
   }
 }

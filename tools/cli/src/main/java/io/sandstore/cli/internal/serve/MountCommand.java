@@ -80,9 +80,16 @@ public final class MountCommand implements Callable<Integer> {
   @Option(
       names = "--nfs",
       description =
-          "mount through an NFS server on loopback instead of FUSE, as macOS always does; "
+          "mount through a local NFS server instead of FUSE, as macOS always does; "
               + "needs root on Linux")
   boolean nfs;
+
+  @Option(
+      names = "--nfs-tcp",
+      description =
+          "like --nfs, but on an unprivileged TCP port of 127.0.0.1, where the default fails; "
+              + "other users of this machine may then gain access")
+  boolean nfsTcp;
 
   @Option(names = "--allow-other", description = "allow other users to access the mount")
   boolean allowOther;
@@ -141,7 +148,7 @@ public final class MountCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    nfs |= SystemMounts.current() == SystemMounts.MACOS;
+    nfs |= nfsTcp || SystemMounts.current() == SystemMounts.MACOS;
     if (nfs && (allowOther || cache || writeBack)) {
       throw new IllegalArgumentException(
           "--allow-other, --cache and --writeback need FUSE on Linux: omit them for an NFS mount");
@@ -223,7 +230,7 @@ public final class MountCommand implements Callable<Integer> {
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<NfsMount> mounted = new CompletableFuture<>();
       Runtime.getRuntime().addShutdownHook(new Thread(() -> endNfs(mounted, disk), "end"));
-      try (NfsMount mount = NfsMount.start(host, client, point, readOnly, keeps.map(Kept::nfs))) {
+      try (NfsMount mount = NfsMount.start(host, client, point, readOnly, nfsTcp, keeps.map(Kept::nfs))) {
         mounted.complete(mount);
         Doors.show(client, "mount", point, () -> 1);
         mount.awaitUnmount();
@@ -349,7 +356,7 @@ public final class MountCommand implements Callable<Integer> {
     command.addAll(List.of("mount", "--kept", mountPoint.toString()));
     command.addAll(List.of("--target", seeds.text(), "--timeout", "" + timeoutSeconds));
     if (nfs) {
-      command.add("--nfs");
+      command.add(nfsTcp ? "--nfs-tcp" : "--nfs");
     }
     if (allowOther) {
       command.add("--allow-other");
