@@ -3,9 +3,7 @@ package io.sandstore.chaos.mixed;
 import io.sandstore.rpc.PosixException;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.EnumMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.function.Predicate;
@@ -26,17 +24,17 @@ final class Clients {
   /** Holds each client as often as its weight. */
   private final List<Client> weighted = new ArrayList<>();
 
-  /** These take half the turns of the Java clients, by draws that leave a seed's others alone. */
-  private final Map<Actor, Client> nfs = new EnumMap<>(Actor.class);
+  /** These share the turns of the Java clients, by draws that leave a seed's others alone. */
+  private final List<Client> substitutes = new ArrayList<>();
 
-  private final SplittableRandom nfsTurns;
+  private final SplittableRandom turns;
 
   private Client last;
 
   Clients(Deployment deployment, Random random, long seed) throws Exception {
     this.deployment = deployment;
     this.random = random;
-    nfsTurns = new SplittableRandom(~seed);
+    turns = new SplittableRandom(~seed);
     List<Actor> actors = new ArrayList<>(Actor.ALL);
     Collections.shuffle(actors, random);
     admin = new JavaClient(Actor.ADMIN, deployment.admin());
@@ -52,7 +50,8 @@ final class Clients {
       weighted.addAll(Collections.nCopies(45, s3(actor)));
       weighted.addAll(Collections.nCopies(20, new JavaClient(actor, deployment.library(actor))));
       weighted.add(new CliClient(actor, deployment));
-      nfs.put(actor, new NfsMountClient(actor, deployment));
+      substitutes.add(new NfsMountClient(actor, deployment));
+      substitutes.add(new ConsoleClient(actor, deployment));
     }
     mount.awaitReady();
     writeBack.awaitReady();
@@ -69,7 +68,7 @@ final class Clients {
 
   /** Returns all clients but the command line, which is too slow to use often. */
   List<Client> longRunning() {
-    return Stream.concat(weighted.stream().distinct(), nfs.values().stream())
+    return Stream.concat(weighted.stream().distinct(), substitutes.stream())
         .filter(client -> !(client instanceof CliClient))
         .toList();
   }
@@ -86,10 +85,15 @@ final class Clients {
             .toList();
     boolean repeat = last == writeBack && able.contains(last) && random.nextInt(5) < 3;
     Client drawn = repeat ? last : able.get(random.nextInt(able.size()));
-    Client substitute = nfs.getOrDefault(drawn.actor(), drawn);
-    boolean replaced =
-        drawn instanceof JavaClient && type.isInstance(substitute) && nfsTurns.nextBoolean();
-    return type.cast(replaced ? substitute : drawn);
+    return type.cast(drawn instanceof JavaClient ? shareTurn(drawn, type) : drawn);
+  }
+
+  private Client shareTurn(Client drawn, Class<? extends Client> type) {
+    List<Client> able =
+        Stream.concat(Stream.of(drawn), substitutes.stream())
+            .filter(client -> client.actor() == drawn.actor() && type.isInstance(client))
+            .toList();
+    return able.get(turns.nextInt(able.size()));
   }
 
   /**

@@ -2,6 +2,7 @@ package io.sandstore.chaos.mixed;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.chaos.mixed.Client.InPlace.Write;
+import io.sandstore.wire.Errno;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -347,6 +348,7 @@ record FileOperations(World world) {
         .requires(may.test(client.actor()))
         .deniableIf(
             (replaces && needsSnapshot(client, to)) || !model().grantsWrite(client.actor(), from))
+        .mayFailIf(replaces && client instanceof ConsoleClient, Errno.EEXIST)
         .run(() -> client.rename(from, to), tree -> tree.rename(from, to));
   }
 
