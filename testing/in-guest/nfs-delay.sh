@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# nfs-delay.sh MEBIBYTES ROUNDS DELAY_MS: the body of the suite nfs-speed with a delay in each direction between the
+# nfs-delay.sh MEBIBYTES ROUNDS DELAY_MS: the body of the suite nfs-speed with a round trip of DELAY_MS between the
 # NFS server and the node. Prints lines of 'time WORKLOAD ROUND SECONDS'; round 0 warms up.
 . testing/in-guest/nfs-lib.sh
 mebibytes=$1 rounds=$2 delay_ms=$3
@@ -9,7 +9,7 @@ delay_link() {
   local end
   modprobe -a sch_prio sch_netem cls_u32
   tc qdisc add dev lo root handle 1: prio bands 4
-  tc qdisc add dev lo parent 1:4 netem delay "${delay_ms}ms" limit 100000
+  tc qdisc add dev lo parent 1:4 netem delay "$((delay_ms * 500))us" limit 100000
   for end in sport dport; do
     tc filter add dev lo parent 1: protocol ip u32 match ip $end "${SANDSTORE_SEEDS#*:}" 0xffff flowid 1:4
   done
@@ -27,15 +27,15 @@ measure() {
 expect_lines() { [ "$(wc -l </run/output)" = "$1" ] || fail "expected $1 lines of output"; }
 
 # Each round reads its own copy, which is in no cache of the server.
-start_nodes raft one
+start_node raft
+# shellcheck disable=SC2119 # no options
+start_mount
 mkdir -p /mnt/source/flat /mnt/source/tree/{1..50}
 touch /mnt/source/flat/{1..1000} /mnt/source/tree/{1..50}/{1..20}
 head -c "${mebibytes}M" /dev/urandom >/mnt/source/large
 cp /mnt/source/large /run/large
 for round in $(seq 0 "$rounds"); do bin/sandstore put -q /mnt/source "/$round"; done
 delay_link
-# shellcheck disable=SC2119 # no options
-start_mount
 
 for round in $(seq 0 "$rounds"); do
   measure round_trip eval ": </dev/tcp/${SANDSTORE_SEEDS/://}"

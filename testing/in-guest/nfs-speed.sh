@@ -34,7 +34,7 @@ read_cold() {
   report "$1" read
 }
 
-start_nodes raft one
+start_node raft
 secret=$(head -c 24 /dev/urandom | base32)
 SANDSTORE_S3_KEYS="key $secret" bin/sandstore s3 --listen 127.0.0.1:9000 >/mnt/gateway.log 2>&1 &
 # shellcheck disable=SC2119 # no options

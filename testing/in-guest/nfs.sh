@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# nfs.sh PROFILE NODE[,NODE...] STEP...: the body of the suite nfs; the steps are functions below.
+# nfs.sh PROFILE [STEP...]: the body of the suite nfs; the steps are functions below.
 # shellcheck disable=SC2317,SC2329 # the steps are called by name
 . testing/in-guest/nfs-lib.sh
 export GIT_CONFIG_NOSYSTEM=1 JAVA_TOOL_OPTIONS="$JAVA_TOOL_OPTIONS -XX:TieredStopAtLevel=1"
@@ -51,12 +51,12 @@ large_directory() {
   [ ! -e $point/many ] || fail "rm -r left the directory"
 }
 
-# The nodes are stopped, so the acknowledged writes exist only in the server when it is killed.
+# The node is stopped, so the acknowledged writes exist only in the server when it is killed.
 kill_before_commit() {
   local writes commits writer deadline=$((SECONDS + 120))
   dd if=/dev/urandom of=/mnt/data bs=1M count=3 status=none
   writes=$(completed WRITE) commits=$(completed COMMIT)
-  # One process opens and writes, because a stat in between would wait for the nodes.
+  # One process opens and writes, because a stat in between would wait for the node.
   # shellcheck disable=SC2016 # Perl's variables
   perl -MIO::Handle -e '
     my $target = shift;
@@ -65,7 +65,7 @@ kill_before_commit() {
     kill STOP => @ARGV;
     syswrite($file, $data) == length $data or die "write: $!";
     $file->sync or die "fsync: $!";
-  ' $point/killed "${nodes[@]}" </mnt/data &
+  ' $point/killed "$node" </mnt/data &
   writer=$!
   until [ "$(completed WRITE)" -ge $((writes + 3)) ]; do
     [ $SECONDS -lt $deadline ] || fail "the server did not acknowledge the writes"
@@ -74,7 +74,7 @@ kill_before_commit() {
   [ "$(completed COMMIT)" = "$commits" ] || fail "a COMMIT completed without the cluster"
   writes=$(completed WRITE)
   kill -KILL "$(pgrep -P "$supervisor" java)"
-  kill -CONT "${nodes[@]}"
+  kill -CONT "$node"
   wait $writer
   [ "$(completed WRITE)" -ge $((writes + 3)) ] || fail "the kernel did not send the lost writes again"
   bin/sandstore cat /killed | cmp - /mnt/data
@@ -208,23 +208,11 @@ user_certificate() {
   [ "$(stat -c %u $point/shared/anns)" = 2001 ] || fail "the user's file has another owner in the cluster"
 }
 
-# The pipe holds less than a block, so dd is in the middle of the file at the kill. The node stays down.
-kill_primary() {
-  local primary
-  primary=$(bin/sandstore status | awk 'toupper($3) == "LEADER" { print $1; exit }') || true
-  [ -n "$primary" ] || fail "there is no primary"
-  head -c 8M /dev/urandom >/mnt/data
-  { head -c 4M /mnt/data && kill -KILL "${nodes[$primary]}" && tail -c 4M /mnt/data; } |
-    dd of=$point/failover bs=512K iflag=fullblock oflag=dsync status=none
-  drop_caches
-  cmp $point/failover /mnt/data
-  bin/sandstore cat --timeout 100 /failover | cmp - /mnt/data
-}
-
-IFS=, read -ra names <<<"$2"
-start_nodes "$1" "${names[@]}"
+start_node "$1"
 step "mounting"
-shift 2
+shift
+[ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_before_commit other_user port_after_kill \
+  full_quota read_only user_certificate unreserved_ports unmounting check_mount
 start_mount
 for name in "$@"; do
   step "$name"

@@ -31,7 +31,7 @@ class NfsServerTest {
   @TempDir Path directory;
 
   @Test
-  void shuffledWritesOfTheLargestSizeAreStoredAndReadBack() throws Exception {
+  void shuffledWritesOfTheLargestSizeSurviveAKilledPrimary() throws Exception {
     MountSecret secret = MountSecret.random();
     NfsOptions options = new NfsOptions(501, 20, false, false);
     try (TestCluster cluster = new TestCluster(directory, Map.of());
@@ -51,7 +51,11 @@ class NfsServerTest {
       Handle file = client.createExclusively(parent, "new", 42);
       assertThat(client.createExclusively(parent, "new", 42)).isEqualTo(file);
       Set<Long> verifiers = new HashSet<>();
+      String primary = cluster.awaitAll();
       for (int i : new int[] {1, 0, 4, 2, 3, 5}) {
+        if (i == 2) {
+          cluster.nodes.kill(primary);
+        }
         verifiers.add(client.write(file, (long) i * CHUNK, chunk(data, i), false));
       }
       assertThat(verifiers).containsExactly(client.commit(file));
