@@ -81,7 +81,9 @@ final class ConsoleClient implements Client.Names {
     JsonNode page;
     do {
       String after = names.isEmpty() ? "" : URLEncoder.encode(names.getLast(), UTF_8);
-      page = JSON.readTree(send("GET", route("list", directory) + "&after=" + after, ByteString.EMPTY));
+      page =
+          JSON.readTree(
+              send("GET", route("list", directory) + "&after=" + after, ByteString.EMPTY));
       for (String path : page.path("entries").findValuesAsText("path")) {
         names.add(path.substring(directory.length() + 1));
       }

@@ -112,9 +112,11 @@ public final class NfsMount implements Closeable {
   }
 
   private static IOException mountFailure(Path directory, IOException cause, boolean suggestTcp) {
-    String remedy = "; if you trust all users of this machine, try --nfs-tcp (docs/guides/macos.md)";
+    String remedy =
+        "; if you trust all users of this machine, try --nfs-tcp (docs/guides/macos.md)";
     return new IOException(
-        "cannot mount on %s: %s%s".formatted(directory, cause.getMessage(), suggestTcp ? remedy : ""),
+        "cannot mount on %s: %s%s"
+            .formatted(directory, cause.getMessage(), suggestTcp ? remedy : ""),
         cause);
   }
 
@@ -135,7 +137,8 @@ public final class NfsMount implements Closeable {
     }
   }
 
-  private static NfsMount resume(SavedMount saved, NfsService service, int uid, boolean openPort) throws IOException {
+  private static NfsMount resume(SavedMount saved, NfsService service, int uid, boolean openPort)
+      throws IOException {
     Path directory =
         SYSTEM
             .directoryOf(saved.secret())

@@ -25,8 +25,7 @@ public enum SystemMounts {
 
   private static final String EXPORT = ":(" + MountSecret.EXPORT_PREFIX + "\\S+)";
   private static final String LOOPBACK = Pattern.quote(RpcListener.ADDRESS);
-  private static final Pattern LINUX_LINE =
-      Pattern.compile(LOOPBACK + EXPORT + " (\\S+) nfs .*");
+  private static final Pattern LINUX_LINE = Pattern.compile(LOOPBACK + EXPORT + " (\\S+) nfs .*");
   private static final Pattern MACOS_LINE =
       Pattern.compile("(?:<[^>]*>|" + LOOPBACK + ")" + EXPORT + " on (.+) \\(nfs[,)].*");
 

@@ -22,7 +22,9 @@ class SystemMountsTest {
         127.0.0.1:/sandstore-2c3d on /Users/ann/tcp (nfs)
         """;
     assertThat(SystemMounts.MACOS.parse(table))
-        .containsExactly(new SystemMounts.Entry(EXPORT, Path.of("/Users/ann/my data (2)")), new SystemMounts.Entry("/sandstore-2c3d", Path.of("/Users/ann/tcp")));
+        .containsExactly(
+            new SystemMounts.Entry(EXPORT, Path.of("/Users/ann/my data (2)")),
+            new SystemMounts.Entry("/sandstore-2c3d", Path.of("/Users/ann/tcp")));
   }
 
   @Test

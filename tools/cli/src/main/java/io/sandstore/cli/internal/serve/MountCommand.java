@@ -230,7 +230,8 @@ public final class MountCommand implements Callable<Integer> {
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<NfsMount> mounted = new CompletableFuture<>();
       Runtime.getRuntime().addShutdownHook(new Thread(() -> endNfs(mounted, disk), "end"));
-      try (NfsMount mount = NfsMount.start(host, client, point, readOnly, nfsTcp, keeps.map(Kept::nfs))) {
+      try (NfsMount mount =
+          NfsMount.start(host, client, point, readOnly, nfsTcp, keeps.map(Kept::nfs))) {
         mounted.complete(mount);
         Doors.show(client, "mount", point, () -> 1);
         mount.awaitUnmount();
