@@ -155,9 +155,13 @@ class CsiOnKubernetesTest {
   }
 
   private Shell.Result helm(String... words) throws Exception {
+    return helm("helm", List.of(words));
+  }
+
+  private Shell.Result helm(String program, List<String> words) throws Exception {
     List<String> command =
-        new ArrayList<>(List.of("helm", "--kube-context=" + Shell.CONTEXT, "--namespace=default"));
-    command.addAll(List.of(words));
+        new ArrayList<>(List.of(program, "--kube-context=" + Shell.CONTEXT, "--namespace=default"));
+    command.addAll(words);
     return here.run(LIMIT, command);
   }
 
@@ -297,20 +301,15 @@ class CsiOnKubernetesTest {
     run(APPENDER);
     here.make("k8s-build", "DOCKER_BUILD_FLAGS=--label round=2").succeeds();
     String image = Files.readString(here.checkout().resolve("target/k8s/raft.image")).strip();
-    String before = mountPods();
-    helm(
-            "upgrade",
-            "store",
-            ChartTest.CHART,
-            "--reuse-values",
-            "--set=image=" + image,
-            "--wait",
-            "--timeout=7m")
-        .succeeds();
-    awaitAppends();
-    assertThat(mountPods()).doesNotContain(before);
-    helm("rollback", "store", "--wait", "--timeout=7m").succeeds();
-    awaitAppends();
+    for (String program : List.of("helm", "helm3")) {
+      String upgrade = "upgrade store %s --reuse-values --set=image=%s";
+      for (String step : List.of(upgrade.formatted(ChartTest.CHART, image), "rollback store")) {
+        String before = mountPods();
+        helm(program, List.of((step + " --wait --timeout=7m").split(" "))).succeeds();
+        awaitAppends();
+        assertThat(mountPods()).as(program + " " + step).doesNotContain(before);
+      }
+    }
 
     here.kubectl("set", "env", "daemonset/sandstore-csi-mount", "_JAVA_OPTIONS=-XX:+NoSuchOption");
     Shell.await(

@@ -15,10 +15,14 @@ import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,11 +35,15 @@ final class VolumeStore {
   static final long DEFAULT_BYTES = 1L << 30;
 
   private static final Logger LOG = LoggerFactory.getLogger(VolumeStore.class);
+  private static final Duration GROUP_WAIT = Duration.ofSeconds(5);
+
+  private record GroupChange(String path, VolumeGroup group) {}
 
   private final SandstoreClient client;
   private final Layout layout;
   private final Quotas quotas;
   private final Workspaces workspaces;
+  private final Map<GroupChange, Thread> groupChanges = new ConcurrentHashMap<>();
 
   VolumeStore(SandstoreClient client, Layout layout) {
     this.client = client;
@@ -73,8 +81,29 @@ final class VolumeStore {
     return quotas.statfs(path);
   }
 
-  void setGroup(String path, VolumeGroup group) throws IOException {
-    group.apply(client, path);
+  /** Never keeps a pod from starting: a large volume's change continues in the background. */
+  void setGroup(String path, VolumeGroup group) throws InterruptedIOException {
+    Thread walk =
+        groupChanges.computeIfAbsent(
+            new GroupChange(path, group), change -> Thread.startVirtualThread(() -> run(change)));
+    try {
+      if (!walk.join(GROUP_WAIT)) {
+        LOG.info("still giving {} to group {}", path, group.gid());
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while changing the group of " + path);
+    }
+  }
+
+  private void run(GroupChange change) {
+    try {
+      change.group.apply(client, change.path);
+    } catch (IOException e) {
+      LOG.warn("cannot give {} to group {}: {}", change.path, change.group.gid(), e.getMessage());
+    } finally {
+      groupChanges.remove(change);
+    }
   }
 
   /** Returns the source, time and size of a snapshot or a cloned volume. */

@@ -108,7 +108,7 @@ final class FileOperations {
     files.flushAll();
   }
 
-  void flushForSuccessor() {
+  void flushForSuccessor() throws InterruptedException {
     files.flushForSuccessor();
   }
 

@@ -8,6 +8,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
@@ -41,6 +43,9 @@ public final class FuseMount implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(FuseMount.class);
 
   private static final String DEVICE = "/dev/fuse";
+
+  /** Longer than a request waits for the cluster by default. */
+  private static final Duration REQUESTS_END_WITHIN = Duration.ofSeconds(70);
 
   /** Without ASYNC_READ the kernel reads in order, which lets the client read ahead of it. */
   private static final long INIT_FLAGS =
@@ -203,7 +208,10 @@ public final class FuseMount implements Closeable {
             factory(
                 kernel, Kept.DEVICE, options, kept.places(), writeBack ? kept.writeBack() : null));
     FuseSession session = new FuseSession(kernel, Kept.DEVICE, initFlags(writeBack), operations);
-    if (goesOn) {
+    Optional<List<byte[]>> unanswered = kept.unanswered();
+    if (unanswered.isPresent()) {
+      session.takeOver(unanswered.get(), kept::forgetUnanswered);
+    } else if (goesOn) {
       session.takeOver();
     } else {
       session.start();
@@ -292,9 +300,16 @@ public final class FuseMount implements Closeable {
    * Stops serving and flushes all files, so that a successor with the same {@link Kept} loses
    * nothing. The process must then exit without closing this mount or its client.
    */
-  public void suspend() throws InterruptedException {
-    session.suspend();
-    operations.cluster().latest().flushForSuccessor();
+  public void suspend(Kept kept) throws IOException, InterruptedException {
+    try {
+      kept.leaveUnanswered(
+          session
+              .suspend(REQUESTS_END_WITHIN)
+              .orElseThrow(
+                  () -> new IOException("a request did not complete before the handover")));
+    } finally {
+      operations.cluster().latest().flushForSuccessor();
+    }
   }
 
   /** Unmounts it, also while programs use it; what they wrote is kept. Does not wait for them. */

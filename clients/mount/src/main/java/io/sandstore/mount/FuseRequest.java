@@ -24,6 +24,8 @@ final class FuseRequest {
   private final int uid;
   private final int gid;
   private final int pid;
+  private final boolean transfersPages;
+  private final ByteBuffer whole;
   private final ByteBuffer body;
   private final @Nullable BufferPool pool;
 
@@ -49,7 +51,12 @@ final class FuseRequest {
     gid = in.getInt();
     pid = in.getInt();
     in.getInt(); // extensions, which nobody asked for
+    whole = in;
     body = in.slice().order(ByteOrder.nativeOrder());
+    int flags = body.limit() < IO_FLAGS + 4 ? 0 : body.getInt(IO_FLAGS);
+    transfersPages =
+        (opcode == Fuse.READ && (flags & Fuse.READ_LOCKOWNER) == 0)
+            || (opcode == Fuse.WRITE && (flags & Fuse.WRITE_CACHE) != 0);
     this.buffer = buffer;
     this.pool = pool;
   }
@@ -67,6 +74,13 @@ final class FuseRequest {
   /** Parses the request at the start of a buffer, which it owns from then on. */
   static FuseRequest in(BufferPool.Lease buffer, int length) throws KernelException {
     return new FuseRequest(buffer.buffer().slice(0, length), buffer, null);
+  }
+
+  /** Returns a copy of the request as the kernel sent it. */
+  byte[] bytes() {
+    byte[] bytes = new byte[whole.limit()];
+    whole.get(0, bytes);
+    return bytes;
   }
 
   int opcode() {
@@ -90,9 +104,7 @@ final class FuseRequest {
 
   /** Returns true if the kernel fills its page cache with this request, or writes it back. */
   boolean transfersPages() {
-    int flags = body.limit() < IO_FLAGS + 4 ? 0 : body.getInt(IO_FLAGS);
-    return (opcode == Fuse.READ && (flags & Fuse.READ_LOCKOWNER) == 0)
-        || (opcode == Fuse.WRITE && (flags & Fuse.WRITE_CACHE) != 0);
+    return transfersPages;
   }
 
   /** The inode that it is about; the root is 1. */

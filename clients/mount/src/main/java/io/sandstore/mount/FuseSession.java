@@ -1,6 +1,7 @@
 package io.sandstore.mount;
 
 import io.sandstore.host.BufferPool;
+import io.sandstore.mount.internal.posix.BlockedCalls;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -40,6 +42,7 @@ final class FuseSession {
 
   private static final int BUFFER_BYTES = IO_BYTES_MAX + 4096;
   private static final int READERS = 4;
+  private static final String READER_NAME = "fuse ";
 
   /** Requests up to this size are copied out, and their memory is free again. */
   private static final int SMALL_BYTES = 16 << 10;
@@ -109,6 +112,7 @@ final class FuseSession {
   private final List<Thread> readers = new ArrayList<>();
   private final RequestGate gate = new RequestGate();
   private volatile boolean resends;
+  private volatile boolean suspended;
 
   /** Threads that wait for a request. */
   private final AtomicInteger waiting = new AtomicInteger();
@@ -141,12 +145,29 @@ final class FuseSession {
                   + " this needs Linux 6.9 or later; unmount and mount again")
               .formatted(-written));
     }
-    List<FuseRequest> again = readAgain();
+    resume(readAgain(), () -> {});
+  }
+
+  /**
+   * Takes the place of a process that has left its unanswered requests, on any kernel.
+   *
+   * @param beforeServing runs before the first request is answered or read
+   */
+  void takeOver(List<byte[]> unanswered, Runnable beforeServing) throws IOException {
+    List<FuseRequest> again = new ArrayList<>();
+    for (byte[] bytes : unanswered) {
+      again.add(copy(MemorySegment.ofArray(bytes), bytes.length));
+    }
+    resume(again, beforeServing);
+  }
+
+  private void resume(List<FuseRequest> again, Runnable beforeServing) throws IOException {
     handler.takeOver(
         again.stream()
             .filter(FuseRequest::isResent)
             .map(FuseRequest::name)
             .collect(Collectors.toSet()));
+    beforeServing.run();
     for (FuseRequest request : again) {
       if (gate.enter(request)) {
         serve(request);
@@ -186,24 +207,41 @@ final class FuseSession {
 
   void start() {
     for (int i = 0; i < READERS; i++) {
-      readers.add(Thread.ofPlatform().name("fuse " + i).start(this::read));
+      readers.add(Thread.ofPlatform().name(READER_NAME + i).start(this::read));
     }
   }
 
-  /** Returns true if the kernel has offered this process what {@link #takeOver} needs. */
+  /** Returns true if the kernel has offered this process what {@link #takeOver()} needs. */
   boolean resends() {
     return resends;
   }
 
-  /** Completes the running requests, and leaves all later ones to a successor. */
-  void suspend() throws InterruptedException {
-    gate.close();
+  /**
+   * Completes the running requests and stops reading. Returns those that a successor must answer,
+   * or nothing if one did not complete within the limit.
+   */
+  Optional<List<byte[]>> suspend(Duration limit) throws InterruptedException {
+    return gate.close(this::stopReaders, limit);
+  }
+
+  /** A reader that is left blocked could still take a request while this process exits. */
+  private boolean stopReaders() {
+    suspended = true;
+    try {
+      BlockedCalls.interrupt(READER_NAME);
+    } catch (IOException e) {
+      LOG.debug("cannot wake the readers: {}", e.toString());
+    }
+    return readers.stream().noneMatch(Thread::isAlive);
   }
 
   /** Waits until nothing is mounted any more, and what was asked is done. */
   void awaitEnd() throws InterruptedException {
     for (Thread reader : readers) {
       reader.join();
+    }
+    if (suspended) {
+      Thread.sleep(Long.MAX_VALUE); // The caller would close the files that the successor inherits.
     }
     for (Running left : running.values()) {
       left.thread.join();
@@ -220,7 +258,7 @@ final class FuseSession {
 
   private void read() {
     BufferPool.Lease buffer = buffers.take(BUFFER_BYTES);
-    while (true) {
+    while (!suspended) {
       MemorySegment memory = MemorySegment.ofBuffer(buffer.buffer());
       waiting.incrementAndGet();
       long count = kernel.read(fd, memory);
@@ -278,7 +316,11 @@ final class FuseSession {
 
   private void serve(FuseRequest request) throws KernelException {
     if (request.opcode() == Fuse.INTERRUPT) {
-      interrupt(request);
+      try {
+        interrupt(request);
+      } finally {
+        gate.leave(request);
+      }
       return;
     }
     Thread thread = Thread.ofVirtual().unstarted(() -> run(request, null));
@@ -292,6 +334,7 @@ final class FuseSession {
     if (target == null) {
       answer(request.unique(), -KernelException.EAGAIN, Replies.NOTHING, null); // over, or not yet
     } else if (target.opcode == Fuse.SETLKW) {
+      gate.interruptLockWait(unique, request);
       interrupt(unique, target);
     } else if (HARMLESS.contains(target.opcode) || target.opcode == Fuse.SETLK) {
       // SETLK can be interrupted only while it waits for another mount's delegation.
@@ -340,11 +383,13 @@ final class FuseSession {
     } finally {
       running.remove(request.unique());
       MemorySegment own = request.memory();
-      answer(
-          request.unique(),
-          -error,
-          error == 0 ? payload : Replies.NOTHING,
-          own == null ? spare : own);
+      if (gate.mayAnswer(request)) {
+        answer(
+            request.unique(),
+            -error,
+            error == 0 ? payload : Replies.NOTHING,
+            own == null ? spare : own);
+      }
       handler.answered(request);
       request.releaseBuffer();
       gate.leave(request);

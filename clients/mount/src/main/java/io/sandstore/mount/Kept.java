@@ -4,7 +4,10 @@ import io.sandstore.client.Handover;
 import io.sandstore.client.WriteBack;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -33,6 +36,7 @@ public final class Kept {
   // Offsets in the header, the same in every version.
   private static final int RESENDS_AT = 1;
   private static final int VERSION_AT = 2;
+  private static final int SUSPENDED_AT = 3;
 
   private static final Path NOTES = Path.of("/proc/self/fd/4");
   private static final Path NOTES_WITHOUT_PROC = Path.of("/dev/fd/4");
@@ -45,13 +49,15 @@ public final class Kept {
   private static final int NFS_BYTES = 64;
   private static final int BYTES = NFS + NFS_BYTES;
 
+  private final Path file;
   private final ByteBuffer header;
   private final Handover handover;
   private final ShownPlaces places;
   private final ByteBuffer writeBack;
   private final ByteBuffer nfs;
 
-  private Kept(ByteBuffer all) {
+  private Kept(Path file, ByteBuffer all) {
+    this.file = file;
     header = all.slice(0, HEADER_BYTES);
     handover =
         new Handover(
@@ -110,19 +116,23 @@ public final class Kept {
     Files.write(state, empty, StandardOpenOption.WRITE);
   }
 
-  /** Returns why this release cannot continue the mount that has this state. Changes nothing. */
-  public static Optional<String> whyNotResumable(Path state) throws IOException {
+  /**
+   * Returns why this release cannot continue the mount that has this state. Changes nothing.
+   *
+   * @param exited whether the process that served it has exited
+   */
+  public static Optional<String> whyNotResumable(Path state, boolean exited) throws IOException {
     ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES);
     try (FileChannel channel = FileChannel.open(state)) {
       channel.read(header, 0);
-      if (header.get(VERSION_AT) != VERSION || channel.size() != BYTES) {
-        return Optional.of(
-            "its state has version %d and %d bytes, but this release needs version %d and %d bytes"
-                .formatted(header.get(VERSION_AT), channel.size(), VERSION, BYTES));
-      }
     }
-    return header.get(RESENDS_AT) == 0
-        ? Optional.of("a takeover needs Linux 6.9 or later")
+    if (header.get(VERSION_AT) != VERSION) {
+      return Optional.of(
+          "its state has version %d, but this release needs version %d"
+              .formatted(header.get(VERSION_AT), VERSION));
+    }
+    return exited && header.get(SUSPENDED_AT) == 0 && header.get(RESENDS_AT) == 0
+        ? Optional.of("its process was killed, and crash recovery needs Linux 6.9 or later")
         : Optional.empty();
   }
 
@@ -137,10 +147,13 @@ public final class Kept {
 
   /** What the keeper that started this process holds. */
   public static Kept open() throws IOException {
-    Path path = Files.exists(NOTES) ? NOTES : NOTES_WITHOUT_PROC;
+    return open(Files.exists(NOTES) ? NOTES : NOTES_WITHOUT_PROC);
+  }
+
+  static Kept open(Path path) throws IOException {
     try (FileChannel notes =
         FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      return new Kept(notes.map(FileChannel.MapMode.READ_WRITE, 0, BYTES));
+      return new Kept(path, notes.map(FileChannel.MapMode.READ_WRITE, 0, BYTES));
     }
   }
 
@@ -166,6 +179,38 @@ public final class Kept {
   /** Records whether the kernel can resend requests to a successor. */
   void setResends(boolean resends) {
     header.put(RESENDS_AT, (byte) (resends ? 1 : 0));
+  }
+
+  /** Appends the requests that this process has read and will not answer. It must read no more. */
+  void leaveUnanswered(List<byte[]> requests) throws IOException {
+    try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      OutputStream out = Channels.newOutputStream(channel.truncate(BYTES).position(BYTES));
+      for (byte[] request : requests) {
+        out.write(request);
+      }
+    }
+    header.put(SUSPENDED_AT, (byte) 1);
+  }
+
+  /** Returns what {@link #leaveUnanswered} stored, or nothing if the last process was killed. */
+  Optional<List<byte[]>> unanswered() throws IOException {
+    if (header.get(SUSPENDED_AT) == 0) {
+      return Optional.empty();
+    }
+    List<byte[]> requests = new ArrayList<>();
+    try (FileChannel channel = FileChannel.open(file)) {
+      ByteBuffer all = channel.map(FileChannel.MapMode.READ_ONLY, BYTES, channel.size() - BYTES);
+      all.order(ByteOrder.nativeOrder());
+      while (all.hasRemaining()) {
+        requests.add(new byte[all.getInt(all.position())]); // A request starts with its length.
+        all.get(requests.getLast());
+      }
+    }
+    return Optional.of(requests);
+  }
+
+  void forgetUnanswered() {
+    header.put(SUSPENDED_AT, (byte) 0);
   }
 
   /** See {@link NodeIds}. */

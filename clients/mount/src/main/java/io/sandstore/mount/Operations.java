@@ -103,7 +103,7 @@ final class Operations implements FuseSession.Handler {
     files.start();
   }
 
-  void flushForSuccessor() {
+  void flushForSuccessor() throws InterruptedException {
     files.flushForSuccessor();
   }
 

@@ -1,61 +1,125 @@
 package io.sandstore.mount;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 
 /**
- * Stops admitting requests before a handover. A request that is not admitted gets no response, so
- * the kernel resends it to the successor. Thread-safe.
+ * Ensures before a handover that every request read from the kernel is either answered or set aside
+ * for the successor. Thread-safe.
+ *
+ * <p>A lock wait is set aside too. It may never end, and the kernel would turn a response of EINTR
+ * without a signal into the error 512.
  */
 final class RequestGate {
 
-  private enum State {
-    OPEN,
-    PAGES_ONLY,
-    CLOSED
+  /** Once this much is set aside, further requests are served instead. */
+  static final int DEFERRED_BYTES_MAX = 32 << 20;
+
+  /** Admitted requests that may wait for the kernel to drop pages. */
+  private final AtomicInteger calls = new AtomicInteger();
+
+  /** Admitted requests that the kernel may need for that. */
+  private final AtomicInteger transfers = new AtomicInteger();
+
+  /** Each waiting request, followed by its interrupt if it has one. Not counted in calls. */
+  private final Map<Long, List<FuseRequest>> lockWaits = new ConcurrentHashMap<>();
+
+  // Guarded by this.
+  private final List<byte[]> deferred = new ArrayList<>();
+  private int deferredBytes;
+
+  private volatile boolean closing;
+
+  /**
+   * If this returns true, the caller serves the request and then calls {@link #leave}. Otherwise
+   * the request has been copied for the successor.
+   */
+  boolean enter(FuseRequest request) {
+    counter(request).incrementAndGet(); // First, so that close() sees every admitted request.
+    if (closing && !request.transfersPages() && tryDefer(request)) {
+      leave(request);
+      return false;
+    }
+    if (request.opcode() == Fuse.SETLKW) {
+      lockWaits.put(request.unique(), List.of(request));
+      leave(request);
+    }
+    return true;
   }
 
-  private static final Duration REQUESTS_END_WITHIN = Duration.ofSeconds(20);
-  private static final Duration PAGES_END_WITHIN = Duration.ofSeconds(5);
+  /** Records an interrupt, which the kernel sends only once. */
+  void interruptLockWait(long unique, FuseRequest interrupt) {
+    lockWaits.computeIfPresent(unique, (_, wait) -> List.of(wait.getFirst(), interrupt));
+  }
 
-  private final AtomicInteger running = new AtomicInteger();
-  private volatile State state = State.OPEN;
-
-  /** If this returns true, the caller serves the request and then calls {@link #leave}. */
-  boolean enter(FuseRequest request) {
-    running.addAndGet(weight(request)); // First, so that close() sees every admitted request.
-    State now = state;
-    if (now == State.OPEN || (now == State.PAGES_ONLY && request.transfersPages())) {
+  /** Returns false for a lock wait that the successor answers. Call once, before {@link #leave}. */
+  boolean mayAnswer(FuseRequest request) {
+    if (request.opcode() != Fuse.SETLKW) {
       return true;
     }
-    leave(request);
-    return false;
+    calls.incrementAndGet();
+    return lockWaits.remove(request.unique()) != null;
   }
 
   void leave(FuseRequest request) {
-    running.addAndGet(-weight(request));
+    counter(request).decrementAndGet();
   }
 
-  /** A lock wait may never end, and an interrupt changes nothing, so neither is awaited. */
-  private static int weight(FuseRequest request) {
-    return request.opcode() == Fuse.SETLKW || request.opcode() == Fuse.INTERRUPT ? 0 : 1;
+  private AtomicInteger counter(FuseRequest request) {
+    return request.transfersPages() ? transfers : calls;
+  }
+
+  private synchronized boolean tryDefer(FuseRequest request) {
+    if (deferredBytes >= DEFERRED_BYTES_MAX) {
+      return false;
+    }
+    deferred.add(request.bytes());
+    deferredBytes += deferred.getLast().length;
+    return true;
   }
 
   /**
-   * Waits for the running requests. Pages are served meanwhile, because a running request may wait
-   * for the kernel to drop them.
+   * Waits for the running requests, and returns the unanswered ones in order. Returns nothing if
+   * one is still running at the limit.
+   *
+   * @param stopReading called until it returns true, when no more requests are read
    */
-  void close() throws InterruptedException {
-    state = State.PAGES_ONLY;
-    awaitIdle(REQUESTS_END_WITHIN);
-    state = State.CLOSED;
-    awaitIdle(PAGES_END_WITHIN);
+  Optional<List<byte[]>> close(BooleanSupplier stopReading, Duration limit)
+      throws InterruptedException {
+    long deadline = System.nanoTime() + limit.toNanos();
+    closing = true;
+    if (!await(() -> calls.get() == 0, deadline) || !await(stopReading, deadline)) {
+      return Optional.empty();
+    }
+    List<byte[]> unanswered = new ArrayList<>();
+    for (long unique : lockWaits.keySet()) {
+      List<FuseRequest> wait = lockWaits.remove(unique);
+      if (wait != null) {
+        wait.forEach(request -> unanswered.add(request.bytes()));
+      }
+    }
+    synchronized (this) {
+      unanswered.addAll(deferred);
+    }
+    return await(() -> calls.get() == 0 && transfers.get() == 0, deadline)
+        ? Optional.of(unanswered)
+        : Optional.empty();
   }
 
-  private void awaitIdle(Duration limit) throws InterruptedException {
-    long begin = System.nanoTime();
-    while (running.get() > 0 && System.nanoTime() - begin < limit.toNanos()) {
+  private static boolean await(BooleanSupplier condition, long deadlineNanos)
+      throws InterruptedException {
+    while (!condition.getAsBoolean()) {
+      if (System.nanoTime() - deadlineNanos > 0) {
+        return false;
+      }
       Thread.sleep(1);
     }
+    return true;
   }
 }

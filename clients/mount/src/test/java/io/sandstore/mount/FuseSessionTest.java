@@ -11,9 +11,12 @@ import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Phaser;
+import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -139,6 +142,59 @@ class FuseSessionTest {
       assertThat(answer()).isZero();
       assertThat(message.get(JAVA_LONG, 16)).isEqualTo(message.get(JAVA_LONG, 8));
     }
+  }
+
+  /** Blocks lock waits forever, and FSYNC until the semaphore has a permit. */
+  private Nothing blocking(Semaphore started, Semaphore syncs) {
+    return new Nothing() {
+      @Override
+      public ByteBuffer handle(FuseRequest request) {
+        started.release();
+        if (request.opcode() == Fuse.SETLKW) {
+          new Semaphore(0).acquireUninterruptibly();
+        } else if (request.opcode() == Fuse.FSYNC) {
+          syncs.acquireUninterruptibly();
+        }
+        return Replies.NOTHING;
+      }
+    };
+  }
+
+  @Test
+  void suspendedSessionLeavesEveryUnansweredRequestToItsSuccessor() throws Exception {
+    Semaphore started = new Semaphore(0);
+    Semaphore syncs = new Semaphore(0);
+    FuseSession first = new FuseSession(kernel, served, 0, blocking(started, syncs));
+    first.start();
+    ask(Fuse.SETLKW, 2);
+    ask(Fuse.FSYNC, 4);
+    started.acquire(2);
+    assertThat(first.suspend(Duration.ZERO)).as("while a request runs").isEmpty();
+
+    int size = 32 << 10;
+    int fitting = RequestGate.DEFERRED_BYTES_MAX / size;
+    ask(Fuse.READ, 6);
+    assertThat(answer()).as("the kernel still gets its pages").isZero();
+    for (long i = 0; i <= fitting; i++) {
+      ask(Fuse.WRITE, 100 + 2 * i, size);
+    }
+    assertThat(answer()).as("the write beyond the bound").isZero();
+    syncs.release();
+    List<byte[]> unanswered = first.suspend(Duration.ofSeconds(30)).orElseThrow();
+    assertThat(answer()).isZero();
+    assertThat(message.get(JAVA_LONG, 8)).isEqualTo(4);
+    assertThat(unanswered).hasSize(1 + fitting);
+
+    ask(Fuse.GETATTR, 8); // No reader is left to take it.
+    FuseSession second = new FuseSession(kernel, served, 0, new Nothing());
+    second.takeOver(unanswered, () -> {});
+    Set<Long> answered = new HashSet<>();
+    for (int i = 0; i < 2 + fitting; i++) {
+      assertThat(answer()).as("no request to resend").isZero();
+      answered.add(message.get(JAVA_LONG, 8));
+    }
+    assertThat(answered).hasSize(2 + fitting).contains(2L, 8L);
+    assertThat(second.suspend(Duration.ofSeconds(30))).contains(List.of());
   }
 
   /** One that was about to take over had read a new request behind all that came again. */

@@ -8,6 +8,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Workspaces;
 import io.sandstore.host.internal.MountEntry;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.csi.CsiPlugin;
@@ -19,6 +20,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -42,6 +44,10 @@ class CsiHandoverTest {
   private static final int MNT_FORCE_DETACH = 3;
   private static final long MS_BIND = 4096;
   private static final int LOCK_EX_NB = 6;
+  private static final int LOCK_EX = 2;
+  private static final int SIGCONT = 18;
+  private static final int SIGSTOP = 19;
+  private static final int RESENDS_AT = 1;
   private static final int VERSION_AT = 2;
 
   @TempDir Path directory;
@@ -55,6 +61,11 @@ class CsiHandoverTest {
   private Path subPath;
 
   private record MountPod(Process process, Path ready, Path log) {
+    MountPod start() throws IOException {
+      process.getOutputStream().close();
+      return this;
+    }
+
     MountPod awaitReady() throws Exception {
       TestCluster.await(
           () -> {
@@ -66,6 +77,14 @@ class CsiHandoverTest {
 
     void awaitLog(String text) throws Exception {
       TestCluster.await(() -> Files.readString(log).contains(text));
+    }
+
+    void setHeader(int offset, int value) throws IOException {
+      long keeper = process.children().findFirst().orElseThrow().pid();
+      try (RandomAccessFile state = new RandomAccessFile("/proc/" + keeper + "/fd/4", "rw")) {
+        state.seek(offset);
+        state.write(value);
+      }
     }
 
     void stop() throws InterruptedException {
@@ -118,10 +137,16 @@ class CsiHandoverTest {
   }
 
   private MountPod startMountPod() throws IOException {
+    return prepareMountPod().start();
+  }
+
+  /** A new child closes this process's open files, which blocks while their mount is not served. */
+  private MountPod prepareMountPod() throws IOException {
     Path ready = directory.resolve("ready" + pods.size());
     Path log = directory.resolve("mount" + pods.size() + ".log");
     List<String> command =
         JvmOptions.command(List.of("-Xmx96m"), System.getProperty("java.class.path"));
+    command.addAll(0, List.of("sh", "-c", "read -r _; exec \"$@\"", "sh"));
     command.addAll(List.of("mount", mount.toString(), "--allow-other"));
     command.addAll(List.of("--handover=" + handover, "--ready-file=" + ready));
     command.addAll(List.of("--target", cluster.nodes.nodes.seeds()));
@@ -132,15 +157,16 @@ class CsiHandoverTest {
     return pods.getLast();
   }
 
+  private NodePublishVolumeRequest.Builder request() {
+    return NodePublishVolumeRequest.newBuilder()
+        .setVolumeId("data")
+        .setVolumeCapability(SHARED)
+        .setTargetPath(target.toString());
+  }
+
   /** Publishes the volume and mounts a subPath, as the kubelet does. */
   private void publish() throws Exception {
-    plugin.call(
-        "Node/NodePublishVolume",
-        NodePublishVolumeRequest.newBuilder()
-            .setVolumeId("data")
-            .setVolumeCapability(SHARED)
-            .setTargetPath(target.toString()),
-        EMPTY);
+    plugin.call("Node/NodePublishVolume", request(), EMPTY);
     Files.writeString(target.resolve("file"), "kept");
     String part = Files.createDirectory(target.resolve("part")).toString();
     assertThat(call("mount", part, subPath.toString(), "none", MS_BIND, "")).isZero();
@@ -166,14 +192,20 @@ class CsiHandoverTest {
     return task;
   }
 
+  /** The state says that the kernel cannot resend, so a request left behind would disconnect. */
   @Test
-  void appendsAndLocksSurviveEveryReplacement() throws Exception {
+  void appendsAndLocksSurviveEveryReplacementOnLinuxBefore69() throws Exception {
     MountPod first = startMountPod().awaitReady();
     publish();
+    first.setHeader(RESENDS_AT, 0);
     Path other = cluster.mount("other").resolve(STORED.substring(1));
     int lock = (int) call("open", target + "/file", SystemCalls.O_RDWR, 0);
     assertThat(call("flock", lock, LOCK_EX_NB)).isZero();
+    int waiting = (int) call("open", target + "/file", SystemCalls.O_RDWR, 0);
+    FutureTask<Long> waiter = inBackground(new FutureTask<>(() -> call("flock", waiting, LOCK_EX)));
     AtomicBoolean done = new AtomicBoolean();
+    List<FutureTask<Boolean>> busy =
+        IntStream.range(0, 4).mapToObj(i -> keepBusy(target.resolve("busy" + i), done)).toList();
     AtomicInteger lines = new AtomicInteger();
     FutureTask<Integer> appender =
         inBackground(
@@ -201,11 +233,13 @@ class CsiHandoverTest {
 
     // A deleted pod, whose replacement starts after it has exited.
     plugin.killAndRestart();
+    MountPod third = prepareMountPod();
     second.stop();
-    MountPod third = startMountPod().awaitReady();
+    third.start().awaitReady();
     awaitMore(lines, appender);
 
     // Both are deleted at once.
+    MountPod fourth = prepareMountPod();
     FutureTask<Boolean> driver =
         inBackground(
             new FutureTask<>(
@@ -214,7 +248,7 @@ class CsiHandoverTest {
                   return true;
                 }));
     third.stop();
-    startMountPod().awaitReady();
+    fourth.start().awaitReady();
     assertThat(driver.get()).isTrue();
     awaitMore(lines, appender);
 
@@ -224,7 +258,95 @@ class CsiHandoverTest {
     int rival = (int) call("open", other + "/file", SystemCalls.O_RDWR, 0);
     assertThat(call("flock", rival, LOCK_EX_NB)).isNegative();
     assertThat(call("close", rival)).isZero();
+    for (FutureTask<Boolean> program : busy) {
+      assertThat(program.get()).isTrue();
+    }
+    assertThat(waiter).isNotDone();
     assertThat(call("close", lock)).isZero();
+    assertThat(waiter.get()).isZero();
+    assertThat(call("close", waiting)).isZero();
+
+    // A crash is the one case that needs the kernel.
+    String device = device();
+    pods.getLast().kill();
+    startMountPod().awaitReady().awaitLog("crash recovery needs Linux 6.9");
+    awaitReconnected(device);
+  }
+
+  /** Makes calls that fail if one of them is lost or repeated. */
+  private static FutureTask<Boolean> keepBusy(Path own, AtomicBoolean done) {
+    return inBackground(
+        new FutureTask<>(
+            () -> {
+              for (int i = 0; !done.get(); i++) {
+                byte[] content = TestCluster.content(i, 200_000);
+                Path file = Files.write(Files.createDirectory(own).resolve("new"), content);
+                Path moved = Files.move(file, own.resolve("moved"));
+                assertThat(Files.readAllBytes(moved)).isEqualTo(content);
+                Files.delete(moved);
+                Files.delete(own);
+                Thread.sleep(20);
+              }
+              return true;
+            }));
+  }
+
+  @Test
+  void unflushedWriteSurvivesAHandoverWhileTheClusterIsDown() throws Exception {
+    MountPod first = startMountPod().awaitReady();
+    publish();
+    MountPod second = startMountPod().awaitReady();
+    try (var out = new FileOutputStream(target + "/log", true)) {
+      out.write('a');
+      signalNodes(SIGSTOP);
+      try {
+        FutureTask<Boolean> write =
+            inBackground(
+                new FutureTask<>(
+                    () -> {
+                      out.write('b');
+                      return true;
+                    }));
+        first.process().destroy();
+        assertThat(first.process().waitFor(Duration.ofSeconds(8))).isFalse();
+        signalNodes(SIGCONT);
+        assertThat(write.get()).isTrue();
+      } finally {
+        signalNodes(SIGCONT);
+      }
+      second.awaitLog("taking over");
+      out.write('c');
+      out.getFD().sync();
+    }
+    assertThat(client.readAll(STORED + "/log")).isEqualTo("abc".getBytes(UTF_8));
+  }
+
+  /** Without a child process: see {@link #prepareMountPod}. */
+  private void signalNodes(int signal) throws Exception {
+    for (String node : cluster.nodes.nodes.names()) {
+      int pid = (int) cluster.nodes.nodes.process(node).orElseThrow().pid();
+      assertThat(call("kill", pid, signal)).isZero();
+    }
+  }
+
+  @Test
+  void fsGroupDoesNotHoldUpAPodWithALargeVolume() throws Exception {
+    startMountPod().awaitReady();
+    client.mkdirs("/template");
+    for (int i = 0; i < 200; i++) {
+      TestCluster.write(client, "/template/" + i, new byte[0]);
+    }
+    for (int i = 0; i < 40; i++) {
+      new Workspaces(client).clone("/template", STORED + "/" + i);
+    }
+    NodePublishVolumeRequest.Builder request = request();
+    request.getVolumeCapabilityBuilder().getMountBuilder().setVolumeMountGroup("3000");
+    long begin = System.nanoTime();
+    plugin.call("Node/NodePublishVolume", request, EMPTY);
+    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(10));
+    Files.writeString(target.resolve("file"), "usable");
+    TestCluster.await(() -> client.stat(STORED).gid() == 3000);
+    assertThat(client.stat(STORED + "/39/199").gid()).isEqualTo(3000);
   }
 
   private static void awaitMore(AtomicInteger lines, FutureTask<Integer> appender)
@@ -259,11 +381,7 @@ class CsiHandoverTest {
   void unknownStateVersionLeavesTheOldPodServingUntilItIsDeleted() throws Exception {
     MountPod old = startMountPod().awaitReady();
     publish();
-    long keeper = old.process().children().findFirst().orElseThrow().pid();
-    try (RandomAccessFile state = new RandomAccessFile("/proc/" + keeper + "/fd/4", "rw")) {
-      state.seek(VERSION_AT);
-      state.write(99);
-    }
+    old.setHeader(VERSION_AT, 99);
     MountPod next = startMountPod();
     next.awaitLog("its state has version 99");
     assertThat(next.ready()).doesNotExist();

@@ -183,9 +183,17 @@ public final class OpenFiles {
 
   /**
    * Flushes all files at once. This includes those that wrote into another one's buffer, for which
-   * a successor would otherwise report a loss.
+   * a successor would otherwise report a loss. Keeps trying while the cluster is down.
    */
-  public void flushForSuccessor() {
+  public void flushForSuccessor() throws InterruptedException {
+    flushConcurrently();
+    while (hasUnflushed()) {
+      Thread.sleep(VISIBLE_AFTER);
+      flushConcurrently();
+    }
+  }
+
+  private void flushConcurrently() {
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (OpenFile file : byHandle.values()) {
         if (file.needsFlush()) {

@@ -46,8 +46,8 @@ record Connection(int device, int state) {
     return Files.isSameFile(statePath(), other.statePath());
   }
 
-  Optional<String> whyNotResumable() throws IOException {
-    return Kept.whyNotResumable(statePath());
+  Optional<String> whyNotResumable(boolean exited) throws IOException {
+    return Kept.whyNotResumable(statePath(), exited);
   }
 
   void close() {

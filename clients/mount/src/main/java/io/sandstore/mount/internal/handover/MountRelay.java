@@ -110,7 +110,7 @@ public final class MountRelay {
   private Optional<String> obstacle(boolean locked) throws IOException {
     Optional<Connection> connection = holder.connection();
     if (connection.isPresent()) {
-      return locked ? Optional.empty() : connection.get().whyNotResumable();
+      return locked ? Optional.empty() : connection.get().whyNotResumable(false);
     }
     return locked && isDead()
         ? Optional.empty()
@@ -154,7 +154,7 @@ public final class MountRelay {
   private Connection inheritOrCreate() throws IOException {
     Optional<Connection> inherited = holder.connection();
     if (inherited.isPresent() && holder.isInUse()) {
-      Optional<String> reason = inherited.get().whyNotResumable();
+      Optional<String> reason = inherited.get().whyNotResumable(true);
       if (reason.isEmpty()) {
         LOG.info("taking over the mount on {}", point.directory());
         return inherited.get();

@@ -264,7 +264,7 @@ public final class MountCommand implements Callable<Integer> {
       disk.cache().ifPresent(client::useDiskCache);
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<FuseMount> mounted = new CompletableFuture<>();
-      Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted, disk), "end"));
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted, keeps, disk), "end"));
       FuseMount mount;
       try {
         mount =
@@ -281,11 +281,11 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   /** Told to stop: whoever serves has a little time to write what it has. */
-  private void end(Future<FuseMount> mounted, CacheOptions.Opened disk) {
+  private void end(Future<FuseMount> mounted, Optional<Kept> keeps, CacheOptions.Opened disk) {
     try (disk) {
       FuseMount mount = mounted.get(ENDS_WITHIN.toSeconds(), TimeUnit.SECONDS);
       if (handover.isPresent()) {
-        mount.suspend(); // The relay unmounts, if no successor comes.
+        mount.suspend(keeps.orElseThrow()); // The relay unmounts, if no successor comes.
       } else {
         mount.close();
         mount.awaitEnd(ENDS_WITHIN);
