@@ -34,7 +34,7 @@ mkdir -p /mnt/source/flat /mnt/source/tree/{1..50}
 touch /mnt/source/flat/{1..1000} /mnt/source/tree/{1..50}/{1..20}
 head -c "${mebibytes}M" /dev/urandom >/mnt/source/large
 cp /mnt/source/large /run/large
-for round in $(seq 0 "$rounds"); do bin/sandstore put -q /mnt/source "/$round"; done
+for round in $(seq 0 "$rounds"); do bin/sandstore put -q --timeout 300 /mnt/source "/$round"; done
 delay_link
 
 for round in $(seq 0 "$rounds"); do
