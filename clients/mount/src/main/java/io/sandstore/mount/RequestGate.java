@@ -98,7 +98,7 @@ final class RequestGate {
       return Optional.empty();
     }
     List<byte[]> unanswered = new ArrayList<>();
-    for (long unique : lockWaits.keySet()) {
+    for (long unique : List.copyOf(lockWaits.keySet())) {
       List<FuseRequest> wait = lockWaits.remove(unique);
       if (wait != null) {
         wait.forEach(request -> unanswered.add(request.bytes()));
