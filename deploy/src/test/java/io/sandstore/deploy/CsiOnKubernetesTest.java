@@ -302,8 +302,9 @@ class CsiOnKubernetesTest {
     here.make("k8s-build", "DOCKER_BUILD_FLAGS=--label round=2").succeeds();
     String image = Files.readString(here.checkout().resolve("target/k8s/raft.image")).strip();
     for (String program : List.of("helm", "helm3")) {
-      String upgrade = "upgrade store %s --reuse-values --set=image=%s";
-      for (String step : List.of(upgrade.formatted(ChartTest.CHART, image), "rollback store")) {
+      String upgrade =
+          "upgrade store %s --reuse-values --set=image=%s".formatted(ChartTest.CHART, image);
+      for (String step : List.of(upgrade, "rollback store")) {
         String before = mountPods();
         helm(program, List.of((step + " --wait --timeout=7m").split(" "))).succeeds();
         awaitAppends();
