@@ -44,11 +44,11 @@ measure_volume() { # name command...
 # that neither side has a hop more.
 primary_behind_published_port() {
   local primary
-  for _ in 1 2 3 4 5 6; do
+  for _ in {1..12}; do
     primary=$(bin/sandstore status --target "127.0.0.1:$COMPOSE_PORT" | awk '$3 == "PRIMARY" { print $1 }') || [ $? = 3 ] || continue
     [ "$primary" = sandstore-0 ] && return
-    # With the third node stopped, the primary can hand over only to sandstore-0.
-    [ -z "$primary" ] || { compose stop "sandstore-$((3 - ${primary##*-}))" && compose restart "$primary"; } >/dev/null 2>&1
+    # A kill leads to an election with a random winner. A graceful stop can hand over to the same node every time.
+    [ -z "$primary" ] || { compose kill "$primary" >/dev/null 2>&1 && sleep 2; }
     compose up --detach --wait >/dev/null 2>&1
   done
   die "sandstore-0 did not become the primary, so Compose would have an extra hop" "run 'make compose-down', and try again"
