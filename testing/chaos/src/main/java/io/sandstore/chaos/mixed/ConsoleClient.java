@@ -5,8 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
-import io.sandstore.cli.internal.console.ConsoleServer;
-import io.sandstore.cli.internal.console.GatewayKeys;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -15,12 +13,14 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
-/** A web console in the test's own process, with the HTTP requests that its page would send. */
+/** A process of {@code sandstore ui}, with the HTTP requests that its page would send. */
 final class ConsoleClient implements Client.Names {
 
   private static final ObjectMapper JSON = new ObjectMapper();
+  private static final Pattern LINK = Pattern.compile("Console at (.+)/#token=(.+)");
   private static final HttpClient HTTP =
       HttpClient.newBuilder()
           .version(HttpClient.Version.HTTP_1_1)
@@ -28,13 +28,21 @@ final class ConsoleClient implements Client.Names {
           .build();
 
   private final Actor actor;
-  private final ConsoleServer server;
+  private final String origin;
+  private final String token;
 
+  /** Starts the console, and waits for the link that it prints. */
   ConsoleClient(Actor actor, Deployment deployment) throws IOException {
     this.actor = actor;
-    var options = new ConsoleServer.Options("mixed", "/", GatewayKeys.of(Optional.empty()), 0);
-    server = ConsoleServer.start(deployment.library(actor), options);
-    deployment.closeAtEnd(server::close);
+    ProcessBuilder command =
+        deployment.command(actor, "ui", "--no-open", Deployment.TIMEOUT_OPTION);
+    Process process = deployment.start(command.redirectError(deployment.log("console")));
+    Matcher link = LINK.matcher(String.valueOf(process.inputReader(UTF_8).readLine()));
+    if (!link.matches()) {
+      throw new IOException("the console printed no link; see console.log");
+    }
+    origin = link.group(1);
+    token = link.group(2);
   }
 
   @Override
@@ -49,8 +57,8 @@ final class ConsoleClient implements Client.Names {
 
   private byte[] send(String method, String target, ByteString body) throws Exception {
     HttpRequest request =
-        HttpRequest.newBuilder(URI.create(server.origin() + target))
-            .header("Authorization", "Bearer " + server.token())
+        HttpRequest.newBuilder(URI.create(origin + target))
+            .header("Authorization", "Bearer " + token)
             .method(method, HttpRequest.BodyPublishers.ofByteArray(body.toByteArray()))
             .build();
     HttpResponse<byte[]> response = HTTP.send(request, HttpResponse.BodyHandlers.ofByteArray());
