@@ -90,7 +90,7 @@ class ArchitectureTest {
   private static final Pattern OF_RAFT =
       Pattern.compile(
           "(^|/)target/|/raft\\.proto$|/io/sandstore/raft/|/Planted\\w+Test\\.java$"
-              + "|/EtcdContender\\.java$|/ArchitectureTest\\.java$");
+              + "|/EtcdContender\\.java$|/kubernetes/control-plane\\.sh$|/ArchitectureTest\\.java$");
 
   private static JavaClasses all;
 

@@ -119,6 +119,8 @@ final class JsonFields {
     String scratch = cluster.file("").toString();
     add("status", cluster.run("status", "--json"));
     add("node settings", cluster.run("node", "settings", "--json"));
+    cluster.runWithContexts("context", "add", "lab", "--target", "127.0.0.1");
+    add("context list", cluster.runWithContexts("context", "list", "--json"));
     add("smoke", cluster.run("smoke", "--json"));
     add("machine", SampleCluster.runLocally("machine", "--json", "--dir", scratch));
     add("certs show", SampleCluster.runLocally("certs", "show", "--json", certificates));

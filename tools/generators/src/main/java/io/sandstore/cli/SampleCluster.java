@@ -172,6 +172,11 @@ public final class SampleCluster implements AutoCloseable {
     return runToEnd(builder(origin, words));
   }
 
+  /** Runs a command in its own JVM, with a context file in this cluster's directory. */
+  Result runWithContexts(String... words) throws IOException {
+    return runToEnd(builder(Map.of("SANDSTORECONFIG", file("contexts").toString()), words));
+  }
+
   /** Runs a command in its own JVM, with the given standard input. */
   Result runWithInput(String input, String... words) throws IOException {
     Path file = Files.writeString(file("in"), input);
