@@ -30,15 +30,8 @@ public final class FuseMount implements Closeable {
    * @param allowOther others than the user who mounts may use it
    * @param readOnly nothing may be changed
    * @param cache files that are open for writing use the page cache too
-   * @param hidePrivileges the kernel sees no setuid and setgid bits, capabilities or device numbers
    */
-  public record Options(
-      String source, boolean allowOther, boolean readOnly, boolean cache, boolean hidePrivileges) {
-
-    public Options(String source, boolean allowOther, boolean readOnly, boolean cache) {
-      this(source, allowOther, readOnly, cache, false);
-    }
-  }
+  public record Options(String source, boolean allowOther, boolean readOnly, boolean cache) {}
 
   private static final Logger LOG = LoggerFactory.getLogger(FuseMount.class);
 
@@ -148,6 +141,21 @@ public final class FuseMount implements Closeable {
   public static FuseMount mount(
       SandstoreClient client, MountPoint point, Options options, boolean writeBack)
       throws IOException {
+    return mount(client, point, options, writeBack, false);
+  }
+
+  /**
+   * As above.
+   *
+   * @param hidePrivileges the kernel sees no setuid and setgid bits, capabilities or device numbers
+   */
+  public static FuseMount mount(
+      SandstoreClient client,
+      MountPoint point,
+      Options options,
+      boolean writeBack,
+      boolean hidePrivileges)
+      throws IOException {
     FuseKernel kernel = FuseKernel.linux();
     check(client, point);
     int fd = kernel.open(DEVICE, FuseKernel.O_RDWR | FuseKernel.O_CLOEXEC);
@@ -166,6 +174,7 @@ public final class FuseMount implements Closeable {
                 kernel,
                 fd,
                 options,
+                hidePrivileges,
                 new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
                 writeBack ? ByteBuffer.allocateDirect(WriteBack.memoryBytes()) : null));
     FuseSession session = new FuseSession(kernel, fd, initFlags(writeBack), operations);
@@ -193,6 +202,22 @@ public final class FuseMount implements Closeable {
   public static FuseMount mount(
       SandstoreClient client, MountPoint point, Options options, boolean writeBack, Kept kept)
       throws IOException {
+    return mount(client, point, options, writeBack, false, kept);
+  }
+
+  /**
+   * As above.
+   *
+   * @param hidePrivileges the kernel sees no setuid and setgid bits, capabilities or device numbers
+   */
+  public static FuseMount mount(
+      SandstoreClient client,
+      MountPoint point,
+      Options options,
+      boolean writeBack,
+      boolean hidePrivileges,
+      Kept kept)
+      throws IOException {
     FuseKernel kernel = FuseKernel.linux();
     boolean goesOn = kept.isMounted();
     if (!goesOn) {
@@ -206,7 +231,12 @@ public final class FuseMount implements Closeable {
             kept.generation(),
             kept::setGeneration,
             factory(
-                kernel, Kept.DEVICE, options, kept.places(), writeBack ? kept.writeBack() : null));
+                kernel,
+                Kept.DEVICE,
+                options,
+                hidePrivileges,
+                kept.places(),
+                writeBack ? kept.writeBack() : null));
     FuseSession session = new FuseSession(kernel, Kept.DEVICE, initFlags(writeBack), operations);
     Optional<List<byte[]>> unanswered = kept.unanswered();
     if (unanswered.isPresent()) {
@@ -230,10 +260,11 @@ public final class FuseMount implements Closeable {
       FuseKernel kernel,
       int fd,
       Options options,
+      boolean hidePrivileges,
       ShownPlaces places,
       @Nullable ByteBuffer writeBackMemory) {
     KernelNotifier notifier = new DeviceNotifier(kernel, fd);
-    Privileges privileges = options.hidePrivileges ? Privileges.HIDDEN : Privileges.SHOWN;
+    Privileges privileges = hidePrivileges ? Privileges.HIDDEN : Privileges.SHOWN;
     return (client, ids) ->
         new Operations(client, options.cache, privileges, writeBackMemory, ids, notifier, places);
   }

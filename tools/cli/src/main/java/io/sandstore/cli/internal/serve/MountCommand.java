@@ -255,8 +255,7 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   private void serve(MountPoint point) throws IOException, InterruptedException {
-    FuseMount.Options options =
-        new FuseMount.Options(seeds.text(), allowOther, readOnly, cache, hidePrivileges);
+    FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
     try (CacheOptions.Opened disk = diskCache.open(host);
@@ -269,8 +268,8 @@ public final class MountCommand implements Callable<Integer> {
       try {
         mount =
             keeps.isPresent()
-                ? FuseMount.mount(client, point, options, writeBack, keeps.get())
-                : FuseMount.mount(client, point, options, writeBack);
+                ? FuseMount.mount(client, point, options, writeBack, hidePrivileges, keeps.get())
+                : FuseMount.mount(client, point, options, writeBack, hidePrivileges);
         mounted.complete(mount);
       } finally {
         mounted.cancel(false);
