@@ -18,6 +18,7 @@ public final class MountGenerations {
             FuseKernel.class,
             int.class,
             FuseMount.Options.class,
+            boolean.class,
             ShownPlaces.class,
             ByteBuffer.class);
     method.setAccessible(true);
@@ -29,6 +30,7 @@ public final class MountGenerations {
                 null,
                 -1,
                 options,
+                false,
                 new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
                 writeBackMemory);
     for (int i = 0; i < clients.length; i++) {
