@@ -18,10 +18,13 @@ csv=$out/parity.csv
 network=''
 
 # Runs in the network namespace $network, if that is set.
-measure() { # csv phases (--cluster label address certificates)...
+runner() { # class argument...
   ${network:+nsenter "--net=$network"} bin/tool-java -Dsandstore.log=WARN -cp 'tools/experiment/target/classes:tools/cli/target/lib/*' \
-    io.sandstore.experiment.internal.runner.PairedBench --csv "$1" --phases "$2" "${@:3}" \
-    --pairs "$PAIRS" --concurrency "$CONCURRENCY" --duration "$DURATION" --warm-up "$WARM_UP"
+    "io.sandstore.experiment.internal.runner.$1" "${@:2}" --concurrency "$CONCURRENCY"
+}
+
+measure() { # csv phases (--cluster label address certificates)...
+  runner PairedBench --csv "$1" --phases "$2" "${@:3}" --pairs "$PAIRS" --duration "$DURATION" --warm-up "$WARM_UP"
 }
 
 # Prints the id of a process in the pod's container. Fails unless the pod runs on this computer and the caller is root.
@@ -30,6 +33,18 @@ pod_process() { # container id
   [ "$(id -u)" = 0 ] && command -v nsenter >/dev/null && [ -n "$1" ] || return 1
   # grep fails when a process exits during the scan.
   { grep -ls "${1#*://}" /proc/[0-9]*/cgroup || true; } | awk -F/ 'NR == 1 { print $3 } END { exit NR == 0 }'
+}
+
+# Compares plain TCP between two pods with TCP between two of Compose's containers, and with a Unix socket.
+probe_sockets() {
+  local pods client server address containers
+  ask pods get pods sandstore-0 sandstore-1 -o 'jsonpath={.items[*].status.containerStatuses[0].containerID} {.items[1].status.podIP}'
+  read -r client server address <<<"$pods"
+  client=$(pod_process "$client") && server=$(pod_process "$server") || return 0
+  read -r -a containers < <(docker inspect --format '{{.State.Pid}} {{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' \
+    "$(compose ps --quiet sandstore-0)" "$(compose ps --quiet sandstore-1)" | paste -s -)
+  runner SocketProbe --turns "$PAIRS" --link 'TCP between pods' "$client" "$server" "$address" \
+    --link 'TCP between containers' "${containers[0]}" "${containers[@]:2}" >>"$out/probe.txt"
 }
 
 # What a container's own volume does, from within.
@@ -106,6 +121,7 @@ for ((round = 1; round <= ROUNDS; round++)); do
   # The pods share no volume, so their nodes use TLS between them.
   step "round $round of $ROUNDS: Kubernetes and Compose, both with TLS between the nodes"
   SANDSTORE_SOCKET_DIR=off start_compose
+  probe_sockets
   compare_with_compose "$csv"
   step "round $round of $ROUNDS: Kubernetes and Compose with its default, Unix sockets between the nodes"
   start_compose
@@ -121,6 +137,8 @@ if [ "$LAYERS" != none ]; then
   step "overhead of the pod network (CNI)"
   bin/sandstore ratios "$out/cni.csv" --of pod-address --over inside 2>/dev/null | tee "$out/cni.txt" || say "not measured: it needs root and pods that run on this computer"
 fi
+step "plain sockets between two nodes, without Sand Store"
+cat "$out/probe.txt" 2>/dev/null || say "not measured: it needs root and pods that run on this computer"
 step "volume performance"
 sort "$out/volumes.txt"
 step "Kubernetes against Compose with Unix sockets"

@@ -11,3 +11,4 @@ PAIRS=1 DURATION=2 WARM_UP=2 GOAL=0 PHASES=PING,WRITE,READ,CREATE LAYERS=PING ma
 for layer in nodeport cni; do
   grep -qi ping "target/parity/$layer.txt" || { echo "make parity did not measure the layer '$layer'" >&2; exit 1; }
 done
+grep -q 'Unix socket' target/parity/probe.txt || { echo "make parity did not probe the sockets" >&2; exit 1; }
