@@ -9,4 +9,15 @@
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-replication</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-profiles</artifactId><version>${project.version}</version><scope>test</scope></dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <!-- All remaining modules wait for this one, so its tests can use both cores. -->
+        <configuration><forkCount>2</forkCount></configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>
