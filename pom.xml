@@ -293,7 +293,6 @@
           <java>
             <includes><include>src/*/java/**/*.java</include></includes>
             <googleJavaFormat><version>1.34.1</version></googleJavaFormat>
-            <removeUnusedImports/>
           </java>
         </configuration>
         <executions>
