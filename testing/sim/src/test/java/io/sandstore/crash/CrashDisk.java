@@ -53,14 +53,14 @@ public final class CrashDisk implements Disk {
     /** Its newest name: a rename leaves one of two, or none, but never both. */
     String name = "";
 
-    void apply(Change change) {
-      current = applied(current, change);
-      unforced.add(change);
+    void apply(List<Change> changes) {
+      current = applied(current, changes);
+      unforced.addAll(changes);
     }
 
     void settle() {
       if (forgot) {
-        unforced.forEach(change -> durable = applied(durable, change));
+        durable = applied(durable, unforced);
       } else {
         durable = current;
       }
@@ -87,14 +87,27 @@ public final class CrashDisk implements Disk {
           });
     }
 
-    private static byte[] applied(byte[] before, Change change) {
-      if (change.cutTo >= 0) {
-        return Arrays.copyOf(before, Math.min(before.length, change.cutTo));
+    /** Applies changes in order, to a copy: disks share their arrays. */
+    private static byte[] applied(byte[] before, List<Change> changes) {
+      if (changes.isEmpty()) {
+        return before;
       }
-      int size = Math.max(before.length, change.position + change.bytes.length);
-      byte[] after = Arrays.copyOf(before, size);
-      System.arraycopy(change.bytes, 0, after, change.position, change.bytes.length);
-      return after;
+      int capacity = before.length;
+      for (Change change : changes) {
+        capacity = Math.max(capacity, change.position + change.bytes.length);
+      }
+      byte[] after = Arrays.copyOf(before, capacity);
+      int size = before.length;
+      for (Change change : changes) {
+        if (change.cutTo < 0) {
+          System.arraycopy(change.bytes, 0, after, change.position, change.bytes.length);
+          size = Math.max(size, change.position + change.bytes.length);
+        } else if (change.cutTo < size) {
+          Arrays.fill(after, change.cutTo, size, (byte) 0);
+          size = change.cutTo;
+        }
+      }
+      return size == capacity ? after : Arrays.copyOf(after, size);
     }
   }
 
@@ -205,11 +218,13 @@ public final class CrashDisk implements Disk {
     int at = 0;
     Map<Content, byte[]> left = new HashMap<>();
     for (Content content : contents) {
-      byte[] bytes = content.durable;
+      List<Change> kept = new ArrayList<>();
       for (Change change : content.unforced) {
-        bytes = chosen[at++] == 1 ? Content.applied(bytes, change) : bytes;
+        if (chosen[at++] == 1) {
+          kept.add(change);
+        }
       }
-      left.put(content, bytes);
+      left.put(content, Content.applied(content.durable, kept));
     }
     TreeMap<String, Content> named = new TreeMap<>(durableNames);
     for (Map.Entry<String, List<@Nullable Content>> entry : unforcedNames.entrySet()) {
@@ -396,32 +411,34 @@ public final class CrashDisk implements Disk {
       step();
       int at = (int) position;
       int zerosFrom = -1;
+      List<Change> changes = new ArrayList<>();
       while (from.hasRemaining()) {
         byte[] sector = new byte[Math.min(from.remaining(), SECTOR - at % SECTOR)];
         from.get(sector);
         boolean zeros = Arrays.equals(sector, new byte[sector.length]);
         if (!zeros && zerosFrom >= 0) {
-          change(zerosFrom, new byte[at - zerosFrom]);
+          change(changes, zerosFrom, new byte[at - zerosFrom]);
         }
         zerosFrom = zeros ? (zerosFrom >= 0 ? zerosFrom : at) : -1;
         if (!zeros) {
-          change(at, sector);
+          change(changes, at, sector);
         }
         at += sector.length;
       }
       if (zerosFrom >= 0) {
-        change(zerosFrom, new byte[at - zerosFrom]);
+        change(changes, zerosFrom, new byte[at - zerosFrom]);
       }
+      content.apply(changes);
     }
 
     /** What changes nothing needs no decision, where what is read is also durable. */
-    private void change(int position, byte[] bytes) {
+    private void change(List<Change> changes, int position, byte[] bytes) {
       byte[] before = content.current;
       int end = position + bytes.length;
       boolean same =
           end <= before.length && Arrays.equals(before, position, end, bytes, 0, bytes.length);
       if (!same || content.forgot) {
-        content.apply(new Change(position, bytes, -1));
+        changes.add(new Change(position, bytes, -1));
       }
     }
 
@@ -439,7 +456,7 @@ public final class CrashDisk implements Disk {
     @Override
     public void truncate(long size) {
       step();
-      content.apply(new Change(0, new byte[0], (int) size));
+      content.apply(List.of(new Change(0, new byte[0], (int) size)));
     }
 
     @Override
