@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -133,6 +134,7 @@ class ChainPausesTest {
 
   @ParameterizedTest
   @MethodSource("seeds")
+  @Tag("seeds")
   void overlappingPausesUnderAWriterLoseNothing(int nodes, int seed) throws Exception {
     run(
         nodes,

@@ -66,9 +66,12 @@ class SimulationTest {
     }
   }
 
-  /** Returns the seed count for a profile other than raft: a fraction of raft's, but 50 or more. */
+  /**
+   * Returns the seed count for a profile other than raft: {@code sim.otherSeeds}, or else a
+   * fraction of raft's, but 50 or more.
+   */
   private static int share(int divisor) {
-    return Math.max(Math.min(SEEDS, 50), SEEDS / divisor);
+    return Integer.getInteger("sim.otherSeeds", Math.max(Math.min(SEEDS, 50), SEEDS / divisor));
   }
 
   private List<Run> all(String profile, int seeds) throws Exception {
