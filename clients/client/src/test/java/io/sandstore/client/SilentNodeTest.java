@@ -11,6 +11,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** One node of three takes connections and requests and says nothing more. */
@@ -112,6 +113,8 @@ class SilentNodeTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aNodeThatIsBackIsAskedAgain() throws Exception {
     write();
     silence();

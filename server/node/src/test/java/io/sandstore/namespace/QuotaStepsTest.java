@@ -30,6 +30,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -63,6 +64,8 @@ class QuotaStepsTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void treeAboveTheLimitOfOneCommandIsCountedInBoundedSteps() {
     trees.ok(mkdir("/q"));
     for (int i = 0; i < 101; i++) {

@@ -43,6 +43,8 @@ class OriginQueueTest {
   private final CompletableFuture<Boolean> resumed = new CompletableFuture<>();
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void fullQueueRejectsOnlyNewKeysAndDrainsWhenTheOriginResumes(@TempDir Path directory)
       throws Exception {
     HttpServer server =

@@ -34,6 +34,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -405,6 +406,8 @@ class DiskCacheTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void stalledWritesFillTheQueueAndAreThenDropped() throws Exception {
     run(
         () -> {

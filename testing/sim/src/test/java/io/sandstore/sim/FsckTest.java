@@ -249,6 +249,8 @@ class FsckTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"raft", "chain"})
+  @Tag("long")
+  @Tag("scenarios")
   void busyClusterHasNoFindings(String profile) throws Exception {
     run(
         Map.of("SANDSTORE_PROFILE", profile),

@@ -54,6 +54,8 @@ class OpenFilesTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void oneFileMoreThanTheBoundIsRefusedWithAClearErrorAndARoomIsGivenBack() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of());
     cluster.run(

@@ -11,6 +11,7 @@ import io.sandstore.sim.BlockCluster.Node;
 import io.sandstore.wire.Errno;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -27,6 +28,8 @@ class RebalanceTest {
 
   /** 512 blocks are 2 GiB at the default block size. Changes come ten seconds apart. */
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void threeFiveNineAndBackIsBalancedAndMovesLittle() {
     BlockCluster cluster = cluster(3, 512);
     int from = 3;

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -199,6 +200,8 @@ class SilentNodeTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void oneWhoComesWhileANodeIsSilentDoesNotWaitForItWhicheverItAsksFirst() throws Exception {
     network.maxDelayNanos = 1_000_000;
     NAMES.forEach(this::start);

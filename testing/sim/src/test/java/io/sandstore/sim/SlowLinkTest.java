@@ -73,6 +73,8 @@ class SlowLinkTest {
 
   @ParameterizedTest
   @ValueSource(longs = {5_000_000, 1_000_000, 500_000})
+  @Tag("long")
+  @Tag("scenarios")
   void aClientWritesAtAboutTheRateOfItsLink(long rate) {
     cluster.network.throttle("client", rate);
 

@@ -37,6 +37,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -423,6 +424,8 @@ class WorkspaceTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void treeAboveTheLimitOfOneCommandIsPromotedAndRestored() throws Exception {
     run(
         Map.of("SANDSTORE_PROFILE", "chain"),

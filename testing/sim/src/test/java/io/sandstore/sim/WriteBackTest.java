@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -336,6 +337,8 @@ class WriteBackTest extends WriteBackFixture {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void usersWhoTakeTurnsQueueFewBatches() throws Exception {
     run(
         () -> {
@@ -366,6 +369,8 @@ class WriteBackTest extends WriteBackFixture {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void randomCallsHaveTheSameResultsAsWithoutWriteBack() throws Exception {
     run(
         () -> {

@@ -192,7 +192,8 @@ class CsiControllerTest {
   }
 
   @Test
-  @Tag("slow")
+  @Tag("long")
+  @Tag("integration")
   void volumeOfMoreThan100000FilesIsSnapshottedRestoredAndDeleted() throws Exception {
     plugin.create(volume("many", 1000));
     client.mkdir(VOLUMES + "many/0", 0755);

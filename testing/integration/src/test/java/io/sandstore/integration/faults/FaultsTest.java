@@ -102,6 +102,8 @@ class FaultsTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void aWipedFollowerRejoinsAndIsRefilled() throws Exception {
     String primary = cluster.awaitAll();
     String follower = otherThan(primary);

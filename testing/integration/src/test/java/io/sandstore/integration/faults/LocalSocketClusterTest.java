@@ -37,6 +37,8 @@ class LocalSocketClusterTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void killedPrimaryLosesNothingAndReplacesItsStaleSocket() throws Exception {
     Path tooLongForASocket = directory.resolve("d".repeat(110));
     TestCluster.certify(tooLongForASocket);

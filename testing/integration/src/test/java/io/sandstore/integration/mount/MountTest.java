@@ -429,6 +429,8 @@ class MountTest {
   // --- Faults ---
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void writersWaitWhileTheNodesAreKilledInTurnAndLoseNothing() throws Exception {
     byte[] data = new byte[MIB];
     Path path = here.resolve("file");

@@ -366,6 +366,8 @@ class S3Test {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void ofManyWritersOnConditionNoneIsLost() throws Exception {
     s3.createBucket(b -> b.bucket("races"));
     AtomicInteger first = new AtomicInteger();
