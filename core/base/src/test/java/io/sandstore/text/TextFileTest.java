@@ -88,4 +88,12 @@ class TextFileTest {
     assertThatThrownBy(() -> values("#".repeat(201).getBytes(UTF_8)))
         .hasMessageContaining("limit of 200 bytes");
   }
+
+  @Test
+  void firstLineDoesNotStartWithTheByteOrderMark() {
+    for (String charset : List.of("UTF-8", "UTF-16LE", "UTF-16BE", "UTF-32LE", "UTF-32BE")) {
+      byte[] token = ((char) 0xfeff + "token\r\n").getBytes(Charset.forName(charset));
+      assertThat(TextFile.decode("f", token, 200)).as(charset).containsExactly("token");
+    }
+  }
 }
