@@ -88,7 +88,8 @@ public final class TextFile {
       throw new IllegalArgumentException(
           "%s: the file exceeds the limit of %d bytes".formatted(origin, maxBytes));
     }
-    return new String(bytes, charset(bytes)).lines().toList();
+    String text = new String(bytes, charset(bytes));
+    return text.substring(text.startsWith(BYTE_ORDER_MARK) ? 1 : 0).lines().toList();
   }
 
   private static Charset charset(byte[] bytes) {
