@@ -3,6 +3,7 @@ package io.sandstore.s3.internal.protocol;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,6 +45,19 @@ class XmlTest {
       assertThatThrownBy(() -> parse(bomb))
           .isInstanceOfSatisfying(
               S3Exception.class, e -> assertThat(e.error()).isEqualTo(S3Error.MALFORMED_XML));
+    }
+  }
+
+  @Test
+  void documentAsWindowsEditorsSaveItIsRead() throws Exception {
+    for (String charset : List.of("UTF-8", "UTF-16LE", "UTF-16BE")) {
+      String text =
+          (char) 0xfeff
+              + "<?xml version='1.0' encoding='%s'?>\r\n".formatted(charset.replaceAll(".E$", ""))
+              + "<Delete>\r\n<Object><Key>é</Key></Object>\r\n</Delete>";
+      List<String> keys = new ArrayList<>();
+      Xml.parse(text.getBytes(Charset.forName(charset)), "Delete", o -> keys.add(o.child("Key")));
+      assertThat(keys).as(charset).containsExactly("é");
     }
   }
 }
