@@ -2,6 +2,7 @@ package io.sandstore.s3.internal.protocol;
 
 import java.io.ByteArrayInputStream;
 import java.io.InputStreamReader;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -122,6 +123,11 @@ public final class Xml {
 
   /** Of bytes that are no UTF-8 the parser would print a line each time, past the log. */
   private static InputStreamReader characters(byte[] document) {
+    int first = document.length < 2 ? 0 : ByteBuffer.wrap(document).getChar();
+    if (first == 0xfeff || first == 0xfffe) { // The decoder consumes the byte order mark.
+      return new InputStreamReader(
+          new ByteArrayInputStream(document), StandardCharsets.UTF_16.newDecoder());
+    }
     int mark = Arrays.mismatch(document, ORDER_MARK) == ORDER_MARK.length ? ORDER_MARK.length : 0;
     return new InputStreamReader(
         new ByteArrayInputStream(document, mark, document.length - mark),
