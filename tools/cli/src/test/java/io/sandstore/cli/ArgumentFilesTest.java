@@ -3,11 +3,14 @@ package io.sandstore.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ArgumentFilesTest {
 
@@ -43,5 +46,13 @@ class ArgumentFilesTest {
     assertThat(removed("rm", "@" + directory)).containsExactly("@" + directory);
     String afterOptions = argument("-r /precious");
     assertThat(removed("rm", "--", afterOptions)).containsExactly(afterOptions);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
+  void optionAfterAByteOrderMarkIsAnOption(String charset) throws IOException {
+    Path file = directory.resolve("options");
+    Files.writeString(file, (char) 0xfeff + "--help\r\n", Charset.forName(charset));
+    assertThat(Main.run(new String[] {"ratios", "@" + file})).isZero();
   }
 }
