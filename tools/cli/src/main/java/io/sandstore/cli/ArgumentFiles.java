@@ -2,13 +2,21 @@ package io.sandstore.cli;
 
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.TextFile;
 import io.sandstore.text.internal.ShellSyntax;
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.StreamTokenizer;
+import java.io.StringReader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.stream.Stream;
 
 /**
@@ -34,6 +42,49 @@ final class ArgumentFiles {
       }
     }
     return used;
+  }
+
+  /** Expands the files that start with a byte order mark, which picocli would misread. */
+  static String[] expandMarked(String[] args) {
+    if (Arrays.stream(args).noneMatch(ArgumentFiles::isMarked) || !areUsed(args)) {
+      return args;
+    }
+    return Arrays.stream(args)
+        .flatMap(argument -> isMarked(argument) ? words(argument).stream() : Stream.of(argument))
+        .toArray(String[]::new);
+  }
+
+  private static boolean isMarked(String argument) {
+    if (!refersToLocalFile(argument) || !new File(argument.substring(1)).isFile()) {
+      return false; // A pipe can be read only once.
+    }
+    try (InputStream in = Files.newInputStream(Path.of(argument.substring(1)))) {
+      return HexFormat.of().formatHex(in.readNBytes(4)).matches("(efbbbf|fffe|feff|0000feff).*");
+    } catch (IOException _) {
+      return false; // The argument parser reports an unreadable file.
+    }
+  }
+
+  /** Splits a file by picocli's rules. */
+  private static List<String> words(String argument) {
+    try {
+      byte[] bytes = Files.readAllBytes(Path.of(argument.substring(1)));
+      String text = String.join("\n", TextFile.decode(argument, bytes, bytes.length));
+      StreamTokenizer tokens = new StreamTokenizer(new StringReader(text));
+      tokens.resetSyntax();
+      tokens.wordChars(' ' + 1, 255);
+      tokens.whitespaceChars(0, ' ');
+      tokens.quoteChar('"');
+      tokens.quoteChar('\'');
+      tokens.commentChar('#');
+      List<String> words = new ArrayList<>();
+      while (tokens.nextToken() != StreamTokenizer.TT_EOF) {
+        words.add(tokens.sval);
+      }
+      return words;
+    } catch (IOException _) {
+      return List.of(argument); // The argument parser reports an unreadable file.
+    }
   }
 
   /** Only warns, because a list of names may well contain {@code Outer$Inner.class}. */

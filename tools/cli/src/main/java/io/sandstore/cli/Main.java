@@ -64,7 +64,8 @@ public final class Main {
   }
 
   /** Runs one command and returns its exit code. */
-  static int run(String[] args) {
+  static int run(String[] typed) {
+    String[] args = ArgumentFiles.expandMarked(typed);
     return asksForOverview(args)
         ? overview()
         : commandLine(args).setExecutionStrategy(Main::execute).execute(args);

@@ -55,4 +55,15 @@ class ArgumentFilesTest {
     Files.writeString(file, (char) 0xfeff + "--help\r\n", Charset.forName(charset));
     assertThat(Main.run(new String[] {"ratios", "@" + file})).isZero();
   }
+
+  @Test
+  void markedFileHasTheSameWordsAsAPlainOne() throws IOException {
+    String list = "/é # comment\r\n'/a b' \"/c#d\"\r\n/日本";
+    List<String> plain = removed("rm", argument(list));
+    String marked = argument((char) 0xfeff + list);
+    assertThat(removed(ArgumentFiles.expandMarked(new String[] {"rm", marked})))
+        .hasSize(4)
+        .isEqualTo(plain);
+    assertThat(ArgumentFiles.expandMarked(new String[] {"rm", "--", marked})).endsWith(marked);
+  }
 }
