@@ -3,6 +3,7 @@ package io.sandstore.cli.internal.bench;
 import io.sandstore.bench.BarChart;
 import io.sandstore.bench.BenchResult;
 import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.text.TextFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +26,9 @@ import picocli.CommandLine.Parameters;
             + "each pair of runs, divide the throughput of --of by that of --over: MB/s for data "
             + "operations, otherwise operations per second.")
 public final class RatiosCommand implements Callable<Integer> {
+
+  private static final int BYTES_MAX = 64 << 20;
+  private static final int COLUMNS = BenchResult.CSV_HEADER.split(",", -1).length;
 
   @Parameters(paramLabel = "FILE", description = "CSV file written by 'bench --csv'")
   Path csv = Path.of("");
@@ -104,7 +108,7 @@ public final class RatiosCommand implements Callable<Integer> {
   }
 
   private List<Line> read() throws IOException {
-    List<String> text = Files.readAllLines(csv);
+    List<String> text = TextFile.read(csv, BYTES_MAX);
     if (text.isEmpty() || !text.getFirst().equals(BenchResult.CSV_HEADER)) {
       throw new IllegalArgumentException(
           csv
@@ -113,7 +117,14 @@ public final class RatiosCommand implements Callable<Integer> {
     }
     List<Line> lines = new ArrayList<>();
     for (String line : text.subList(1, text.size())) {
+      if (line.isBlank()) {
+        continue;
+      }
       String[] field = line.split(",", -1);
+      if (field.length < COLUMNS) {
+        throw new IllegalArgumentException(
+            "%s has a row with %d columns; expected %d".formatted(csv, field.length, COLUMNS));
+      }
       lines.add(
           new Line(
               field[0] + " x" + field[1],
