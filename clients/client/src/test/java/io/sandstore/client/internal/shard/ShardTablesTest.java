@@ -173,4 +173,16 @@ class ShardTablesTest {
     assertThatThrownBy(tables.entries()::contents).hasMessageContaining("use smaller shards");
     assertThat(numbers(tables.samples())).hasSize(files.length + 3);
   }
+
+  @Test
+  void malformedEntriesWithValidChecksumsAreRejected() {
+    byte[] entry = tables(file("a.x", 0)).entries().bytes();
+    byte[] negativeOffset = entry.clone();
+    negativeOffset[8] = -1;
+    for (byte[] entries :
+        List.of(Arrays.copyOf(entry, 5), Arrays.copyOf(entry, entry.length - 1), negativeOffset)) {
+      byte[] stored = encode(new ShardTables(example().samples(), new Table(entries, false)));
+      assertThatThrownBy(() -> decode(stored)).hasMessageContaining("corrupt");
+    }
+  }
 }
