@@ -91,6 +91,21 @@ public final class EntryTable {
     data = Arrays.stream(named).map(at -> files[Arrays.binarySearch(all, at)]).toArray();
   }
 
+  /** Returns true if the bytes are whole entries with valid ranges. */
+  static boolean isWellFormed(byte[] entries) {
+    ByteBuffer table = ByteBuffer.wrap(entries).order(ByteOrder.LITTLE_ENDIAN);
+    int at = 0;
+    while (entries.length - at >= NAME) {
+      long offset = table.getLong(at + OFFSET);
+      long size = table.getLong(at + SIZE);
+      if (offset < 0 || size < 0 || size > Long.MAX_VALUE - offset) {
+        return false;
+      }
+      at += NAME + table.getChar(at + NAME_LENGTH) + table.getChar(at + LINK_LENGTH);
+    }
+    return at == entries.length;
+  }
+
   /** Returns an upper bound for the heap that an instance adds to that of its table. */
   static long heapBytes(Table entries) {
     return entries.bytes().length / NAME * 2L * Integer.BYTES;

@@ -56,8 +56,9 @@ public record ShardTables(Table samples, Table entries) {
   public static ShardTables decode(TarParser.Source file, long size) throws IOException {
     ByteBuffer header = header(file, size);
     Table samples = table(file, header, SAMPLES_HEAD, HEADER_BYTES);
-    return new ShardTables(
-        samples, table(file, header, ENTRIES_HEAD, HEADER_BYTES + samples.bytes().length));
+    Table entries = table(file, header, ENTRIES_HEAD, HEADER_BYTES + samples.bytes().length);
+    require(entries.isError() || EntryTable.isWellFormed(entries.bytes()));
+    return new ShardTables(samples, entries);
   }
 
   /** Reads only the samples, or nothing if they take more bytes. Fails as {@link #decode} does. */
