@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.wire.Attributes;
+import io.sandstore.wire.BackupEntry;
 import io.sandstore.wire.BackupPage;
+import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Extent;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -105,6 +108,19 @@ class PagesTest {
       BackupPage.Builder page = Pages.ofEntries(List.of(file(1))).toBuilder();
       defect.accept(page);
       assertThatThrownBy(() -> Pages.entries("pages/0", page.build()))
+          .isInstanceOf(DamagedBackupException.class);
+    }
+  }
+
+  @Test
+  void format1ExtentWithANegativeOffsetOrLengthIsRejected() {
+    for (Extent.Builder extent :
+        List.of(
+            Extent.newBuilder().setOffset(-1).setLength(1), Extent.newBuilder().setLength(-1))) {
+      DirectoryEntry.Builder file = DirectoryEntry.newBuilder().setName("a").addExtents(extent);
+      BackupTree tree =
+          BackupTree.newBuilder().addEntries(BackupEntry.newBuilder().setEntry(file)).build();
+      assertThatThrownBy(() -> new Manifest("trees/t", tree))
           .isInstanceOf(DamagedBackupException.class);
     }
   }
