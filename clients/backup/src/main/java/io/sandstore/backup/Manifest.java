@@ -93,7 +93,9 @@ final class Manifest {
       List<Entry.Piece> pieces = new ArrayList<>(stored.getEntry().getExtentsCount());
       for (Extent extent : stored.getEntry().getExtentsList()) {
         StoredRange range = blocks.get(extent.getBlock());
-        if (range != null && !fits(extent.getBlockOffset(), extent.getLength(), range.length())) {
+        int available = range == null ? Integer.MAX_VALUE : range.length();
+        if (!fits(extent.getOffset(), extent.getLength(), Long.MAX_VALUE)
+            || !fits(extent.getBlockOffset(), extent.getLength(), available)) {
           throw invalid(file);
         }
         pieces.add(
