@@ -28,8 +28,8 @@ class BlockFuzzTest {
     return Seeds.mutated(Seeds.fixture("blocks", "block-v1"));
   }
 
-  @FuzzTest
   @MethodSource("blocks")
+  @FuzzTest
   void block(byte[] data) throws IOException {
     Path file = directory.resolve("blocks/%02x/%016x".formatted(ID, ID));
     Files.createDirectories(file.getParent());

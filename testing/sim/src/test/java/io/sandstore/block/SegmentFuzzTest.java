@@ -26,8 +26,8 @@ class SegmentFuzzTest {
     return Seeds.mutated(Seeds.fixture("blocks", "segment-v1"));
   }
 
-  @FuzzTest
   @MethodSource("segments")
+  @FuzzTest
   void segment(byte[] data) throws IOException {
     Path file = directory.resolve("blocks/00000.segment");
     Files.createDirectories(file.getParent());

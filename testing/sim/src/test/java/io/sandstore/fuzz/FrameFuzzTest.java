@@ -42,8 +42,8 @@ class FrameFuzzTest {
     return Seeds.mutated(bytes.toByteArray());
   }
 
-  @FuzzTest
   @MethodSource("streams")
+  @FuzzTest
   void frames(byte[] data) throws Exception {
     try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       String address = "127.0.0.1:" + server.getLocalPort();

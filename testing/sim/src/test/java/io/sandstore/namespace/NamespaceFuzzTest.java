@@ -167,8 +167,8 @@ class NamespaceFuzzTest {
   }
 
   /** Behind those that make something to work on. */
-  @FuzzTest
   @MethodSource("everyCommand")
+  @FuzzTest
   void command(byte[] data) {
     Namespace namespace = namespace();
     namespace.apply(1, batch());
@@ -179,8 +179,8 @@ class NamespaceFuzzTest {
     }
   }
 
-  @FuzzTest
   @MethodSource("batches")
+  @FuzzTest
   void commands(byte[] data) {
     try {
       namespace().apply(1, Batch.parseFrom(data));
@@ -195,8 +195,8 @@ class NamespaceFuzzTest {
     return Seeds.ofEveryKind(Query.getDefaultInstance(), "op");
   }
 
-  @FuzzTest
   @MethodSource("queries")
+  @FuzzTest
   void query(byte[] data) {
     try {
       Namespace namespace = namespace();
@@ -217,8 +217,8 @@ class NamespaceFuzzTest {
     return Seeds.mutated(out.toByteArray());
   }
 
-  @FuzzTest
   @MethodSource("snapshots")
+  @FuzzTest
   void snapshot(byte[] data) {
     try {
       namespace().restore(new ByteArrayInputStream(data));

@@ -39,8 +39,8 @@ class RaftFuzzTest {
     return Seeds.mutated(message.build().toByteArray());
   }
 
-  @FuzzTest
   @MethodSource("messages")
+  @FuzzTest
   void message(byte[] data) {
     try {
       MessageCodec.decode(ByteString.copyFrom(data));
@@ -53,8 +53,8 @@ class RaftFuzzTest {
     return Seeds.mutated(Seeds.fixture("raft", "log-v1.seg"));
   }
 
-  @FuzzTest
   @MethodSource("logs")
+  @FuzzTest
   void log(byte[] data) throws IOException {
     Path segments = Files.createDirectories(directory.resolve("raft"));
     Files.write(segments.resolve("log-%016x.seg".formatted(1)), data);
@@ -69,8 +69,8 @@ class RaftFuzzTest {
     return Seeds.mutated(Seeds.fixture("raft", "snapshot-v2"));
   }
 
-  @FuzzTest
   @MethodSource("snapshots")
+  @FuzzTest
   void snapshot(byte[] data) throws IOException {
     Files.write(directory.resolve("snapshot"), data);
     SnapshotStore store = new SnapshotStore(new FileDisk(directory));

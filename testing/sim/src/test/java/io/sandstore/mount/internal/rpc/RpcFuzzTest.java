@@ -52,8 +52,8 @@ class RpcFuzzTest {
     return Seeds.mutated(stream);
   }
 
-  @FuzzTest
   @MethodSource("streams")
+  @FuzzTest
   void records(byte[] data) throws IOException {
     RecordReader records =
         new RecordReader(new ByteArrayInputStream(data), NfsService.RECORD_BYTES_MAX);
