@@ -1,8 +1,6 @@
 package io.sandstore.fuzz;
 
-import com.sun.management.ThreadMXBean;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -20,7 +18,6 @@ public final class Mutants {
   private static final long ALLOCATED_MAX = 16 << 20;
   private static final byte[] TELLING =
       "\0\1\177\200\377\r\n %&+,-/09:;<=>f\"".getBytes(StandardCharsets.ISO_8859_1);
-  private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
   /** What is tried. */
   public interface Decoder<T> {
@@ -49,7 +46,7 @@ public final class Mutants {
       do {
         input = mutate(input, random);
       } while (input.length > 0 && random.nextInt(3) > 0);
-      long before = THREADS.getCurrentThreadAllocatedBytes();
+      long before = Bounds.THREADS.getCurrentThreadAllocatedBytes();
       try {
         decoder.take(input);
       } catch (IOException e) {
@@ -57,7 +54,7 @@ public final class Mutants {
       } catch (RuntimeException | Error e) {
         throw new AssertionError(e + " for " + HexFormat.of().formatHex(input), e);
       }
-      if (THREADS.getCurrentThreadAllocatedBytes() - before > ALLOCATED_MAX) {
+      if (Bounds.THREADS.getCurrentThreadAllocatedBytes() - before > ALLOCATED_MAX) {
         throw new AssertionError("too much memory for " + HexFormat.of().formatHex(input));
       }
       if (count % SAY_EVERY == 0 || count == INPUTS) {

@@ -1,5 +1,8 @@
 package io.sandstore.fuzz;
 
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
@@ -25,6 +28,24 @@ public final class Seeds {
   /** The fixture of a format, as a module keeps it. */
   public static byte[] fixture(String module, String name) throws IOException {
     return Files.readAllBytes(Path.of("../../server", module, "src/test/resources/formats", name));
+  }
+
+  /** Returns seeds as they are. Fails if the parser rejects one, because it would cover little. */
+  public static Stream<Arguments> accepted(Bounds.Parser parser, byte[]... seeds) throws Exception {
+    for (byte[] seed : seeds) {
+      parser.parse(seed);
+    }
+    return Arrays.stream(seeds).map(seed -> Arguments.of((Object) seed));
+  }
+
+  public static Stream<Arguments> accepted(Bounds.Parser parser, String... seeds) throws Exception {
+    return accepted(parser, Stream.of(seeds).map(s -> s.getBytes(UTF_8)).toArray(byte[][]::new));
+  }
+
+  /** Returns a text in UTF-8, and as Windows editors save it, without a final newline. */
+  public static byte[][] asSaved(String text) {
+    String windows = (char) 0xfeff + text.stripTrailing().replace("\n", "\r\n");
+    return new byte[][] {text.getBytes(UTF_8), windows.getBytes(UTF_8), windows.getBytes(UTF_16LE)};
   }
 
   public static Stream<Arguments> mutated(byte[] whole) {
