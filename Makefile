@@ -130,8 +130,12 @@ sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (cou
 	@$(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'testing/sim/target/classes:tools/cli/target/lib/*:extensions/*' io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
 
 .PHONY: fuzz
-fuzz: | jdk tools ## fuzz the parsers that read unauthenticated input: INPUTS=1000000 per parser
-	$(MVN) verify -pl testing/sim -am -Dspotless.check.skip -Dtest='*MutantsTest' -Dsurefire.failIfNoSpecifiedTests=false -Dfuzz.inputs=$(or $(INPUTS),1000000)
+fuzz: | jdk tools ## fuzz the parsers with Jazzer: DURATION=10m each, FUZZERS=Form,Raft.log or list; INPUTS=1000000 runs the mutant tests instead
+ifdef INPUTS
+	$(MVN) verify -pl testing/sim -am -Dspotless.check.skip -Dtest='*MutantsTest' -Dsurefire.failIfNoSpecifiedTests=false -Dfuzz.inputs=$(INPUTS)
+else
+	@DURATION='$(DURATION)' testing/fuzz.sh '$(FUZZERS)'
+endif
 
 models: ## model-check the protocol models and their mutations; needs spin and gcc
 	@bin/check-models

@@ -1,0 +1,6 @@
+#!/usr/bin/env bash
+# Fuzzes backups, tar shards, shard indexes and context files (DURATION=10m each).
+# Needs:
+. testing/suites/lib.sh
+
+testing/fuzz.sh Backup,Shard,Contexts

@@ -1,0 +1,6 @@
+#!/usr/bin/env bash
+# Fuzzes S3 forms, bucket policies, lifecycle rules and batch requests (DURATION=10m each).
+# Needs:
+. testing/suites/lib.sh
+
+testing/fuzz.sh Form,Policy,Lifecycle,Batch
