@@ -43,16 +43,29 @@ public final class CsiPlugin implements AutoCloseable {
                   .setMode(VolumeCapability.Mode.MULTI_NODE_MULTI_WRITER))
           .build();
 
+  private static final String SOCKET = "csi.sock";
+
   public final Path socket;
   private final Path log;
-  private final List<String> command = new ArrayList<>();
+  private final ProcessBuilder builder;
   private final EventLoopGroup loop =
       new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
   private Process process;
 
   public CsiPlugin(TestCluster cluster, Path directory, String... options) throws Exception {
-    socket = directory.resolve("csi.sock");
-    log = directory.resolve("csi.log");
+    this(directory.resolve(SOCKET), command(cluster, directory.resolve(SOCKET), options));
+  }
+
+  /** Starts a command that serves this socket. */
+  public CsiPlugin(Path socket, ProcessBuilder builder) throws Exception {
+    this.socket = socket;
+    this.log = socket.resolveSibling("csi.log");
+    this.builder = builder;
+    start();
+  }
+
+  private static ProcessBuilder command(TestCluster cluster, Path socket, String... options) {
+    List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(JvmOptions.of("jvm_common", "jvm_short_lived"));
     command.add("-Xmx96m");
@@ -60,12 +73,11 @@ public final class CsiPlugin implements AutoCloseable {
     command.addAll(List.of("csi", socket.toString(), "--target", cluster.nodes.seeds()));
     command.addAll(List.of("--certs", cluster.certificates));
     command.addAll(List.of(options));
-    start();
+    return new ProcessBuilder(command);
   }
 
   private void start() throws Exception {
-    process =
-        new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile()).start();
+    process = builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
     awaitListening(socket);
   }
 

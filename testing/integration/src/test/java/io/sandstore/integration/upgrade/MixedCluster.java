@@ -112,6 +112,12 @@ final class MixedCluster implements AutoCloseable {
     return spawn(arguments[0], release.command(environmentOf("admin"), arguments)).awaitSuccess();
   }
 
+  /** Creates a file of one block with the command line of a release. */
+  void put(Release release, String path) throws Exception {
+    Path local = Files.write(directory.resolve("upload"), ClientProgram.content(path, 300_000));
+    run(release, "put", local.toString(), path);
+  }
+
   void startAll(Release release) throws Exception {
     for (String name : names()) {
       start(name, release);

@@ -35,6 +35,12 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 @Tag("upgrade")
 class RollingUpgradeTest {
 
+  private enum Stage {
+    UPGRADED,
+    ROLLED_BACK,
+    FINALIZED
+  }
+
   @TempDir(cleanup = CleanupMode.ON_SUCCESS)
   Path directory;
 
@@ -120,7 +126,7 @@ class RollingUpgradeTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0.2.0,raft", "0.2.0,flash", "0.3.0,raft", "0.3.0,large"})
+  @CsvSource({"0.2.0,raft", "0.2.0,flash", "0.3.0,raft"})
   void tlsClusterKeepsItsDataThroughUpgradeSnapshotAndRollback(String version, String profile)
       throws Exception {
     Release old = Release.of(version);
@@ -192,47 +198,76 @@ class RollingUpgradeTest {
     }
   }
 
+  /** The profile {@code raft} has its metadata on the heap, and {@code large} on disk. */
   @ParameterizedTest
   @ValueSource(strings = {"raft", "large"})
-  void workspacesAndObjectsOfRelease030WorkWithItsClientsAtTheNewestLevel(String profile)
-      throws Exception {
+  void stateOfRelease030SurvivesUpgradeRollbackAndFinalization(String profile) throws Exception {
     Release old = Release.of("0.3.0");
     try (MixedCluster cluster = MixedCluster.ofThree(directory, profile)) {
       cluster.enableTls(old);
       cluster.startAll(old);
       writePosixDataAndUser(cluster, old);
-      cluster.run(old, "snapshot", "create", "/data", "first");
-      cluster.run(old, "clone", "/data", "/draft", "--max-files", "1000");
-      cluster.run(old, "touch", "/draft/new");
-      String quotas = cluster.run(old, "quota", "list", "--json");
-      String diff = cluster.run(old, "diff", "/draft");
-      SandstoreClient client = cluster.client();
-      Map<String, String> first = TreeListing.of(client, "/data/.snapshots/first", true);
+      SnapshotsAndQuotas workspaces = new SnapshotsAndQuotas(cluster, old);
+      CsiVolumes volumes = new CsiVolumes(cluster, old, directory);
+      BackupHistory backups = new BackupHistory(cluster, old, directory.resolve("backups"));
+      Map<String, String> data = TreeListing.of(cluster.client(), "/data", true);
 
       try (S3Gateway oldGateway = new S3Gateway(cluster, old, directory)) {
         oldGateway.putObjects();
+        oldGateway.putSettings();
         List<S3Object> objects = oldGateway.verifyObjects();
-        cluster.takeSnapshots();
 
-        cluster.restartAll(Release.CURRENT);
-        cluster.run(Release.CURRENT, "finalize");
-        cluster.takeSnapshots();
-        cluster.restartAll(Release.CURRENT);
-        assertThat(oldGateway.verifyObjects()).isEqualTo(objects);
-        try (S3Gateway newGateway = new S3Gateway(cluster, Release.CURRENT, directory)) {
-          assertThat(newGateway.verifyObjects()).isEqualTo(objects);
+        for (Stage stage : Stage.values()) {
+          System.out.println(profile + ": " + stage);
+          Release release = stage == Stage.ROLLED_BACK ? old : Release.CURRENT;
+          roll(cluster, release, stage == Stage.ROLLED_BACK ? Release.CURRENT : old);
+          if (stage == Stage.FINALIZED) {
+            finalizeAndRestart(cluster, old);
+          }
+          assertThat(cluster.statuses().values())
+              .extracting(NodeStatus::getFeatureLevel)
+              .containsOnly(stage == Stage.FINALIZED ? knownLevel(cluster) : 10);
+
+          verifyOnEveryNode(cluster, data, true);
+          verifyRightsOfUser(cluster, old);
+          workspaces.verifyAndExtend(release);
+          volumes.verifyAndExpand(release);
+          backups.extend(release);
+          try (S3Gateway restarted = new S3Gateway(cluster, release, directory)) {
+            for (S3Gateway gateway : List.of(oldGateway, restarted)) {
+              assertThat(gateway.verifyObjects()).isEqualTo(objects);
+              gateway.verifySettings();
+            }
+          }
         }
       }
-      assertThat(TreeListing.of(client, "/data/.snapshots/first", true)).isEqualTo(first);
-      assertThat(cluster.run(old, "quota", "list", "--json")).isEqualTo(quotas);
-      assertThat(cluster.run(old, "diff", "/draft")).isEqualTo(diff);
-      cluster.run(old, "promote", "/draft");
-      assertThat(TreeListing.of(client, "/data", true)).containsKey("/new");
-      cluster.run(old, "snapshot", "restore", "/data", "first");
-      assertThat(TreeListing.of(client, "/data", true).keySet()).isEqualTo(first.keySet());
-      verifyFiles(client);
+      backups.verifyAll(Release.CURRENT);
+      workspaces.promoteAndRestore();
+      verifyFiles(cluster.client());
       verifyRightsOfUser(cluster, old);
     }
+  }
+
+  /** Finalizes while a client writes, and restarts the nodes from snapshots of the new level. */
+  private void finalizeAndRestart(MixedCluster cluster, Release client) throws Exception {
+    List<Long> members = cluster.memberIds();
+    Load load = startLoad(cluster, client);
+    cluster.run(Release.CURRENT, "finalize");
+    load.awaitProgress();
+    load.stop();
+    cluster.takeSnapshots();
+    cluster.restartAll(Release.CURRENT);
+    assertThat(cluster.memberIds()).as("no node discarded its log").isEqualTo(members);
+  }
+
+  private static int knownLevel(MixedCluster cluster) throws Exception {
+    return cluster.statuses().get("node-0").getKnownLevel();
+  }
+
+  private Load startLoad(MixedCluster cluster, Release client) throws Exception {
+    Load load = new Load(cluster, client, "/load-" + loads.size());
+    loads.add(load);
+    return load;
   }
 
   /**
@@ -241,8 +276,7 @@ class RollingUpgradeTest {
    */
   private void roll(MixedCluster cluster, Release nodes, Release client) throws Exception {
     List<Long> members = cluster.memberIds();
-    Load load = new Load(cluster, client, "/load-" + loads.size());
-    loads.add(load);
+    Load load = startLoad(cluster, client);
     List<String> names = cluster.names();
     cluster.replaceAfterCompaction(names.getFirst(), nodes);
     load.awaitProgress();

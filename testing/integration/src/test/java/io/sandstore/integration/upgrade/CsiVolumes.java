@@ -1,0 +1,98 @@
+package io.sandstore.integration.upgrade;
+
+import static io.sandstore.integration.csi.CsiPlugin.volume;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.Quotas;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.integration.csi.CsiPlugin;
+import io.sandstore.wire.csi.CapacityRange;
+import io.sandstore.wire.csi.ControllerExpandVolumeRequest;
+import io.sandstore.wire.csi.ControllerExpandVolumeResponse;
+import io.sandstore.wire.csi.CreateSnapshotRequest;
+import io.sandstore.wire.csi.CreateSnapshotResponse;
+import io.sandstore.wire.csi.Reference;
+import io.sandstore.wire.csi.VolumeContentSource;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+
+/** A CSI volume, its snapshot and a volume from that, managed by the controller of any release. */
+final class CsiVolumes {
+
+  private static final String VOLUMES = "/.csi/volumes";
+  private static final String CLAIM = VOLUMES + "/claim";
+  private static final String COPY = VOLUMES + "/copy";
+  private static final long MIB = 1 << 20;
+
+  /** The limit that release 0.3.0 gives every volume. */
+  private static final long FILES_MAX = 100_000;
+
+  private final MixedCluster cluster;
+  private final SandstoreClient client;
+  private final Path directory;
+  private final Map<String, String> inSnapshot;
+  private final Map<String, String> inVolume;
+  private long capacity = MIB;
+
+  CsiVolumes(MixedCluster cluster, Release release, Path directory) throws Exception {
+    this.cluster = cluster;
+    this.client = cluster.client();
+    this.directory = directory;
+    try (CsiPlugin plugin = start(release)) {
+      plugin.create(volume("claim", capacity));
+      cluster.put(release, CLAIM + "/before");
+      inSnapshot = TreeListing.of(client, CLAIM, true);
+      plugin.call(
+          "Controller/CreateSnapshot",
+          CreateSnapshotRequest.newBuilder().setSourceVolumeId("claim").setName("monday"),
+          CreateSnapshotResponse.getDefaultInstance());
+      cluster.put(release, CLAIM + "/after");
+      inVolume = TreeListing.of(client, CLAIM, true);
+      createCopy(plugin);
+    }
+  }
+
+  /** Checks and expands the volume, and replaces the copy that the previous controller created. */
+  void verifyAndExpand(Release release) throws Exception {
+    assertThat(TreeListing.of(client, CLAIM, true)).isEqualTo(inVolume);
+    verifyCopy();
+    SnapshotsAndQuotas.assertOverQuota(client, CLAIM + "/after", capacity);
+    try (CsiPlugin plugin = start(release)) {
+      assertThat(plugin.create(volume("claim", MIB)).getCapacityBytes()).isEqualTo(capacity);
+      capacity += MIB;
+      plugin.call(
+          "Controller/ControllerExpandVolume",
+          ControllerExpandVolumeRequest.newBuilder()
+              .setVolumeId("claim")
+              .setCapacityRange(CapacityRange.newBuilder().setRequiredBytes(capacity)),
+          ControllerExpandVolumeResponse.getDefaultInstance());
+      assertThat(new Quotas(client).at(CLAIM))
+          .anyMatch(quota -> quota.bytesMax() == capacity && quota.filesMax() == FILES_MAX);
+
+      plugin.call("Controller/DeleteVolume", Reference.newBuilder().setId("copy"), CsiPlugin.EMPTY);
+      assertThat(client.readdir(VOLUMES))
+          .extracting(DirectoryPage.Entry::name)
+          .containsExactly("claim");
+      createCopy(plugin);
+    }
+  }
+
+  private void createCopy(CsiPlugin plugin) throws Exception {
+    var source =
+        VolumeContentSource.newBuilder().setSnapshot(Reference.newBuilder().setId("monday"));
+    plugin.create(volume("copy", MIB).setVolumeContentSource(source));
+    verifyCopy();
+  }
+
+  private void verifyCopy() throws Exception {
+    assertThat(TreeListing.of(client, COPY, true)).isEqualTo(inSnapshot);
+  }
+
+  private CsiPlugin start(Release release) throws Exception {
+    Path socket = Files.createTempDirectory(directory, "csi").resolve("csi.sock");
+    return new CsiPlugin(
+        socket, release.command(cluster.environmentOf("admin"), "csi", socket.toString()));
+  }
+}
