@@ -234,8 +234,7 @@ public final class SocketProbe implements Callable<Integer> {
       return (int)
           linker
               .downcallHandle(
-                  linker.defaultLookup().findOrThrow(name),
-                  FunctionDescriptor.of(JAVA_INT, types))
+                  linker.defaultLookup().findOrThrow(name), FunctionDescriptor.of(JAVA_INT, types))
               .invokeWithArguments(arguments);
     } catch (Throwable e) {
       throw new IllegalStateException(name, e);
