@@ -170,7 +170,9 @@ class HelmTest {
           accessModes: [ReadWriteOnce]
           storageClassName: sandstore-local-ssd
           resources: {requests: {storage: 1Gi}}
-        ---
+        """;
+    String secret =
+        """
         apiVersion: v1
         kind: Secret
         metadata:
@@ -179,10 +181,16 @@ class HelmTest {
         stringData: {key: the-32-bytes-of-this-test-s-key.}
         """;
     String values =
-        "backup.enabled=true,backup.claim=backups,backup.keySecret=backup-key,backup.source=/upgrade"
+        "backup.enabled=true,backup.claim=backups,backup.keySecret=backup-key,backup.source=/saved"
             + ",workloads.backup.labels.team=a,s3.replicas=1";
-    upgrade(values, WAIT).fails("the Secret backup-key does not exist");
+    Path original = Files.createDirectory(temporary.resolve("original"));
+    Files.writeString(original.resolve("small"), "text");
+    Files.writeString(original.resolve("large"), "0123456789".repeat(500_000));
+    sandstore("put", original.toString(), "/saved");
+    upgrade(values, WAIT).fails("the claim backups does not exist");
     here.kubectl("apply", "-f", Files.writeString(temporary.resolve("c.yaml"), claim).toString());
+    upgrade(values, WAIT).fails("the Secret backup-key does not exist");
+    here.kubectl("apply", "-f", Files.writeString(temporary.resolve("s.yaml"), secret).toString());
     upgrade(values, WAIT).succeeds();
     assertThat(here.field("deployment/sandstore-s3", "{.spec.replicas}")).isEqualTo("1");
 
@@ -201,12 +209,10 @@ class HelmTest {
     here.kubectl("wait", "--for=condition=Complete", "--timeout=170s", "job/restore");
     here.kubectl("delete", "job", "backup", "restore");
 
-    String original = temporary.resolve("original").toString();
     String restored = temporary.resolve("restored").toString();
-    sandstore("get", "/upgrade", original);
     sandstore("get", "/restored", restored);
     assertThat(Path.of(restored)).isNotEmptyDirectory();
-    here.run(LIMIT, List.of("diff", "-r", original, restored)).succeeds();
+    here.run(LIMIT, List.of("diff", "-r", original.toString(), restored)).succeeds();
   }
 
   @Test
