@@ -6,8 +6,8 @@ source "$flows/cluster.sh"
 source "$flows/config.sh"
 source "$flows/compose-lib.sh"
 : "${ROUNDS:=1}" # each deploys both again
-: "${PAIRS:=12}" # runs of each phase on each side, per round
-: "${DURATION:=1}"
+: "${PAIRS:=30}" # runs of each phase on each side, per round
+: "${DURATION:=0.4}"
 : "${WARM_UP:=90}"
 : "${CONCURRENCY:=8}"
 : "${PHASES:=PING,WRITE,READ,STAT,CREATE,LISTDIR,SMALL_FILE,MIXED}"

@@ -3,6 +3,7 @@ package io.sandstore.bench;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -77,8 +78,8 @@ public final class Bench {
   private static final long HIGHEST_MICROS = TimeUnit.MINUTES.toMicros(5);
   private static final Duration TICK = Duration.ofMillis(500);
 
-  /** What each phase runs before it counts, so that its queues are full. */
-  private static final Duration LEAD_IN = Duration.ofSeconds(1);
+  /** A phase first fills its queues, unmeasured, for a quarter of its duration and at most this. */
+  private static final Duration LEAD_IN_MAX = Duration.ofSeconds(1);
 
   private final Subject subject;
   private final int blockBytes;
@@ -104,7 +105,7 @@ public final class Bench {
       throws IOException, InterruptedException {
     List<Worker> workers = operations.stream().map(work -> new Worker(work, shape)).toList();
     List<Thread> threads = workers.stream().map(w -> Thread.ofVirtual().start(w::run)).toList();
-    wait(phase.toString(), LEAD_IN);
+    wait(phase.toString(), Collections.min(List.of(LEAD_IN_MAX, shape.duration.dividedBy(4))));
     Optional<MachineCeilings.Stolen> before = MachineCeilings.Stolen.now();
     long begin = System.nanoTime();
     workers.forEach(worker -> worker.counting = true);

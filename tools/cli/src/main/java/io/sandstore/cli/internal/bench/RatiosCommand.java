@@ -67,6 +67,14 @@ public final class RatiosCommand implements Callable<Integer> {
       return sorted.getLast();
     }
 
+    double lowerQuartile() {
+      return sorted.get(sorted.size() / 4);
+    }
+
+    double upperQuartile() {
+      return sorted.get(sorted.size() - 1 - sorted.size() / 4);
+    }
+
     double median() {
       int middle = sorted.size() / 2;
       return sorted.size() % 2 == 1
@@ -165,10 +173,10 @@ public final class RatiosCommand implements Callable<Integer> {
             rows.stream().map(Row::operation).toList(),
             List.of(
                 new BarChart.Series(
-                    "median, min to max",
+                    "median and quartiles",
                     rows.stream().map(Row::median).toList(),
-                    rows.stream().map(Row::least).toList(),
-                    rows.stream().map(Row::greatest).toList())),
+                    rows.stream().map(Row::lowerQuartile).toList(),
+                    rows.stream().map(Row::upperQuartile).toList())),
             OptionalDouble.of(1))
         .svg();
   }
