@@ -112,6 +112,8 @@ machine=${ENDPOINT:-}
 [ -n "$machine" ] || find_machine
 say "image: $image"
 export SANDSTORE_IMAGE=$image
+# A cluster that is still running would have warmer JVMs than the new pods.
+"$flows/compose-down.sh" >"$out/compose.log" 2>&1
 for ((round = 1; round <= ROUNDS; round++)); do
   step "round $round of $ROUNDS: deploying to Kubernetes"
   SANDSTORECONFIG=off "$flows/deploy.sh" >"$out/k8s.log" 2>&1 || die "the deploy failed" "see: $out/k8s.log"
