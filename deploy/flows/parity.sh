@@ -6,7 +6,7 @@ source "$flows/cluster.sh"
 source "$flows/config.sh"
 source "$flows/compose-lib.sh"
 : "${ROUNDS:=1}" # each deploys both again
-: "${PAIRS:=30}" # runs of each phase on each side, per round
+: "${PAIRS:=60}" # runs of each phase on each side, per round
 : "${DURATION:=0.4}"
 : "${WARM_UP:=90}"
 : "${CONCURRENCY:=8}"
@@ -43,7 +43,7 @@ probe_sockets() {
   client=$(pod_process "$client") && server=$(pod_process "$server") || return 0
   read -r -a containers < <(docker inspect --format '{{.State.Pid}} {{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' \
     "$(compose ps --quiet sandstore-0)" "$(compose ps --quiet sandstore-1)" | paste -s -)
-  runner SocketProbe --turns "$PAIRS" --link 'TCP between pods' "$client" "$server" "$address" \
+  runner SocketProbe --turns $(((PAIRS + 1) / 2)) --link 'TCP between pods' "$client" "$server" "$address" \
     --link 'TCP between containers' "${containers[0]}" "${containers[@]:2}" >>"$out/probe.txt"
 }
 
@@ -76,27 +76,19 @@ start_compose() {
   primary_behind_published_port
 }
 
-# Measures the running Compose cluster beside the pods, then removes it. By the machine's own address, as for the
-# NodePort: at 127.0.0.1 Docker puts a proxy between.
-compare_with_compose() { # csv
-  measure "$1" "$PHASES" --cluster kubernetes "$target" "$pod_certs" --cluster compose "${machine%:*}:$COMPOSE_PORT" "$compose_certs"
-  measure_volume compose compose exec -T sandstore-1
-  "$flows/compose-down.sh" >>"$out/compose.log" 2>&1
-}
-
 measure_layers() {
-  local primary container process
+  local primary container process WARM_UP=$DURATION PAIRS=$(((PAIRS + 5) / 6))
   ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP} {.status.containerStatuses[0].containerID}{"\n"}{end}'
   # shellcheck disable=SC2154 # ask has set it
   read -r _ primary container <<<"$entries"
   [ -n "$primary" ] || return 0
   step "round $round of $ROUNDS: the same pods, with and without the NodePort"
-  WARM_UP=$DURATION measure "$out/nodeport.csv" "$LAYERS" --cluster kubernetes "$target" "$pod_certs" --cluster pod-address "$primary:9070" "$pod_certs" || return 0
+  measure "$out/nodeport.csv" "$LAYERS" --cluster kubernetes "$target" "$pod_certs" --cluster pod-address "$primary:9070" "$pod_certs" || return 0
   process=$(pod_process "$container") || return 0
   # A process has one network namespace, so these two cannot alternate.
   step "round $round of $ROUNDS: the same pods, from outside and inside the primary's network"
-  WARM_UP=$DURATION measure "$out/cni.csv" "$LAYERS" --cluster pod-address "$primary:9070" "$pod_certs"
-  network=/proc/$process/ns/net WARM_UP=$DURATION measure "$out/cni.csv" "$LAYERS" --cluster inside 127.0.0.1:9070 "$pod_certs"
+  measure "$out/cni.csv" "$LAYERS" --cluster pod-address "$primary:9070" "$pod_certs"
+  network=/proc/$process/ns/net measure "$out/cni.csv" "$LAYERS" --cluster inside 127.0.0.1:9070 "$pod_certs"
 }
 
 require_profile
@@ -120,14 +112,14 @@ for ((round = 1; round <= ROUNDS; round++)); do
   find_endpoint
   fetch_client
   pod_certs=$SANDSTORE_CERTS
-  # The pods share no volume, so their nodes use TLS between them.
-  step "round $round of $ROUNDS: Kubernetes and Compose, both with TLS between the nodes"
-  SANDSTORE_SOCKET_DIR=off start_compose
-  probe_sockets
-  compare_with_compose "$csv"
-  step "round $round of $ROUNDS: Kubernetes and Compose with its default, Unix sockets between the nodes"
+  step "round $round of $ROUNDS: starting Compose"
   start_compose
-  compare_with_compose "$out/sockets.csv"
+  step "round $round of $ROUNDS: Kubernetes and Compose"
+  probe_sockets
+  # By the machine's own address, as for the NodePort: at 127.0.0.1 Docker puts a proxy between.
+  measure "$csv" "$PHASES" --cluster kubernetes "$target" "$pod_certs" --cluster compose "${machine%:*}:$COMPOSE_PORT" "$compose_certs"
+  measure_volume compose compose exec -T sandstore-1
+  "$flows/compose-down.sh" >>"$out/compose.log" 2>&1
   [ "$LAYERS" = none ] || measure_layers
   measure_volume kubernetes kube exec sandstore-1 --
   "$flows/destroy.sh" >>"$out/k8s.log" 2>&1
@@ -143,8 +135,6 @@ step "plain sockets between two nodes, without Sand Store"
 cat "$out/probe.txt" 2>/dev/null || say "not measured: it needs root and pods that run on this computer"
 step "volume performance"
 sort "$out/volumes.txt"
-step "Kubernetes against Compose with Unix sockets"
-bin/sandstore ratios "$out/sockets.csv" --of kubernetes --over compose | tee "$out/sockets.txt"
-step "Kubernetes against Compose with TLS (results: $csv, plot: $out/parity.svg)"
+step "Kubernetes against Compose (results: $csv, plot: $out/parity.svg)"
 bin/sandstore ratios "$csv" --of kubernetes --over compose --at-least "$GOAL" --plot "$out/parity.svg" | tee "$out/parity.txt"
 [ "${PIPESTATUS[0]}" = 0 ] || die "Kubernetes is slower than Compose (results: $csv)"
