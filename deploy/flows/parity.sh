@@ -136,5 +136,5 @@ cat "$out/probe.txt" 2>/dev/null || say "not measured: it needs root and pods th
 step "volume performance"
 sort "$out/volumes.txt"
 step "Kubernetes against Compose (results: $csv, plot: $out/parity.svg)"
-bin/sandstore ratios "$csv" --of kubernetes --over compose --at-least "$GOAL" --plot "$out/parity.svg" | tee "$out/parity.txt"
-[ "${PIPESTATUS[0]}" = 0 ] || die "Kubernetes is slower than Compose (results: $csv)"
+bin/sandstore ratios "$csv" --of kubernetes --over compose --at-least "$GOAL" --plot "$out/parity.svg" | tee "$out/parity.txt" ||
+  die "Kubernetes is slower than Compose (results: $csv)" "to compare with TLS between the nodes on both sides, set SANDSTORE_SOCKET_DIR=off"
