@@ -12,7 +12,7 @@ work=$(mktemp -d)
 user=(env -i PATH=/usr/bin:/bin "HOME=$work" SANDSTORECONFIG=off AWS_EC2_METADATA_DISABLED=true)
 sandstore() { "${user[@]}" "$work/unpacked/bin/sandstore" "$@"; }
 pip() { "$python" -m pip "$@" --quiet --no-index --no-build-isolation --disable-pip-version-check --no-cache-dir; }
-cd "$work"
+cd "$work" || exit
 trap '[ ! -e .cluster ] || sandstore cluster down --wipe; rm -rf "$work"' EXIT
 
 git clone -q --depth 1 "$url" clone
