@@ -272,7 +272,7 @@ find_foreign() {
   for kind in statefulset deployment cronjob poddisruptionbudget networkpolicy service configmap secret serviceaccount role rolebinding storageclass pvc pod; do
     ask names get "$kind" -l "!$MARK" -o "jsonpath={range .items[*]}$kind/{.metadata.name}|{.metadata.labels.app}{\"\\n\"}{end}"
     foreign=$foreign$(printf '%s\n' "$names" | awk -F'|' -v label="${1:-no}" '
-      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-certificates|sandstore-local-ssd|sandstore-pull|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 ";" }')
+      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-certificates|sandstore-local-ssd|sandstore-pull|sandstore-sockets|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 ";" }')
   done
   foreign=$(printf '%s' "$foreign" | tr -d '\n' | tr ';' '\n')
 }

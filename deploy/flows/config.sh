@@ -1,5 +1,6 @@
 # The manifests as they are applied, with a profile's settings and an environment's choices. Sourced.
 # shellcheck shell=bash
+source "$flows/sockets.sh"
 
 # Sets manifests_sum: a checksum of what an update does not change. Comments mean nothing to a cluster, and
 # configuration is compared by key. A release that changes the manifests raises the version here and in update.sh, so
@@ -21,6 +22,7 @@ render() {
   ask apis api-versions
   grep -qx policy/v1 <<<"$apis" || policy_api=policy/v1beta1 cron_api=batch/v1beta1 # Kubernetes 1.20
   render_base "$1" "$2"
+  share_sockets "$1"
   lay_over "$1"
 }
 

@@ -137,4 +137,5 @@ step "volume performance"
 sort "$out/volumes.txt"
 step "Kubernetes against Compose (results: $csv, plot: $out/parity.svg)"
 bin/sandstore ratios "$csv" --of kubernetes --over compose --at-least "$GOAL" --plot "$out/parity.svg" | tee "$out/parity.txt" ||
-  die "Kubernetes is slower than Compose (results: $csv)" "to compare with TLS between the nodes on both sides, set SANDSTORE_SOCKET_DIR=off"
+  die "Kubernetes is slower than Compose (results: $csv)" \
+    "if the pods share no socket volume, compare with TLS on both sides: SANDSTORE_SOCKET_DIR=off"

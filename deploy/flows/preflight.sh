@@ -161,7 +161,7 @@ require_quota() {
   [ -n "$quotas" ] || return 0
   ask pods get pods -l "$OURS" -o 'jsonpath={range .items[*]}pod|{.spec.containers[*].resources.requests.cpu}|{.spec.containers[*].resources.requests.memory}|{.spec.containers[*].resources.limits.cpu}|{.spec.containers[*].resources.limits.memory}{"\n"}{end}'
   ask claims get pvc -l "$DATA_CLAIMS" -o 'jsonpath={range .items[*]}claim|{.spec.resources.requests.storage}{"\n"}{end}'
-  ask wanted create --dry-run=client -f "$rendered" -o "jsonpath=wanted|{.spec.replicas}|{$of.requests.cpu}|{$of.requests.memory}|{$of.limits.cpu}|{$of.limits.memory}|{.spec.volumeClaimTemplates[*].spec.resources.requests.storage}{\"\\n\"}"
+  ask wanted create --dry-run=client -f "$rendered" -o "jsonpath=wanted|{.spec.replicas}|{$of.requests.cpu}|{$of.requests.memory}|{$of.limits.cpu}|{$of.limits.memory}|{.spec.volumeClaimTemplates[*].spec.resources.requests.storage}|{.spec.resources.requests.storage}{\"\\n\"}"
   find_ours "$kinds"
   short=$({ printf '%s\n' "$pods" "$claims" "$wanted" && printf '%s\n' "$ours" | sed 's/^/object|/' && cat "$rendered"/*.yaml "$scratch/secrets.yaml" && printf 'quota|%s\n' "$quotas" | sed 's/^\([^q]\)/quota|\1/'; } | awk '
     function quantity(text,  number, unit) {
@@ -191,11 +191,12 @@ require_quota() {
     /^object\|service\/sandstore-(client|s3)$/ { goes["services.nodeports"]++ }
     /^object\|[a-z]/ { split(substr($0, 8), p, "/"); group = p[1]; sub(/^[a-z]*/, "", group); object(goes, substr(p[1], 1, length(p[1]) - length(group)), group) }
     /^apiVersion:/ { group = $2 ~ /\// ? "." $2 : ""; sub(/\/.*/, "", group) }
-    /^kind:/ { object(comes, tolower($2), group) }
+    /^kind:/ && $2 != "PersistentVolumeClaim" { object(comes, tolower($2), group) }
     /^  type: (NodePort|LoadBalancer)/ { comes["services.nodeports"]++ }
-    /^wanted\|[0-9]/ {
+    /^wanted\|/ {
       split($0, p, "|")
-      for (i = 0; i < p[2]; i++) {
+      if (p[8] != "") claim(comes, p[8])
+      for (i = 0; i < p[2] + 0; i++) {
         add(comes, p[3], p[4], p[5], p[6])
         if (p[7] != "") claim(comes, p[7])
       }
@@ -214,5 +215,5 @@ require_quota() {
       }
     }')
   [ -z "$short" ] || die "the deployment would exceed a quota; nothing was deleted" "$short" \
-    "see: $kube_words describe resourcequota"
+    "see: $kube_words describe resourcequota" ${shares_sockets:+"SANDSTORE_SOCKET_DIR=off saves one claim of 1 GiB"}
 }

@@ -153,6 +153,16 @@ begin_conversion() {
     {\"op\":\"replace\",\"path\":\"$resources/limits/memory\",\"value\":\"${pod_mb}Mi\"}]"
 }
 
+# Under the hold. Releases before 0.4.0 deployed the nodes without it, so the liveness probe could end a slow start.
+add_startup_probe() {
+  local probe path='{.spec.template.spec.containers[0].startupProbe}'
+  ask probe get statefulset sandstore -o "jsonpath=$path"
+  [ -z "$probe" ] || return 0
+  ask probe create --dry-run=client -f deploy/k8s/statefulset-sandstore.yaml -o "jsonpath=$path"
+  [ -z "$probe" ] || change patch statefulset sandstore --type=json \
+    -p "[{\"op\":\"add\",\"path\":\"/spec/template/spec/containers/0/startupProbe\",\"value\":$probe}]"
+}
+
 # Converted data cannot go back, so nothing is left for a rollback.
 end_conversion() {
   change annotate statefulset sandstore sandstore.io/previous-image- sandstore.io/previous-config- sandstore.io/converts-to- >"$scratch/annotated"
@@ -214,6 +224,7 @@ if [ "$set_current" = "$set_update" ] && [ "$new $new_config" != "$set_image $se
     "sandstore.io/previous-config=$set_config" >"$scratch/annotated"
 fi
 [ -z "$changes_profile" ] || begin_conversion
+add_startup_probe
 set_template "$new" "$new_config"
 roll_out
 see_set

@@ -31,6 +31,9 @@ class EnvironmentsTest {
       "ENVIRONMENT=cloud STORAGE_CLASS=fast CLIENTS=192.0.2.0/24,10.0.0.0/8";
   private static final String POD = ".spec.template.spec";
   private static final String CONTAINER = POD + ".containers[0]";
+  private static final String SHARED_CLAIM = POD + ".volumes[*].persistentVolumeClaim.claimName";
+  private static final String SOCKET_DIR =
+      CONTAINER + ".env[?(@.name==\"SANDSTORE_SOCKET_DIR\")].value";
 
   @TempDir Path directory;
   private StandIns here;
@@ -86,7 +89,7 @@ class EnvironmentsTest {
               .containsAnyOf("no deploy created", "label it");
           List<Map<String, Object>> manifests =
               SimulatedKubectl.manifests(here.repository.resolve("target/k8s/rendered/default"));
-          assertThat(manifests).hasSize(environment.equals(CLOUD) ? 17 : 16);
+          assertThat(manifests).hasSize(17);
           Map<String, String> node = new TreeMap<>(Map.of("SANDSTORE_NAME", "sandstore-0"));
           for (Map<String, Object> manifest : manifests) {
             assertThat(ManifestsTest.unknownFields(models, manifest)).as(variables).isEmpty();
@@ -99,6 +102,58 @@ class EnvironmentsTest {
         }
       }
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"laptop", "edge"})
+  void podsOfOneMachineShareAVolumeForSockets(String environment) throws Exception {
+    map(map(machine(), "metadata"), "labels").put("sandstore.io/storage", "ssd");
+    run("deploy", "S3=1 ENVIRONMENT=" + environment, "deployed");
+    String mount = CONTAINER + ".volumeMounts[?(@.name==\"sockets\")]";
+    assertThat(field("persistentvolumeclaim", "sandstore-sockets", ".status.phase"))
+        .isEqualTo("Bound");
+    assertThat(ofNodes(SOCKET_DIR)).startsWith(ofNodes(mount + ".mountPath") + "/");
+    assertThat(ofNodes(SHARED_CLAIM)).isEqualTo("sandstore-sockets");
+    assertThat(field("deployment", "sandstore-s3", SHARED_CLAIM)).isEqualTo("sandstore-sockets");
+    assertThat(field("deployment", "sandstore-s3", mount + ".readOnly")).isEqualTo("true");
+    run("destroy", "", "destroyed");
+    assertThat(cluster.all("persistentvolumeclaim")).isEmpty();
+    assertThat(cluster.all("persistentvolume")).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"SANDSTORE_SOCKET_DIR=off, 1", "STORAGE_CLASS=fast, 1", "'', 2"})
+  void podsShareNoVolumeThatIsUnwantedRemoteOrWouldBindThemToOneOfTwoMachines(
+      String variables, int machines) throws Exception {
+    if (machines == 2) {
+      cluster.put("node", "", "second", object("status", map(machine(), "status")));
+    }
+    run("deploy", "ENVIRONMENT=edge " + variables, "deployed");
+    assertThat(cluster.get("persistentvolumeclaim", "sandstore-sockets")).isEmpty();
+    assertThat(ofNodes(SHARED_CLAIM)).isEmpty();
+    assertThat(ofNodes(SOCKET_DIR)).isEmpty();
+  }
+
+  @Test
+  void quotaCountsTheVolumeForSockets() throws Exception {
+    Map<String, Object> hard = object("persistentvolumeclaims", "4");
+    Map<String, Object> status = object("hard", hard, "used", object());
+    cluster.put("resourcequota", "default", "few", object("status", status));
+    assertThat(run("deploy", "ENVIRONMENT=edge", "refused"))
+        .contains("persistentvolumeclaims is limited to 4", "needs 5", "SANDSTORE_SOCKET_DIR=off");
+    run("deploy", "ENVIRONMENT=edge SANDSTORE_SOCKET_DIR=off", "deployed");
+  }
+
+  @Test
+  void updateAddsTheStartupProbeThatEarlierReleasesLacked() throws Exception {
+    run("deploy", "ENVIRONMENT=edge", "deployed");
+    String probe = ofNodes(CONTAINER + ".startupProbe");
+    Map<String, Object> set = cluster.get("statefulset", "sandstore").orElseThrow();
+    assertThat(((Map<?, ?>) JsonPath.find(CONTAINER, set).getFirst()).remove("startupProbe"))
+        .isNotNull();
+    here.pushed++;
+    run("update", "", "updated");
+    assertThat(ofNodes(CONTAINER + ".startupProbe")).hasSameSizeAs(probe).contains("3600");
   }
 
   @Test

@@ -92,6 +92,16 @@ class KubernetesTest {
         .isEqualTo("Bound sandstore-local-ssd,".repeat(3));
     assertThat(here.make("k8s-smoke").succeeds().output()).contains("26 of 26 steps passed");
     assertThat(here.make("k8s-status").succeeds().output()).contains("PRIMARY", "FOLLOWER");
+    for (String pod : PODS) {
+      String metrics = "/api/v1/namespaces/default/pods/" + pod + ":9080/proxy/metrics";
+      assertThat(here.kubectl("get", "--raw", metrics))
+          .as("%s has local links if the cluster has one machine", pod)
+          .containsPattern("queue=\"local links\".*} " + (sharesSockets() ? "[1-9]" : "0"));
+    }
+  }
+
+  private boolean sharesSockets() throws Exception {
+    return here.kubectl("get", "nodes", "-o", "name").lines().count() == 1;
   }
 
   private void assertRunning() throws Exception {
@@ -664,7 +674,7 @@ class KubernetesTest {
             .lines()
             .map(Path::of)
             .toList();
-    assertThat(directories).hasSize(4);
+    assertThat(directories).hasSize(sharesSockets() ? 5 : 4);
     here.make("k8s-destroy").succeeds();
     assertThat(
             here.kubectl(

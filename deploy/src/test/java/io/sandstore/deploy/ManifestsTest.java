@@ -217,7 +217,7 @@ class ManifestsTest {
     Map<String, Object> expected =
         new TreeMap<>(map(named("ConfigMap", "sandstore-config").get("data")));
     expected.put("SANDSTORE_POD_LABEL", ""); // there are no pods
-    expected.put("SANDSTORE_SOCKET_DIR", "/run/sandstore"); // pods share no volume
+    expected.put("SANDSTORE_SOCKET_DIR", "/run/sandstore"); // pods set it with their volume
     assertThat(defaults).isEqualTo(expected);
     for (String node : List.of("sandstore-0", "sandstore-1", "sandstore-2")) {
       assertThat(map(compose.get("services")).get(node).toString())

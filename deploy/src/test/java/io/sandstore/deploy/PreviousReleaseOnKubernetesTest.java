@@ -79,6 +79,7 @@ class PreviousReleaseOnKubernetesTest {
     try (Load load = load()) {
       assertThat(here.make("k8s-update", "DOCKER_BUILD_FLAGS=--label=round=2").succeeds().output())
           .contains("the manifests are not compared", "sandstore-0: ready", "state: updated");
+      assertThat(here.field("pod/sandstore-0", PROBE)).isEqualTo("3600");
       load.verify();
     }
   }

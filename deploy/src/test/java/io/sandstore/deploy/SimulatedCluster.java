@@ -529,7 +529,10 @@ final class SimulatedCluster {
       String name = text(".metadata.name", claim);
       String namespace = text(".metadata.namespace", claim);
       String owner = name.replaceFirst("^data-", "");
-      boolean used = get("pod", owner).isPresent();
+      String shared = ".spec.volumes[*].persistentVolumeClaim.claimName";
+      boolean used =
+          get("pod", owner).isPresent()
+              || all("pod").anyMatch(pod -> JsonPath.find(shared, pod).contains(name));
       if (!text(".metadata.deletionTimestamp", claim).isEmpty()) {
         if (!used) {
           objects.remove(new Key("persistentvolumeclaim", namespace, name));
