@@ -75,7 +75,8 @@ RUN --mount=from=build,source=/sbom,target=/sbom sh /sbom/sbom.sh json /sbom/jar
 COPY --from=runtime /opt/sandstore /opt/sandstore
 ARG PROFILE
 ARG PROFILE_PARTS=
-ENV SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS
+# The JVM decodes arguments and file names in the locale's encoding.
+ENV SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS LC_ALL=C.UTF-8
 # 'make k8s-build' adds the version and the commit. No time: the same sources would be another image at each build.
 LABEL io.sandstore.profile=$PROFILE io.sandstore.sbom=/opt/sbom.cdx.json org.opencontainers.image.title=sandstore-node \
   org.opencontainers.image.base.name=$BASE_IMAGE

@@ -30,13 +30,18 @@ find_driver_volumes() {
 # Without the driver, a pod with one of its volumes cannot stop, and a claim or a snapshot cannot be deleted. They
 # belong to applications, in any namespace, so no flow deletes them.
 refuse_used_driver() {
-  local claims pods snapshots='' users
-  [ -n "${drivers// /}" ] || return 0
+  local claims pods snapshots='' users volumes=$driver_volumes
+  if [ -n "$orphaned_volumes" ]; then
+    # Their files may be in this namespace's data.
+    ask claims get pvc -l "$DATA_CLAIMS" -o name
+    [ -z "$claims" ] || volumes=$volumes${orphaned_volumes// /$'\n'}
+  fi
+  [ -n "${drivers// /}$volumes" ] || return 0
   ask claims get pvc --all-namespaces -o 'jsonpath={range .items[*]}pvc|{.metadata.namespace}|{.metadata.name}|{.spec.volumeName}{"\n"}{end}'
   ask pods get pods --all-namespaces -o 'jsonpath={range .items[*]}pod|{.metadata.namespace}|{.metadata.name}|{.status.phase}|{.spec.volumes[*].csi.driver}|{.spec.volumes[*].persistentVolumeClaim.claimName}{"\n"}{end}'
   [[ $cluster_kinds != *volumesnapshotclass* ]] ||
     ask snapshots get volumesnapshotcontent.snapshot.storage.k8s.io -o 'jsonpath={range .items[*]}snapshot|{.spec.volumeSnapshotRef.namespace}|{.spec.volumeSnapshotRef.name}|{.spec.driver}|{.metadata.name}{"\n"}{end}'
-  users=$(lines "$driver_volumes" "$claims" "$pods" "$snapshots" | awk -F'|' -v drivers=" $drivers " '
+  users=$(lines "$volumes" "$claims" "$pods" "$snapshots" | awk -F'|' -v drivers=" $drivers " '
     function ours(driver) { return driver != "" && index(drivers, " " driver " ") }
     NF == 1 { volumes[$1] = 1 }
     $1 == "pvc" && ("persistentvolume/" $4) in volumes { claims[$2 "/" $3] = 1; print "pvc " $2 "/" $3 }

@@ -22,7 +22,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} started {{ $value }} times in ten minutes."
-          action: "make k8s-logs-crash POD={{ $labels.instance }}; make k8s-rollback if this began with an update."
+          action: "make k8s-logs-crash POD={{ $labels.instance }}; make k8s-rollback or helm rollback if this began with an update."
 
       # The health conditions of 'sandstore status', with their labels code, severity and node.
       # The labels instance and member repeat the node, for routes and silences that match them.

@@ -45,7 +45,7 @@ tests:
           - exp_labels: {severity: critical, job: sandstore, instance: sandstore-2}
             exp_annotations:
               summary: sandstore-2 started 3 times in ten minutes.
-              action: make k8s-logs-crash POD=sandstore-2; make k8s-rollback if this began with an update.
+              action: make k8s-logs-crash POD=sandstore-2; make k8s-rollback or helm rollback if this began with an update.
   - name: a condition alerts only while the primary reports it
     interval: 30s
     input_series:

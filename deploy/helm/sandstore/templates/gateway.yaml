@@ -16,7 +16,7 @@ spec:
   {{- end }}
   selector: {app: sandstore, component: s3}
   ports:
-    - {name: s3, port: 9000, targetPort: s3{{ if eq $type "NodePort" }}, nodePort: {{ .Values.s3.nodePort }}{{ end }}}
+    - {name: s3, port: 9000, targetPort: s3{{ if include "sandstore.httpsSecret" (list . "s3") }}, appProtocol: https{{ end }}{{ if eq $type "NodePort" }}, nodePort: {{ .Values.s3.nodePort }}{{ end }}}
 ---
 apiVersion: apps/v1
 kind: Deployment

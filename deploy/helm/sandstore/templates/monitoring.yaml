@@ -1,4 +1,9 @@
 {{- $labels := printf "{%s}" (include "sandstore.labels" .) | fromYaml }}
+{{- range $name, $values := pick (default dict .Values.monitoring) "serviceMonitor" "prometheusRule" }}
+  {{- range $label, $_ := ($values).labels }}
+    {{- if hasKey $labels $label }}{{ fail (printf "monitoring.%s.labels cannot set %s: 'make k8s-destroy' finds the object by it" $name $label) }}{{ end }}
+  {{- end }}
+{{- end }}
 {{- $monitor := default dict (.Values.monitoring).serviceMonitor }}
 {{- if $monitor.enabled }}
 apiVersion: monitoring.coreos.com/v1

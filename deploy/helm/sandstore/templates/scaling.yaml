@@ -19,13 +19,15 @@ every sync. It therefore decides at run time, from the ConfigMap below, which st
 {{- if include "sandstore.changesProfile" . }}
 {{- $_ := set $hooks "convert" "pre-upgrade" }}
 {{- end }}
+{{- /* Nodes that 'kubectl scale' added count only once the user names the size. Otherwise a rollback would remove them. */}}
+{{- $applied := lookup "v1" "ConfigMap" .Release.Namespace "sandstore-size" | dig "data" "nodes" ($recorded | default $wanted) }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: sandstore-size
   labels: { {{ include "sandstore.labels" $ }} }
 data:
-  nodes: {{ quote $wanted }}
+  nodes: {{ empty .Values.replicas | ternary (min $applied $wanted) $wanted | quote }}
 {{- range $name, $events := $hooks }}
 ---
 apiVersion: batch/v1

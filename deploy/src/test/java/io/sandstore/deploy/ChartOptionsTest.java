@@ -111,6 +111,12 @@ class ChartOptionsTest {
     assertThat(print(objects, "Service", "sandstore-s3", service)).isEqualTo("ClusterIP ");
     String rule = "{.spec.tls[0].secretName} {.spec.rules[0].host}";
     assertThat(print(objects, "Ingress", "sandstore-s3", rule)).isEqualTo("web s3.example");
+
+    String protocol = "{.spec.ports[0].appProtocol}";
+    assertThat(print(objects, "Service", "sandstore-s3", protocol)).isEmpty();
+    assertThat(
+            print(objects(CLOUD + " https.s3.enabled=true"), "Service", "sandstore-s3", protocol))
+        .isEqualTo("https");
   }
 
   @Test

@@ -182,6 +182,8 @@ class ChartTest {
         "s3.enabled=true s3.replicas=0 | replicas",
         "s3.enabled=true s3.ingress.enabled=true | s3.ingress.host is required",
         "s3.enabled=true s3.service.type=LoadBalancer | needs s3.service.clients",
+        "monitoring.prometheusRule.labels.app=a | prometheusRule.labels cannot set app",
+        "monitoring.serviceMonitor.labels.app=a | serviceMonitor.labels cannot set app",
         "backup.enabled=true | either backup.claim or backup.url",
         "backup.enabled=true backup.url=s3://a | needs backup.store.secret",
         "backup.schedule=daily | schedule",
@@ -205,17 +207,23 @@ class ChartTest {
 
   /** Renders an upgrade from a copy of the chart whose lookups find a release of that profile. */
   private Shell.Result upgrade(String installed, String deployed, String values) throws Exception {
+    return upgrade(installed, deployed, 3, values);
+  }
+
+  /** The release has three nodes; {@code kubectl scale} added the other running ones. */
+  private Shell.Result upgrade(String installed, String deployed, int running, String values)
+      throws Exception {
     Map<String, String> found =
         Map.of(
             "StatefulSet",
             """
             {"metadata": {"annotations": {"sandstore.io/nodes": "3", "sandstore.io/fixed":
               "profile=%s environment=laptop claimGb=20 storageClass=sandstore-local-ssd tls.mode=generate"}},
-             "spec": {"replicas": 3}, "status": {"currentRevision": "a", "updateRevision": "a"}}
+             "spec": {"replicas": %d}, "status": {"currentRevision": "a", "updateRevision": "a"}}
             """
-                .formatted(deployed),
+                .formatted(deployed, running),
             "ConfigMap",
-            "{\"data\": {\"SANDSTORE_PROFILE\": \"%s\"}}".formatted(installed));
+            "{\"data\": {\"SANDSTORE_PROFILE\": \"%s\", \"nodes\": \"3\"}}".formatted(installed));
     Path chart = ManifestsTest.ROOT.resolve(CHART);
     Path copy = directory.resolve("chart");
     try (Stream<Path> files = Files.walk(chart)) {
@@ -224,7 +232,7 @@ class ChartTest {
         for (Map.Entry<String, String> object : found.entrySet()) {
           text =
               text.replaceAll(
-                  "lookup \"\\S+\" \"%s\" \\S+ \"sandstore(-config-helm)?\""
+                  "lookup \"\\S+\" \"%s\" \\S+ \"sandstore(-config-helm|-size)?\""
                       .formatted(object.getKey()),
                   "fromJson `" + object.getValue() + "`");
         }
@@ -234,6 +242,15 @@ class ChartTest {
       }
     }
     return template("helm", copy.toString(), values);
+  }
+
+  /** The drain hook of a rollback removes nodes only up to the recorded size. */
+  @Test
+  void nodesThatKubectlAddedAreRecordedOnlyIfTheUserNamesTheSize() throws Exception {
+    assertThat(upgrade("raft", "raft", 5, "cpus=4").succeeds().output())
+        .contains("  replicas: 5\n", "\n  nodes: \"3\"\n");
+    assertThat(upgrade("raft", "raft", 5, "replicas=5").succeeds().output())
+        .contains("  replicas: 5\n", "\n  nodes: \"5\"\n");
   }
 
   @Test

@@ -177,6 +177,19 @@ class DestroyFlowTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("flows")
+  void claimedVolumesOfAnUninstalledDriverKeepTheData() throws Exception {
+    put("persistentvolume", "", "orphan", "spec", object("csi", object("driver", DRIVER)));
+    put("persistentvolumeclaim", "shop", "data", "spec", object("volumeName", "orphan"));
+    put("persistentvolumeclaim", "default", "data-sandstore-0", "metadata", ofChart());
+    assertThat(refused("destroy")).contains("pvc shop/data");
+
+    cluster.objects.remove(new Key("persistentvolumeclaim", "default", "data-sandstore-0"));
+    assertThat(run("destroy", "destroyed")).contains("NOT deleted", "persistentvolume/orphan");
+  }
+
+  @Test
   void theClaimOfTheBackupsIsKeptAndNamed() throws Exception {
     var metadata = ofChart();
     cluster.bind(put("persistentvolumeclaim", "default", "backups", "metadata", metadata));
