@@ -3,13 +3,13 @@
 shares_sockets=''
 
 # Adds the volume to the rendered manifests. It binds all pods that use it to one machine, so a cluster of several
-# gets none. Another storage class may be remote or unable to serve several pods.
+# gets none, nor does a cloud, which may grow. Another storage class may be remote or unable to serve several pods.
 share_sockets() {
   local machines next=\\$'\n'
   local volume='- {name: sockets, persistentVolumeClaim: {claimName: sandstore-sockets}}'
   local mount='- {name: sockets, mountPath: /run/sandstore'
   case ${SANDSTORE_SOCKET_DIR:-$(setting SANDSTORE_SOCKET_DIR)} in off) return 0 ;; esac
-  [ "$STORAGE_CLASS" = "$OWN_CLASS" ] || return 0
+  [ "$STORAGE_CLASS" = "$OWN_CLASS" ] && ! has_load_balancer || return 0
   ask machines get nodes -o 'jsonpath={.items[*].metadata.name}'
   [[ $machines != *' '* ]] || return 0
 
