@@ -5,8 +5,10 @@ import io.sandstore.wire.BackupPage;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the entries of one directory from its pages, a few pages at a time. */
@@ -25,6 +27,10 @@ final class PageReader implements Manifest.Listing {
   private final SuspectPacks repository;
   private final ArrayDeque<Unread> unread = new ArrayDeque<>();
   private final ArrayDeque<Entry> entries = new ArrayDeque<>();
+
+  /** Repeating these would multiply the work at each level. */
+  private final Set<String> innerPages = new HashSet<>();
+
   private Map<StoredRange, byte[]> readAhead = Map.of();
   private @Nullable Leaf leaf;
 
@@ -82,7 +88,9 @@ final class PageReader implements Manifest.Listing {
     } catch (InvalidProtocolBufferException e) {
       throw new DamagedBackupException(file, "has a page that cannot be parsed");
     }
-    if (next.depth > DEPTH_MAX) {
+    boolean repeated =
+        page.getChildrenCount() > 0 && !innerPages.add(file + "@" + next.page.offset());
+    if (next.depth > DEPTH_MAX || repeated) {
       throw Manifest.invalid(file);
     }
     List<StoredRange> children = Pages.children(file, page);

@@ -113,6 +113,21 @@ class PagesTest {
   }
 
   @Test
+  void repeatedInnerPageIsRejected() throws IOException {
+    StoredRange page = write(1).contents();
+    for (int level = 0; level < 2; level++) {
+      byte[] bytes = Pages.ofChildren(List.of(page, page)).toByteArray();
+      page = files.add(0, new LiveBlock.Range(0, 0, bytes.length), bytes);
+    }
+    files.flush();
+    PageReader reader = new PageReader(new SuspectPacks(place), page);
+    reader.next();
+    reader.next();
+    assertThatThrownBy(reader::next).isInstanceOf(DamagedBackupException.class);
+    assertThat(reader.next()).isNull();
+  }
+
+  @Test
   void format1ExtentWithANegativeOffsetOrLengthIsRejected() {
     for (Extent.Builder extent :
         List.of(
