@@ -307,7 +307,7 @@ class KubernetesTest {
         .contains("(prefix /sandstore/)");
     assertThat(rightsBeyondAnybodys("default"))
         .containsExactlyInAnyOrderElementsOf(
-            IntStream.range(0, 7).mapToObj(i -> "pods [] [sandstore-" + i + "] [patch]").toList());
+            IntStream.range(0, 9).mapToObj(i -> "pods [] [sandstore-" + i + "] [patch]").toList());
     assertThat(rightsBeyondAnybodys("kube-system")).isEmpty();
   }
 
