@@ -532,7 +532,8 @@ final class SimulatedCluster {
       String shared = ".spec.volumes[*].persistentVolumeClaim.claimName";
       boolean used =
           get("pod", owner).isPresent()
-              || all("pod").anyMatch(pod -> JsonPath.find(shared, pod).contains(name));
+              || (namespace.equals(NAMESPACE)
+                  && all("pod").anyMatch(pod -> JsonPath.find(shared, pod).contains(name)));
       if (!text(".metadata.deletionTimestamp", claim).isEmpty()) {
         if (!used) {
           objects.remove(new Key("persistentvolumeclaim", namespace, name));
