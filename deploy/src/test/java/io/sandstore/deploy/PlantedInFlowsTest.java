@@ -312,7 +312,10 @@ class PlantedInFlowsTest {
         4,
         "aQuotaOfObjectsIsReckonedWithToo",
         "was: \"deployed\"",
-        edit("preflight", "    /^kind:/ { object(comes, tolower($2), group) }\n", "")),
+        edit(
+            "preflight",
+            "    /^kind:/ && $2 != \"PersistentVolumeClaim\" { object(comes, tolower($2), group) }\n",
+            "")),
     A_CLAIM_IS_OURS_BY_ONE_LABEL(
         5,
         "whatBelongsToOthersIsNotTouchedAndNotWaitedFor",
