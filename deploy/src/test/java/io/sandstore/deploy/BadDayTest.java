@@ -687,6 +687,8 @@ class BadDayTest {
       })
   void whatTheApiServerWouldNotTakeIsFoundBeforeAnythingIsDeleted(String kind) throws Exception {
     deployed();
+    // With two machines, the only claims are those that the StatefulSets create later.
+    cluster.put("node", "", "second", object());
     cluster.refused.put(kind, "a policy of this cluster");
     refusedBeforeAnythingIsDeleted("in a dry run", "a policy of this cluster");
   }

@@ -361,7 +361,7 @@ class PlantedInFlowsTest {
     ANOTHER_ETCD_IS_OVERWRITTEN(
         5,
         "anotherEtcdIsInTheWayAndStays",
-        "kubectl apply",
+        "updates to statefulset spec",
         edit("preflight", "  refuse_foreign\n", "")),
     A_DEPLOY_LEAVES_NO_MARK_OF_ITS_OWN(
         5,
