@@ -55,7 +55,10 @@ class FsckCommandTest {
 
   /** Flips a byte in every replica of a file's first block. */
   private static void corrupt(String path) throws Exception {
-    long block = json(cluster.run("info", "--json", path)).at("/extents/0/block").asLong();
+    // A write may end with two replicas, and repair needs an intact one to make the third.
+    String info = "info --json " + path;
+    TestCluster.await(() -> json(ok(info)).at("/extents/0/nodes").size() == 3);
+    long block = json(ok(info)).at("/extents/0/block").asLong();
     for (String node : cluster.nodes.names()) {
       Path file =
           cluster.nodes.data(node).resolve("blocks/%02x/%016x".formatted(block & 255, block));
