@@ -1,5 +1,6 @@
 package io.sandstore.experiment;
 
+import io.sandstore.experiment.internal.runner.CpuTicks;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
@@ -11,29 +12,20 @@ import java.util.stream.Stream;
  * @param writtenBytes to the device
  * @param flushes of the device's cache
  * @param processor time of the nodes
- * @param ticks of all processors, busy or not
- * @param stolenTicks those that somebody else had
+ * @param ticks CPU time of the machine
  */
-record Counters(long writtenBytes, long flushes, Duration processor, long ticks, long stolenTicks) {
+record Counters(long writtenBytes, long flushes, Duration processor, CpuTicks ticks) {
 
   /** /sys/block/NAME/stat: Documentation/admin-guide/iostats.rst; a sector is 512 bytes there. */
   private static final int SECTORS_WRITTEN = 6;
 
   private static final int FLUSHES = 15;
 
-  /** /proc/stat; what follows it is counted in the fields before it, too. */
-  private static final int STOLEN = 7;
-
   static Counters now(Disk disk, Nodes nodes) throws IOException {
     Duration processor = nodes.processorTime();
     long[] device = numbers(disk.statistics(), FLUSHES + 1);
-    long[] machine = numbers(disk.shell().ask("head", "-1", "/proc/stat"), STOLEN + 1);
     return new Counters(
-        512 * device[SECTORS_WRITTEN],
-        device[FLUSHES],
-        processor,
-        Arrays.stream(machine).sum(),
-        machine[STOLEN]);
+        512 * device[SECTORS_WRITTEN], device[FLUSHES], processor, CpuTicks.now(disk.shell()));
   }
 
   /** The first numbers of a line; 0 for those that this system does not have. */
@@ -51,11 +43,10 @@ record Counters(long writtenBytes, long flushes, Duration processor, long ticks,
         writtenBytes - before.writtenBytes,
         flushes - before.flushes,
         processor.minus(before.processor),
-        ticks - before.ticks,
-        stolenTicks - before.stolenTicks);
+        ticks.since(before.ticks));
   }
 
   double stolenPercent() {
-    return 100.0 * stolenTicks / Math.max(1, ticks);
+    return ticks.stealPercent();
   }
 }

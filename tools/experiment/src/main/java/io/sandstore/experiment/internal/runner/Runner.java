@@ -7,6 +7,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
@@ -44,10 +45,14 @@ public final class Runner {
   /** A place in the schedule. {@code index} is the number of earlier rounds. */
   public record Slot<P>(int index, P peer) {}
 
+  /** The key in the setup that marks the result of a quick run. */
+  static final String QUICK = "quick";
+
   private final ResultFile file;
   private final String name;
   private final List<String> baselines;
   private final Map<String, String> setup;
+  private final CpuTicks ticksAtStart;
   private final Set<String> peerNames = new LinkedHashSet<>();
   private final List<Result.Sample> samples = new ArrayList<>();
 
@@ -69,6 +74,15 @@ public final class Runner {
     this.baselines = List.of(baselines);
     this.setup = new Machine(Shell.HERE).describe("disk", disk, List.of());
     setup.put("started", Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
+    if (isQuick()) {
+      setup.put(QUICK, "one round without warm-up");
+    }
+    this.ticksAtStart = CpuTicks.now(Shell.HERE);
+  }
+
+  /** Returns true if benchmarks only have to show that they work. */
+  public static boolean isQuick() {
+    return Boolean.getBoolean("bench.quick");
   }
 
   /** Lists every peer once per round. The order rotates, because the machine's speed drifts. */
@@ -91,13 +105,15 @@ public final class Runner {
   public <P> void compare(
       Rounds rounds, List<P> peers, Function<P, String> nameOf, Workload<P> workload)
       throws Exception {
-    Rounds actual = Boolean.getBoolean("bench.quick") ? Rounds.ONE : rounds;
+    Rounds actual = isQuick() ? Rounds.ONE : rounds;
     peers.stream().map(nameOf).forEach(peerNames::add);
     for (Slot<P> slot : schedule(actual.warmUp + actual.measured, peers)) {
       Run run = new Run(slot.index, actual.warmUp, nameOf.apply(slot.peer));
       workload.measure(slot.peer, run);
       if (!run.isWarmUp()) {
         samples.addAll(run.samples);
+        double steal = CpuTicks.now(Shell.HERE).since(ticksAtStart).stealPercent();
+        setup.put("CPU steal", String.format(Locale.ROOT, "%.1f%%", steal));
         file.put(new Result(name, setup, List.copyOf(peerNames), baselines, samples));
       }
     }

@@ -39,7 +39,7 @@ class RunnerTest {
     assertThat(calls).containsExactly("a0", "b0", "c0", "b1", "c1", "a1", "c2", "a2", "b2");
     Result result = file().read("test");
     assertThat(result.peers()).containsExactly("a", "b", "c");
-    assertThat(result.setup()).containsKeys("processor", "disk", "commit");
+    assertThat(result.setup()).containsKeys("processor", "disk", "commit", "CPU steal");
     assertThat(result.samples())
         .hasSize(6)
         .startsWith(new Result.Sample(1, "b", "calls", "count", 4));
