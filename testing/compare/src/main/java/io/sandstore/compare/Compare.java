@@ -39,6 +39,7 @@ public final class Compare implements Callable<Integer> {
   /** Who takes part. */
   enum Who {
     SANDSTORE,
+    SANDSTORE_TLS,
     UNMEASURED,
     ETCD,
     HDFS,
@@ -54,6 +55,7 @@ public final class Compare implements Callable<Integer> {
     private Contender peer(String profile) {
       return switch (this) {
         case SANDSTORE -> new SandstoreContender(profile, Map.of());
+        case SANDSTORE_TLS -> new SandstoreContender(profile, Map.of(), true);
         case UNMEASURED -> new SandstoreContender(profile, Map.of("SANDSTORE_METRICS", "off"));
         case ETCD -> new EtcdContender();
         case HDFS -> new HdfsContender();
@@ -66,7 +68,7 @@ public final class Compare implements Callable<Integer> {
     }
 
     private boolean hasProfile() {
-      return this == SANDSTORE || this == UNMEASURED || this == MOUNT || this == MOUNT_CACHED;
+      return EnumSet.of(SANDSTORE, SANDSTORE_TLS, UNMEASURED, MOUNT, MOUNT_CACHED).contains(this);
     }
   }
 
@@ -81,7 +83,8 @@ public final class Compare implements Callable<Integer> {
       names = "--peers",
       split = ",",
       description =
-          "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}); unmeasured is sandstore without "
+          "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}); only sandstore_tls has TLS and "
+              + "local sockets, unmeasured is sandstore without "
               + "its metrics, mount is sandstore through FUSE, local a plain directory; if none of "
               + "ours is named, glusterfs, cephfs and seaweedfs bring the mount")
   List<Who> peers = List.of(Who.SANDSTORE, Who.ETCD, Who.HDFS);
@@ -241,7 +244,13 @@ public final class Compare implements Callable<Integer> {
           results.add(result);
         }
       }
-      results.forEach(run::record);
+      for (BenchResult result : results) {
+        run.record(result);
+        if (result.concurrency() == 1) {
+          run.record(result.name() + " x1 p50", "ms", result.p50());
+          run.record(result.name() + " x1 p99", "ms", result.p99());
+        }
+      }
     }
   }
 }

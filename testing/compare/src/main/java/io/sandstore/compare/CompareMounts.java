@@ -21,7 +21,8 @@ import picocli.CommandLine.Option;
     name = "mounts",
     description =
         "Run file workloads on a local directory, Sand Store's mounts and SeaweedFS in alternating "
-            + "rounds, and print medians and ratios. Needs root. See docs/benchmarks.md.",
+            + "rounds, and print medians and ratios. Needs root. "
+            + "See docs/internals/benchmarking.md.",
     mixinStandardHelpOptions = true)
 final class CompareMounts implements Callable<Integer> {
 
@@ -84,7 +85,7 @@ final class CompareMounts implements Callable<Integer> {
       Rig.requireInstalled("git", "git");
     }
     if (workloads.contains(Workload.NPM_INSTALL)) {
-      Rig.requireOnPath("npm", "add Node.js to PATH; see docs/benchmarks.md");
+      Rig.requireOnPath("npm", "add Node.js to PATH; see docs/internals/benchmarking.md");
     }
   }
 

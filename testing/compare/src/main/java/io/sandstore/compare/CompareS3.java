@@ -19,7 +19,7 @@ import picocli.CommandLine.Option;
     name = "s3",
     description =
         "Run S3 workloads on Sand Store's gateway, SeaweedFS and MinIO in alternating rounds, and "
-            + "print medians and ratios. See docs/benchmarks.md.",
+            + "print medians and ratios. See docs/internals/benchmarking.md.",
     mixinStandardHelpOptions = true)
 final class CompareS3 implements Callable<Integer> {
 

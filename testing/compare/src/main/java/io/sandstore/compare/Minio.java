@@ -12,7 +12,7 @@ final class Minio {
   private Minio() {}
 
   static void requireMachine() throws IOException {
-    Rig.requireOnPath("minio", "add MinIO to PATH; see docs/benchmarks.md");
+    Rig.requireOnPath("minio", "add MinIO to PATH; see docs/internals/benchmarking.md");
   }
 
   /** Starts the server, which runs until the rig is closed. Does not wait for it. */

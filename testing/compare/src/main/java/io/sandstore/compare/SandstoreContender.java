@@ -6,6 +6,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -20,6 +21,7 @@ final class SandstoreContender implements Contender {
   private static final int BASE_PORT = 9270;
   private final String profile;
   private final Map<String, String> environment;
+  private final boolean tls;
   private Optional<LocalCluster> cluster = Optional.empty();
 
   /**
@@ -27,18 +29,26 @@ final class SandstoreContender implements Contender {
    * @param more variables of the nodes
    */
   SandstoreContender(String profile, Map<String, String> more) {
+    this(profile, more, false);
+  }
+
+  SandstoreContender(String profile, Map<String, String> more, boolean tls) {
     this.profile = profile;
+    this.tls = tls;
     environment = new HashMap<>(more);
     environment.putAll(Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")));
   }
 
   @Override
   public String guarantees() {
+    String transport = tls ? "TLS and local sockets" : "no TLS";
     return Profile.named(profile).survivesRestart()
         ? "metadata and data forced on a majority of three (data: on all that answer in time) "
-            + "before the acknowledgement; reads linearizable; no TLS"
+            + "before the acknowledgement; reads linearizable; "
+            + transport
         : "metadata and data in the memory of all members before the acknowledgement; reads "
-            + "linearizable; gone when all processes are; no TLS";
+            + "linearizable; gone when all processes are; "
+            + transport;
   }
 
   @Override
@@ -63,6 +73,10 @@ final class SandstoreContender implements Contender {
   public void start(Path directory) throws IOException, InterruptedException {
     LocalCluster started = cluster(directory);
     cluster = Optional.of(started);
+    if (tls) {
+      Files.createDirectories(directory);
+      started.secure();
+    }
     started.startAll();
     started.awaitPrimary(3, Duration.ofSeconds(60));
   }

@@ -48,7 +48,7 @@ final class SeaweedContender extends DirectoryContender {
   }
 
   static void requireProgram() throws IOException {
-    Rig.requireOnPath("weed", "add SeaweedFS to PATH; see docs/benchmarks.md");
+    Rig.requireOnPath("weed", "add SeaweedFS to PATH; see docs/internals/benchmarking.md");
   }
 
   /** Starts the master, the volume servers and the filer, and returns their directory. */

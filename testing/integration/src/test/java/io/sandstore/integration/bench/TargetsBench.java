@@ -31,6 +31,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** What {@code bin/bench-targets} runs, from this source. It judges nothing. */
@@ -39,11 +40,11 @@ final class TargetsBench {
   private static final Set<OpenFlag> CREATE = Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT);
   private static final Set<OpenFlag> READ = Set.of(OpenFlag.O_RDONLY);
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final Duration PHASE = Duration.ofSeconds(2);
+  private static final Duration PHASE = Duration.ofMillis(Runner.isQuick() ? 200 : 2000);
   private static final int SMALL_BYTES = 100 << 10;
   private static final int SMALL_FILES = 100;
   private static final int MIB = 1 << 20;
-  private static final int STREAM_MIB = 256;
+  private static final int STREAM_MIB = Runner.isQuick() ? 8 : 256;
   private static final Rounds ROUNDS = new Rounds(0, 3);
   private static final Path TEMP = Path.of(System.getProperty("java.io.tmpdir"));
 
@@ -89,6 +90,7 @@ final class TargetsBench {
       }
       case "silent" -> new TargetsBench("raft", 9370, Map.of()).silent(runner);
       case "locks" -> locks(runner);
+      case "defaults" -> defaults(runner, List.of(words).subList(1, words.length));
       default -> profiles(runner, List.of(words).subList(1, words.length));
     }
     System.out.print(runner.tables());
@@ -313,6 +315,37 @@ final class TargetsBench {
       all.add(bench);
     }
     runner.compare(new Rounds(1, 3), all, bench -> bench.profile, TargetsBench::measureProfile);
+  }
+
+  /** Compares profiles with TLS. Memory profiles write no data, because they would evict it. */
+  private static void defaults(Runner runner, List<String> names) throws Exception {
+    List<TargetsBench> all = new ArrayList<>();
+    for (String name : names) {
+      all.add(new TargetsBench(name, 9370 + 4 * all.size(), Map.of(), true));
+    }
+    List<TargetsBench> durable =
+        all.stream().filter(bench -> Profile.named(bench.profile).survivesRestart()).toList();
+    Function<TargetsBench, String> name = bench -> bench.profile;
+    runner.compare(new Rounds(4, 3), all, name, TargetsBench::createsOfMany);
+    runner.compare(new Rounds(1, 3), all, name, TargetsBench::createLatency);
+    runner.compare(new Rounds(2, 3), durable, name, TargetsBench::smallWrites);
+    runner.compare(new Rounds(1, 3), durable, name, TargetsBench::writeThenRead);
+    runner.compare(new Rounds(0, 5), all, name, TargetsBench::failover);
+  }
+
+  private void smallWrites(Run run) throws Exception {
+    Bench.Operation newFile =
+        () -> {
+          write("/" + count.incrementAndGet(), 16 << 10, 1);
+          return 0;
+        };
+    run.record("write 16 KiB x16", "files/s", phase(Collections.nCopies(16, newFile)).rate());
+  }
+
+  private void writeThenRead(Run run) throws IOException {
+    writeRate(run);
+    readRate(run);
+    client.unlink("/large");
   }
 
   private void measureProfile(Run run) throws Exception {
