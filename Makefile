@@ -22,6 +22,7 @@ flow_targets := k8s-% compose-% parity e2e% $(if $(filter k8s,$(WHERE)),experime
 override WIPE := $(call boolean,WIPE,down)
 override S3 := $(call boolean,S3,up $(flow_targets))
 override INSECURE := $(call boolean,INSECURE,up chaos $(flow_targets))
+override QUICK := $(call boolean,QUICK,benchmarks)
 override HTTPS := $(call boolean,HTTPS,up)
 override NO_SIGN_REQUEST := $(call boolean,NO_SIGN_REQUEST,up)
 override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,%)
@@ -167,6 +168,17 @@ COMPARE_WORKLOADS = $(if $(filter s3%,$(WORKLOADS)),s3,mounts) $(if $(filter-out
 compare: build ## benchmark against etcd and HDFS in alternating runs: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help; WORKLOADS=all SCALE=1 compares the mount with SeaweedFS, WORKLOADS=s3 the gateway with SeaweedFS and MinIO
 	@$(MVN) -q -Pcompare -pl testing/compare -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/compare $(if $(WORKLOADS),$(COMPARE_WORKLOADS) --profile,--profiles) '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(PEERS),--peers $(PEERS)) $(COMPARE_FLAGS)
+
+.PHONY: benchmarks
+benchmarks: | jdk tools ## run the benchmarks and generate docs/benchmarks.md; resumes, needs root: ONLY=mount,s3 or list, QUICK=1 only checks that they work
+	@testing/benchmarks/run.sh $(if $(QUICK),--quick) '$(ONLY)'
+
+# Maven may replace jars, which invalidates the AOT caches.
+testing/compare/target/.built: tools/cli/target/lib/.built
+	@touch target/quick
+	@$(MVN) -q -Pcompare -pl testing/compare -am -Dquick -Dmaven.test.skip=true -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
+	@tools/create-aot-caches.sh 0
+	@touch $@
 
 programs: build ## benchmark Lucene, git, sftp, zip and javac on a cluster and on a local directory: ROUNDS=3, DOCUMENTS=20000, ONLY=Lucene
 	@$(MVN) -q -Pprograms -pl testing/compare/programs -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }

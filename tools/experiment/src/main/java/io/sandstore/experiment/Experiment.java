@@ -188,6 +188,8 @@ final class Experiment implements Callable<Integer> {
             .addSubcommand(new CompareReports())
             .addSubcommand(new History())
             .addSubcommand(new TablesCommand())
+            .addSubcommand(new WorkloadsCommand())
+            .addSubcommand(new PageCommand())
             .setCaseInsensitiveEnumValuesAllowed(true)
             .setExecutionExceptionHandler(
                 (e, command, parsed) -> {

@@ -28,7 +28,7 @@ final class TablesCommand implements Callable<Integer> {
   public Integer call() throws IOException {
     ResultFile file = new ResultFile(path);
     if (file.read().isEmpty()) {
-      throw new IOException("no results in " + path + ": run a benchmark of docs/benchmarks.md");
+      throw new IOException("no results in " + path + ": see docs/internals/benchmarking.md");
     }
     if (names.isEmpty()) {
       file.read().forEach(result -> System.out.print(result.markdown()));

@@ -49,9 +49,7 @@ public record Result(
   private String table(
       String title, List<String> columns, BiFunction<String, String, String> cell) {
     List<List<String>> rows =
-        samples.stream()
-            .map(Sample::label)
-            .distinct()
+        labels().stream()
             .map(label -> row(label, columns.stream().map(peer -> cell.apply(label, peer))))
             .toList();
     return new Table(title, row("Metric", columns.stream()), rows).markdown();
@@ -61,7 +59,21 @@ public record Result(
     return Stream.concat(Stream.of(first), cells).toList();
   }
 
-  private Range range(String label, String peer) {
+  /** Returns each "metric, unit" once, in the order of measurement. */
+  List<String> labels() {
+    return samples.stream().map(Sample::label).distinct().toList();
+  }
+
+  /** Returns a value of the setup, and throws IllegalArgumentException if it is missing. */
+  String fact(String key) {
+    String value = setup.get(key);
+    if (value == null) {
+      throw new IllegalArgumentException("the result of %s lacks '%s'".formatted(name, key));
+    }
+    return value;
+  }
+
+  Range range(String label, String peer) {
     return Range.of(
         samples.stream()
             .filter(sample -> sample.peer.equals(peer) && sample.label().equals(label))

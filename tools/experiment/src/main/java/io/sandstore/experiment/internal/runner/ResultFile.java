@@ -1,8 +1,11 @@
 package io.sandstore.experiment.internal.runner;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.util.DefaultIndenter;
+import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectWriter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,8 +20,10 @@ public record ResultFile(Path path) {
   private static final ObjectMapper JSON =
       new ObjectMapper().enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
 
+  /** Returns the file that $BENCH_FILE names, or else the checkout's. */
   public static ResultFile standard() {
-    return inCheckout(Checkout.resolve(""));
+    String named = System.getenv().getOrDefault("BENCH_FILE", "");
+    return named.isEmpty() ? inCheckout(Checkout.resolve("")) : new ResultFile(Path.of(named));
   }
 
   public static ResultFile inCheckout(Path root) {
@@ -52,14 +57,27 @@ public record ResultFile(Path path) {
     List<Result> all = new ArrayList<>(read());
     all.removeIf(old -> old.name().equals(result.name()));
     all.add(result);
-    writeAtomically(path, all);
+    write(all);
+  }
+
+  /** Replaces all results. Each sample takes one line. */
+  void write(List<Result> all) throws IOException {
+    DefaultPrettyPrinter lines =
+        new DefaultPrettyPrinter()
+            .withObjectIndenter(new DefaultPrettyPrinter.FixedSpaceIndenter())
+            .withArrayIndenter(new DefaultIndenter(" ", "\n"));
+    replace(path, JSON.writer(lines), all);
   }
 
   /** Writes a value as JSON, so that a killed process leaves the old or the new file. */
   public static void writeAtomically(Path file, Object value) throws IOException {
+    replace(file, JSON.writerWithDefaultPrettyPrinter(), value);
+  }
+
+  private static void replace(Path file, ObjectWriter writer, Object value) throws IOException {
     Path written = file.resolveSibling(file.getFileName() + ".new");
     Files.createDirectories(Objects.requireNonNull(file.toAbsolutePath().getParent()));
-    JSON.writerWithDefaultPrettyPrinter().writeValue(written.toFile(), value);
+    writer.writeValue(written.toFile(), value);
     Files.move(written, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
   }
 }

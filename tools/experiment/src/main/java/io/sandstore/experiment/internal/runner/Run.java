@@ -8,6 +8,9 @@ import java.util.List;
 /** Collects the values of one peer in one round. Not thread-safe. */
 public final class Run {
 
+  /** The unit of a count of failed operations. */
+  static final String ERRORS = "errors";
+
   private final int index;
   private final int round;
   private final String peer;
@@ -55,7 +58,7 @@ public final class Run {
     boolean data = phase.bytes() > 0;
     record(metric, data ? "MB/s" : "/s", data ? phase.megabytes() : phase.rate());
     if (phase.errors() > 0) {
-      record(metric, "errors", (double) phase.errors());
+      record(metric, ERRORS, (double) phase.errors());
     }
   }
 }
