@@ -43,7 +43,7 @@ probe_sockets() {
   client=$(pod_process "$client") && server=$(pod_process "$server") || return 0
   read -r -a containers < <(docker inspect --format '{{.State.Pid}} {{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' \
     "$(compose ps --quiet sandstore-0)" "$(compose ps --quiet sandstore-1)" | paste -s -)
-  runner SocketProbe --turns $(((PAIRS + 1) / 2)) --link 'TCP between pods' "$client" "$server" "$address" \
+  runner SocketProbe --turns $((PAIRS < 12 ? PAIRS : 12)) --link 'TCP between pods' "$client" "$server" "$address" \
     --link 'TCP between containers' "${containers[0]}" "${containers[@]:2}" >>"$out/probe.txt"
 }
 
@@ -77,7 +77,7 @@ start_compose() {
 }
 
 measure_layers() {
-  local primary container process WARM_UP=$DURATION PAIRS=$(((PAIRS + 5) / 6))
+  local primary container process WARM_UP=$DURATION PAIRS=$((PAIRS < 10 ? PAIRS : 10))
   ask entries get pods -l "$OURS,component=node,sandstore.io/entry=true" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.podIP} {.status.containerStatuses[0].containerID}{"\n"}{end}'
   # shellcheck disable=SC2154 # ask has set it
   read -r _ primary container <<<"$entries"
