@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Builds the tarball from a git URL, and runs the Python guide's example against it, from a wheel and from a git URL.
-# Needs: git mvn micromamba
+# Builds the tarball from a git URL and uses it without the checkout, also with the Python package from a wheel and from a git URL.
+# Needs: root git mvn micromamba unshare setpriv ip curl
 . testing/suites/lib.sh
 
 fail() { echo "packages: $*" >&2 && exit 1; }
 
 python=$(.ci/python-env gate)
 url=$("$python" -c 'import pathlib; print(pathlib.Path.cwd().as_uri())')
+checkout=$PWD
 commit=$(git rev-parse --short=7 HEAD)
 work=$(mktemp -d)
 user=(env -i PATH=/usr/bin:/bin "HOME=$work" SANDSTORECONFIG=off AWS_EC2_METADATA_DISABLED=true)
@@ -17,6 +18,7 @@ trap '[ ! -e .cluster ] || sandstore cluster down --wipe; rm -rf "$work"' EXIT
 
 git clone -q --depth 1 "$url" clone
 make -C clone --no-print-directory dist
+"$checkout/.ci/tarball" "$work"/clone/target/dist/sandstore-*.tar.gz
 mkdir unpacked
 tar -xzf clone/target/dist/sandstore-*.tar.gz -C unpacked --strip-components=1
 pip wheel ./clone/clients/python
