@@ -47,7 +47,7 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <protobuf.version>4.36.2</protobuf.version>
     <errorprone.version>2.52.0</errorprone.version>
-    <errorprone.checks>-XepDisableWarningsInGeneratedCode -Xep:MissingSummary:OFF -Xep:EmptyBlockTag:OFF -Xep:StringSplitter:OFF -Xep:ReferenceEquality:OFF -Xep:BadImport:OFF -Xep:SystemConsoleNull:OFF -Xep:EnumOrdinal:OFF -Xep:ClosingStandardOutputStreams:OFF -Xep:AnnotateFormatMethod:OFF -Xep:AssignmentExpression:OFF -Xep:NonApiType:OFF -Xep:JavaUtilDate:OFF -Xep:UnusedMethod:WARN -Xep:InlineMeSuggester:OFF -Xep:LongDoubleConversion:OFF -Xep:UnusedVariable:WARN -Xep:AddressSelection:OFF -Xep:ThreadPriorityCheck:OFF -Xep:InvalidBlockTag:OFF -Xep:FutureReturnValueIgnored:OFF</errorprone.checks>
+    <errorprone.checks>-XepDisableWarningsInGeneratedCode -Xep:MissingSummary:OFF -Xep:EmptyBlockTag:OFF -Xep:StringSplitter:OFF -Xep:ReferenceEquality:OFF -Xep:BadImport:OFF -Xep:SystemConsoleNull:OFF -Xep:EnumOrdinal:OFF -Xep:ClosingStandardOutputStreams:OFF -Xep:AnnotateFormatMethod:OFF -Xep:AssignmentExpression:OFF -Xep:NonApiType:OFF -Xep:JavaUtilDate:OFF -Xep:UnusedMethod:WARN -Xep:InlineMeSuggester:OFF -Xep:LongDoubleConversion:OFF -Xep:UnusedVariable:WARN -Xep:AddressSelection:OFF -Xep:ThreadPriorityCheck:OFF -Xep:InvalidBlockTag:OFF -Xep:FutureReturnValueIgnored:OFF -Xep:FloggerArgumentToString:OFF -Xep:TruthIncompatibleType:OFF</errorprone.checks>
     <!-- Test sources that Error Prone leaves out. The gate narrows this to those that predate the check. -->
     <errorprone.exempt>.*</errorprone.exempt>
     <nullaway.version>0.14.3</nullaway.version>

@@ -16,7 +16,11 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -140,16 +144,26 @@ class CommandsTest {
         .filter(n -> command(n).getCommandSpec().findOption("-t") != null);
   }
 
-  @ParameterizedTest
-  @MethodSource("thoseThatAskACluster")
-  void everyCommandSaysThatThereIsNoClusterWithItsCode(String name) {
-    assertThat(WORDS).containsKey(name);
-    String[] words =
-        Stream.of(List.of(name), WORDS.get(name), List.of("--timeout", "1", "-t", "127.0.0.1:1"))
-            .flatMap(List::stream)
-            .toArray(String[]::new);
-    CommandRun run = run(words);
-    assertThat(run.code()).as(run.err()).isEqualTo(ExitCode.UNAVAILABLE.number());
+  @Test
+  void everyCommandSaysThatThereIsNoClusterWithItsCode() throws Exception {
+    Map<String, Future<CommandRun>> runs = new TreeMap<>();
+    // Each command waits for its timeout.
+    try (ExecutorService pool = Executors.newFixedThreadPool(8)) {
+      for (String name : thoseThatAskACluster().toList()) {
+        assertThat(WORDS).containsKey(name);
+        String[] words =
+            Stream.of(
+                    List.of(name), WORDS.get(name), List.of("--timeout", "1", "-t", "127.0.0.1:1"))
+                .flatMap(List::stream)
+                .toArray(String[]::new);
+        runs.put(name, pool.submit(() -> run(words)));
+      }
+    }
+    assertThat(runs).isNotEmpty();
+    for (String name : runs.keySet()) {
+      CommandRun run = runs.get(name).get();
+      assertThat(run.code()).as("%s: %s", name, run.err()).isEqualTo(ExitCode.UNAVAILABLE.number());
+    }
   }
 
   @Test
