@@ -9,8 +9,8 @@ cd "$(dirname "$0")/../.." || exit
 # Name, minutes on two cores, and needs.
 STEPS='mount 6 root weed git npm
 mount-remote 3 root weed
-s3 4 wrk weed minio
-s3-remote 3 wrk weed
+s3 7 wrk weed minio
+s3-remote 5 wrk weed
 metadata 5 etcd
 profiles 6 etcd
 training 6 root pytorch
@@ -28,8 +28,8 @@ measure() {
   case $1 in
   mount) bin/compare mounts --scale "$(size 0.5 0.02)" --workloads $files,git_clone,npm_install ;;
   mount-remote) SANDSTORE_SOCKET_DIR=off bin/compare mounts --scale "$(size 0.5 0.02)" --workloads $files --peers mount,seaweedfs ;;
-  s3) bin/compare s3 --scale "$(size 0.5 0.25)" ;;
-  s3-remote) SANDSTORE_SOCKET_DIR=off bin/compare s3 --scale "$(size 0.5 0.25)" --peers sandstore,seaweedfs ;;
+  s3) bin/compare s3 --scale "$(size 1 0.25)" ;;
+  s3-remote) SANDSTORE_SOCKET_DIR=off bin/compare s3 --scale "$(size 1 0.25)" --peers sandstore,seaweedfs ;;
   metadata) bin/compare --peers sandstore_tls,etcd --phases create,stat --warm-up "$(size 24 1)" --duration "$(size 3 1)" ;;
   profiles) TMPDIR=$scratch bin/bench-targets defaults raft flash large chain ;;
   training)
@@ -109,7 +109,11 @@ fi
 # The caller's variables must not change the default settings.
 unset "${!SANDSTORE_@}" JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS
 make --no-print-directory build testing/compare/target/.built
-[ -z "$quick" ] || export JDK_JAVA_OPTIONS=-Dbench.quick=true
+if [ -n "$quick" ]; then
+  export JDK_JAVA_OPTIONS=-Dbench.quick=true
+elif [ ${#steps[@]} != 0 ]; then
+  make --no-print-directory train
+fi
 
 # With a trap, the shell waits until the running step has stopped its servers.
 stopped=''

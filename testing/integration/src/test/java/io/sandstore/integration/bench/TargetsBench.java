@@ -40,7 +40,7 @@ final class TargetsBench {
   private static final Set<OpenFlag> CREATE = Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT);
   private static final Set<OpenFlag> READ = Set.of(OpenFlag.O_RDONLY);
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final Duration PHASE = Duration.ofMillis(Runner.isQuick() ? 200 : 2000);
+  private static final Duration PHASE = Duration.ofSeconds(2);
   private static final int SMALL_BYTES = 100 << 10;
   private static final int SMALL_FILES = 100;
   private static final int MIB = 1 << 20;
