@@ -7,13 +7,13 @@ cd "$(dirname "$0")/../.." || exit
 . testing/suites/lib.sh
 
 # Name, minutes on two cores, and needs.
-STEPS='mount 6 root weed git npm
+STEPS='mount 7 root weed git npm
 mount-remote 3 root weed
-s3 7 wrk weed minio
+s3 8 wrk weed minio
 s3-remote 5 wrk weed
-metadata 5 etcd
+metadata 6 etcd
 profiles 6 etcd
-training 6 root pytorch
+training 5 root pytorch
 workspaces 2'
 FREE_GIB=25
 PORTS='^(9000|907[1-3]|908[1-3]|92[7-9][0-9]|1?93[6-8][0-9])$'

@@ -1,4 +1,4 @@
-"""Compares batches with single requests in alternating rounds. See docs/benchmarks.md."""
+"""Compares batches with single requests in alternating rounds."""
 
 import argparse
 import itertools
