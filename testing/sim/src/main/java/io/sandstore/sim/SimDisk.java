@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -30,8 +29,8 @@ final class SimDisk implements Disk {
 
   /** What a file would be after a power loss now, and what was written since. */
   private static final class Data {
-    byte[] durable = new byte[0];
-    byte[] current = new byte[0];
+    final FileBytes durable = new FileBytes();
+    FileBytes current = new FileBytes();
     final long number;
     int size;
     int durableSize;
@@ -201,13 +200,10 @@ final class SimDisk implements Disk {
   }
 
   private static void settle(Data data) {
-    if (data.durable.length < data.current.length) {
-      data.durable = Arrays.copyOf(data.durable, data.current.length);
-    }
     for (int[] write : data.unforced) {
       int length = Math.min(write[1], data.size - write[0]);
       if (length > 0) {
-        System.arraycopy(data.current, write[0], data.durable, write[0], length);
+        data.durable.copy(data.current, write[0], length);
       }
     }
     data.unforced.clear();
@@ -271,19 +267,18 @@ final class SimDisk implements Disk {
   }
 
   private boolean tear(Data data) {
-    data.durable = Arrays.copyOf(data.durable, Math.max(data.durable.length, data.current.length));
     for (int[] write : data.unforced) {
       int end = Math.min(write[0] + write[1], data.size);
       for (int page = write[0]; page < end; page += PAGE - page % PAGE) {
         int stop = Math.min(end, page + PAGE - page % PAGE);
         if (random.nextBoolean()) {
-          System.arraycopy(data.current, page, data.durable, page, stop - page);
+          data.durable.copy(data.current, page, stop - page);
           data.durableSize = Math.max(data.durableSize, stop);
         }
       }
     }
     data.unforced.clear();
-    data.current = data.durable.clone();
+    data.current = data.durable.duplicate();
     data.size = data.durableSize;
     return true;
   }
@@ -310,8 +305,10 @@ final class SimDisk implements Disk {
     names.forEach(
         (path, data) -> {
           if (path.startsWith(prefix)) {
-            random.nextBytes(data.current);
-            data.durable = data.current.clone();
+            byte[] noise = new byte[data.size];
+            random.nextBytes(noise);
+            data.current.write(ByteBuffer.wrap(noise), 0);
+            data.durable.copy(data.current, 0, data.size);
             data.damaged = true;
           }
         });
@@ -388,10 +385,8 @@ final class SimDisk implements Disk {
       data.unreadableAt = at;
       return path;
     }
-    data.current[at] ^= (byte) (1 << bit);
-    if (at < data.durable.length) {
-      data.durable[at] = data.current[at];
-    }
+    data.current.flip(at, bit);
+    data.durable.copy(data.current, at, 1);
     return path;
   }
 
@@ -406,9 +401,12 @@ final class SimDisk implements Disk {
   /** A copy of a small file, as a look from outside finds it; empty if there is none. */
   ByteBuffer contentOf(String path) {
     Data data = names.get(path);
-    return data == null
-        ? ByteBuffer.allocate(0)
-        : ByteBuffer.wrap(Arrays.copyOf(data.current, data.size));
+    if (data == null) {
+      return ByteBuffer.allocate(0);
+    }
+    ByteBuffer content = ByteBuffer.allocate(data.size);
+    data.current.read(content, 0, data.size);
+    return content.flip();
   }
 
   private final class SimFile implements DiskFile {
@@ -432,7 +430,7 @@ final class SimDisk implements Disk {
       if (data.unreadableAt >= position && data.unreadableAt < position + count) {
         throw new IOException("a sector cannot be read (simulated)");
       }
-      into.put(data.current, (int) position, count);
+      data.current.read(into, (int) position, count);
       return count;
     }
 
@@ -444,11 +442,7 @@ final class SimDisk implements Disk {
       if (at + count > data.size && at + count - data.size > freeBytes()) {
         throw new NoRoomException("No space left on device (simulated)");
       }
-      if (at + count > data.current.length) {
-        int grown = Math.max(at + count, Math.min(2 * data.current.length, 8 << 20));
-        data.current = Arrays.copyOf(data.current, grown);
-      }
-      from.get(data.current, at, count);
+      data.current.write(from, at);
       if (data.unreadableAt >= at && data.unreadableAt < at + count) {
         data.unreadableAt = -1;
       }

@@ -1,0 +1,84 @@
+package io.sandstore.sim;
+
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+
+/**
+ * The content of a simulated file: an endless run of bytes that are zero until written. Zeros at
+ * the end take no memory, because every node starts by filling its log's reserve with them.
+ */
+final class FileBytes {
+
+  private static final ByteBuffer ZEROS = ByteBuffer.allocate(1 << 20);
+
+  private byte[] stored = new byte[0];
+
+  void read(ByteBuffer into, int at, int count) {
+    int present = storedOf(at, count);
+    into.put(stored, Math.min(at, stored.length), present);
+    for (int left = count - present; left > 0; left -= ZEROS.capacity()) {
+      into.put(ZEROS.array(), 0, Math.min(left, ZEROS.capacity()));
+    }
+  }
+
+  /** Consumes the buffer. */
+  void write(ByteBuffer from, int at) {
+    int count = from.remaining();
+    if (isZeros(from)) {
+      clear(at, count);
+      from.position(from.limit());
+    } else {
+      grow(at + count);
+      from.get(stored, at, count);
+    }
+  }
+
+  /** Makes a range equal to the same range of the source. */
+  void copy(FileBytes source, int at, int count) {
+    int present = source.storedOf(at, count);
+    if (present > 0) {
+      grow(at + present);
+      System.arraycopy(source.stored, at, stored, at, present);
+    }
+    clear(at + present, count - present);
+  }
+
+  void flip(int at, int bit) {
+    grow(at + 1);
+    stored[at] ^= (byte) (1 << bit);
+  }
+
+  FileBytes duplicate() {
+    FileBytes copy = new FileBytes();
+    copy.stored = stored.clone();
+    return copy;
+  }
+
+  private static boolean isZeros(ByteBuffer bytes) {
+    for (int at = bytes.position(); at < bytes.limit(); at += ZEROS.capacity()) {
+      int length = Math.min(bytes.limit() - at, ZEROS.capacity());
+      if (!bytes.slice(at, length).equals(ZEROS.slice(0, length))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private void clear(int at, int count) {
+    int present = storedOf(at, count);
+    if (present > 0) {
+      Arrays.fill(stored, at, at + present, (byte) 0);
+    }
+  }
+
+  private int storedOf(int at, int count) {
+    return Math.clamp(stored.length - at, 0, count);
+  }
+
+  private void grow(int length) {
+    if (length > stored.length) {
+      stored =
+          Arrays.copyOf(stored, Math.max(length, stored.length + Math.min(stored.length, 4 << 20)));
+    }
+  }
+}
