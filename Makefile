@@ -41,7 +41,7 @@ $(error NAMESPACE is set in the environment; say on the command line which one y
 endif
 endif
 
-.PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim linted jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
+.PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim lint no-stale-outputs jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
 	k8s-generate k8s-rollback k8s-scale k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 
 help: ## list the targets
@@ -72,8 +72,8 @@ dist: man ## build target/dist/sandstore-VERSION-OS-ARCH.tar.gz, which has its o
 	@deploy/dist/$(if $(and $(ARCH),$(filter command,$(origin ARCH))),build-in-docker.sh '$(ARCH)',build.sh)
 
 install-client: | jdk tools ## install the Java client with sources and Javadoc into the local Maven repository
-	@mkdir -p target && touch target/quick
-	@$(MVN) -Ppublish -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl clients/client -am $(MAVEN_FLAGS) install > target/install.log 2>&1 || { grep ERROR target/install.log | head -40; echo "the build failed; full log: target/install.log"; exit 1; }
+	@mkdir -p target
+	@$(MVN) -Ppublish -Dmaven.test.skip=true -pl clients/client -am $(MAVEN_FLAGS) install > target/install.log 2>&1 || { grep ERROR target/install.log | head -40; echo "the build failed; full log: target/install.log"; exit 1; }
 	@echo "installed io.sandstore:sandstore-client:$$(sed -n 's|^  <version>\(.*\)</version>$$|\1|p' pom.xml)"
 
 .PHONY: reference record-surface
@@ -91,8 +91,7 @@ build: tools/cli/target/lib/.built ## compile and package the jars that bin/sand
 tools/cli/target/lib/.built: $(SOURCES) | jdk tools
 	@echo "building (the first time takes a minute)"
 	@tools/remove-stale-outputs.sh
-	@touch target/quick
-	@$(MVN) -Dquick -Dmaven.test.skip=true -Dspotless.check.skip package > target/build.log 2>&1 || { grep -E 'ERROR|^.WARNING. .*java' target/build.log | head -40; echo "the build failed; all of it: target/build.log"; exit 1; }
+	@$(MVN) -Dmaven.test.skip=true package > target/build.log 2>&1 || { grep -E 'ERROR|^.WARNING. .*java' target/build.log | head -40; echo "the build failed; all of it: target/build.log"; exit 1; }
 	@$(JAVA_HOME)/bin/java -XX:TieredStopAtLevel=1 -cp tools/generators/target/classes io.sandstore.cli.ClassFiles $(@D)/picocli-*.jar $(@D)/bc*-jdk18on-*.jar
 	@tools/create-aot-caches.sh 0
 	@touch $@
@@ -101,14 +100,17 @@ tools/cli/target/lib/.built: $(SOURCES) | jdk tools
 train: build ## add method profiles to the AOT caches, as in the image and the tarball; lasts until the next build
 	@tools/create-aot-caches.sh 3
 
-check: | jdk tools linted ## the quick part of 'make test': it leaves out the tests tagged slow
+lint: build ## check the format of the Java sources, and run Error Prone and NullAway; SINCE=HEAD runs them on changed files only
+	@testing/lint.sh $(if $(SINCE),'$(SINCE)')
+
+check: lint ## 'make lint', and 'make test' without the tests tagged slow
 	@testing/gate.sh -q -Dtest.excluded=long,slow
 	@echo "Not run: the tests tagged slow (make test) and the long suites (make test-long)."
 
 # A test that is named runs even if it is in a long suite, unless it would wipe a Kubernetes cluster.
 NAMED_TESTS = -Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=kubernetes,environments,install
 
-test: | jdk tools linted ## lint and the tests of the gate, or some tests: MODULE=raft TEST=LogStoreTest, TEST='LogStoreTest#aTorn*'
+test: | jdk tools no-stale-outputs ## the Java tests of the gate, or some tests: MODULE=raft TEST=LogStoreTest, TEST='LogStoreTest#aTorn*'
 	@bin/test-names '$(MODULE)' '$(TEST)'
 	testing/gate.sh $(if $(MODULE),-pl :sandstore-$(MODULE) -am) $(if $(TEST),$(NAMED_TESTS))
 
@@ -133,7 +135,7 @@ sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (cou
 .PHONY: fuzz
 fuzz: | jdk tools ## fuzz the parsers with Jazzer: DURATION=10m each, FUZZERS=Form,Raft.log or list; INPUTS=1000000 runs the mutant tests instead
 ifdef INPUTS
-	$(MVN) verify -pl testing/sim -am -Dspotless.check.skip -Dtest='*MutantsTest' -Dsurefire.failIfNoSpecifiedTests=false -Dfuzz.inputs=$(INPUTS)
+	$(MVN) verify -pl testing/sim -am -Dtest='*MutantsTest' -Dsurefire.failIfNoSpecifiedTests=false -Dfuzz.inputs=$(INPUTS)
 else
 	@DURATION='$(DURATION)' testing/fuzz.sh '$(FUZZERS)'
 endif
@@ -153,20 +155,20 @@ soak: build ## run a steady load on three 512 MiB nodes and check for resource l
 
 .PHONY: programs-on-mount exercise
 programs-on-mount: | jdk tools ## test git, rsync, SQLite, PostgreSQL and Maven on a mount; needs root
-	$(MVN) verify -pl testing/integration -am -Dspotless.check.skip -Dtest=ProgramsOnMountTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
+	$(MVN) verify -pl testing/integration -am -Dtest=ProgramsOnMountTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
 
 exercise: | jdk tools ## run random file operations on a mount, also while killing its process: OPERATIONS=1000000; needs root
-	$(MVN) verify -pl testing/integration -am -Dspotless.check.skip -Dtest='MountTest#bytesAre*,MountKeeperTest#bytesAre*' \
+	$(MVN) verify -pl testing/integration -am -Dtest='MountTest#bytesAre*,MountKeeperTest#bytesAre*' \
 	  -Dsurefire.failIfNoSpecifiedTests=false -Dexercise.operations=$(or $(OPERATIONS),1000000) -Dexercise.seconds=86400 -Dexercise.pause=10000
 
 .PHONY: hadoop
 hadoop: | jdk tools ## run Hadoop's S3A contract tests against the S3 gateway
-	$(MVN) verify -Phadoop -pl testing/compare/hadoop -am -Dquick -Dspotless.check.skip -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
+	$(MVN) verify -Phadoop -pl testing/compare/hadoop -am -Dtest=S3aContractTest -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=none
 
 COMPARE_WORKLOADS = $(if $(filter s3%,$(WORKLOADS)),s3,mounts) $(if $(filter-out all s3,$(WORKLOADS)),--workloads '$(WORKLOADS)') $(if $(SCALE),--scale '$(SCALE)')
 
 compare: build ## benchmark against etcd and HDFS in alternating runs: ROUNDS=3, PEERS=glusterfs,cephfs, PROFILE=raft,flash, COMPARE_FLAGS=--help; WORKLOADS=all SCALE=1 compares the mount with SeaweedFS, WORKLOADS=s3 the gateway with SeaweedFS and MinIO
-	@$(MVN) -q -Pcompare -pl testing/compare -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
+	@$(MVN) -q -Pcompare -pl testing/compare -am -DskipTests package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/compare $(if $(WORKLOADS),$(COMPARE_WORKLOADS) --profile,--profiles) '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(PEERS),--peers $(PEERS)) $(COMPARE_FLAGS)
 
 .PHONY: benchmarks
@@ -175,13 +177,12 @@ benchmarks: | jdk tools ## run the benchmarks and generate docs/benchmarks.md; r
 
 # Maven may replace jars, which invalidates the AOT caches.
 testing/compare/target/.built: tools/cli/target/lib/.built
-	@touch target/quick
-	@$(MVN) -q -Pcompare -pl testing/compare -am -Dquick -Dmaven.test.skip=true -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
+	@$(MVN) -q -Pcompare -pl testing/compare -am -Dmaven.test.skip=true package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@tools/create-aot-caches.sh 0
 	@touch $@
 
 programs: build ## benchmark Lucene, git, sftp, zip and javac on a cluster and on a local directory: ROUNDS=3, DOCUMENTS=20000, ONLY=Lucene
-	@$(MVN) -q -Pprograms -pl testing/compare/programs -am -DskipTests -Dspotless.check.skip package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
+	@$(MVN) -q -Pprograms -pl testing/compare/programs -am -DskipTests package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/programs --profile '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(DOCUMENTS),--documents $(DOCUMENTS)) $(if $(ONLY),--only '$(ONLY)')
 
 experiment: build ## benchmark profiles on local file systems and write a report: PROFILES=raft,flash SUBSTRATES=ext4,xfs ROUNDS=3, WORKLOAD=training,checkpoint,model-load,kvcache, RESUME=ID; WHERE=k8s with REGISTRY_URL=...
@@ -243,7 +244,7 @@ compose-down: build ## stop the Compose cluster and delete its volumes
 parity: build ## benchmark Kubernetes against Docker Compose in alternating runs; deletes the data of both
 	@deploy/flows/parity.sh
 
-ON_CLUSTER := $(MVN) verify -pl deploy -am -Dspotless.check.skip -Dsurefire.failIfNoSpecifiedTests=false -Dtest.groups=kubernetes,environments -Dtest.excluded=none
+ON_CLUSTER := $(MVN) verify -pl deploy -am -Dsurefire.failIfNoSpecifiedTests=false -Dtest.groups=kubernetes,environments -Dtest.excluded=none
 
 e2e: build ## test all flows and failure cases on the cluster of KUBE_CONTEXT; deletes its Sand Store data; needs REGISTRY_URL
 	$(ON_CLUSTER) -Dtest=KubernetesTest
@@ -251,10 +252,8 @@ e2e: build ## test all flows and failure cases on the cluster of KUBE_CONTEXT; d
 e2e-environments: build ## test every profile and environment on the cluster of KUBE_CONTEXT, two namespaces at a time; needs REGISTRY_URL
 	$(ON_CLUSTER) -Dtest='$(or $(TEST),EnvironmentsOnKubernetesTest)'
 
-# 'make build' leaves Error Prone out: what it compiled is compiled again before it counts as checked.
-linted:
+no-stale-outputs:
 	@tools/remove-stale-outputs.sh
-	@[ ! -e target/quick ] || rm -rf */*/target/*classes deploy/target/*classes target/quick
 
 jdk:
 	@bin/find-jdk > /dev/null

@@ -47,9 +47,6 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <protobuf.version>4.36.2</protobuf.version>
     <errorprone.version>2.52.0</errorprone.version>
-    <errorprone.checks>-XepDisableWarningsInGeneratedCode -Xep:MissingSummary:OFF -Xep:EmptyBlockTag:OFF -Xep:StringSplitter:OFF -Xep:ReferenceEquality:OFF -Xep:BadImport:OFF -Xep:SystemConsoleNull:OFF -Xep:EnumOrdinal:OFF -Xep:ClosingStandardOutputStreams:OFF -Xep:AnnotateFormatMethod:OFF -Xep:AssignmentExpression:OFF -Xep:NonApiType:OFF -Xep:JavaUtilDate:OFF -Xep:UnusedMethod:WARN -Xep:InlineMeSuggester:OFF -Xep:LongDoubleConversion:OFF -Xep:UnusedVariable:WARN -Xep:AddressSelection:OFF -Xep:ThreadPriorityCheck:OFF -Xep:InvalidBlockTag:OFF -Xep:FutureReturnValueIgnored:OFF -Xep:FloggerArgumentToString:OFF -Xep:TruthIncompatibleType:OFF</errorprone.checks>
-    <!-- Test sources that Error Prone leaves out. The gate narrows this to those that predate the check. -->
-    <errorprone.exempt>.*</errorprone.exempt>
     <nullaway.version>0.14.3</nullaway.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <grpc.version>1.85.1</grpc.version>
@@ -161,10 +158,9 @@
       <modules><module>testing/compare/hadoop</module></modules>
     </profile>
     <profile>
-      <!-- The formatter needs to run on the JDK of the sources; an older JDK under Maven still builds. -->
+      <!-- Compiles with a JDK 25 even if Maven itself runs on an older one. -->
       <id>maven-on-older-jdk</id>
       <activation><jdk>(,25)</jdk></activation>
-      <properties><spotless.check.skip>true</spotless.check.skip></properties>
       <build>
         <plugins>
         <plugin>
@@ -182,57 +178,12 @@
       </build>
     </profile>
     <profile>
-      <!-- Error Prone and NullAway take half of a build's time: -Dquick leaves them to 'make check' and 'make test'. -->
-      <id>thorough</id>
-      <activation><property><name>!quick</name></property></activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration>
-              <compilerArgs combine.children="append">
-                <arg>-XDcompilePolicy=simple</arg>
-                <arg>--should-stop=ifError=FLOW</arg>
-                <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-              </compilerArgs>
-              <annotationProcessorPaths>
-                <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
-                <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
-              </annotationProcessorPaths>
-            </configuration>
-            <executions>
-              <execution>
-                <id>default-compile</id>
-                <configuration>
-                  <compilerArgs combine.children="append">
-                    <arg>-Xplugin:ErrorProne ${errorprone.checks} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=false -XepOpt:NullAway:HandleTestAssertionLibraries=true</arg>
-                  </compilerArgs>
-                </configuration>
-              </execution>
-              <execution>
-                <id>default-testCompile</id>
-                <configuration>
-                  <!-- No NullAway: tests pass nulls on purpose. -->
-                  <compilerArgs combine.children="append">
-                    <arg>-Xplugin:ErrorProne ${errorprone.checks} -Xep:NullAway:OFF -XepOpt:NullAway:OnlyNullMarked=true -XepExcludedPaths:${errorprone.exempt}</arg>
-                  </compilerArgs>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
+      <!-- The compiler plugins of testing/lint.sh. -->
+      <id>linters</id>
+      <dependencies>
+        <dependency><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></dependency>
+        <dependency><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></dependency>
+      </dependencies>
     </profile>
   </profiles>
 
@@ -295,8 +246,18 @@
             <googleJavaFormat><version>1.34.1</version></googleJavaFormat>
           </java>
         </configuration>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-dependency-plugin</artifactId>
         <executions>
-          <execution><phase>process-sources</phase><goals><goal>check</goal></goals></execution>
+          <execution>
+            <!-- For testing/lint.sh and testing/fuzz.sh. -->
+            <id>test-classpath</id>
+            <phase>generate-test-sources</phase>
+            <goals><goal>build-classpath</goal></goals>
+            <configuration><outputFile>${project.build.directory}/test-classpath</outputFile></configuration>
+          </execution>
         </executions>
       </plugin>
     </plugins>

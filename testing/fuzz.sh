@@ -18,7 +18,9 @@ fuzzers() {
 }
 
 run() {
-  local directory=$PWD/target/fuzz/$1 code=0 runs
+  local directory=$PWD/target/fuzz/$1 code=0 runs instrument='io.sandstore.**'
+  # Each input of Nfs starts a cluster, whose consensus and simulated hosts need no coverage.
+  [[ $1 != Nfs.* ]] || instrument='io.sandstore.mount.**,io.sandstore.namespace.**'
   mkdir -p "$directory"
   cd testing/sim
   # Jazzer applies JUnit's timeout to each input. JUnit itself would apply it to the whole run.
@@ -26,7 +28,7 @@ run() {
     --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false \
     -Dlogback.configurationFile=../logback-test.xml \
     -Djunit.jupiter.execution.timeout.default=60s -Djunit.jupiter.execution.timeout.mode=disabled \
-    '-Djazzer.instrument=io.sandstore.**' "-Djazzer.max_duration=$DURATION" "-Djazzer.internal.basedir=$directory" \
+    "-Djazzer.instrument=$instrument" "-Djazzer.max_duration=$DURATION" "-Djazzer.internal.basedir=$directory" \
     -cp "target/test-classes:target/classes:$(cat target/test-classpath)" \
     io.sandstore.fuzz.FuzzLauncher "$2" "$3" >"$directory/log" 2>&1 || code=$?
   runs=$(grep -a -o 'Done [0-9]* runs in [0-9]* second' "$directory/log" || true)
@@ -56,9 +58,7 @@ done
 JAVA_HOME=$(bin/find-jdk)
 export JAVA_HOME
 make --no-print-directory build
-touch target/quick
-mvn -B -ntp -q -Dquick -Dspotless.check.skip -DskipTests -pl testing/sim -am \
-  package dependency:build-classpath -Dmdep.outputFile=target/test-classpath
+mvn -B -ntp -q -DskipTests -pl testing/sim -am package
 
 export -f run
 printf %s "$selected" | sort -u | xargs -P 2 -L 1 bash -c 'run "$@"' fuzz

@@ -47,18 +47,11 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <!-- Generated code only: neither lints nor Error Prone have a say in it. -->
+          <!-- Warnings about generated code do not fail the build. -->
           <compilerArgs combine.self="override"/>
-          <annotationProcessorPaths combine.self="override"/>
           <proc>none</proc>
           <showWarnings>false</showWarnings>
         </configuration>
-        <executions>
-          <execution>
-            <id>default-compile</id>
-            <configuration><compilerArgs combine.self="override"/></configuration>
-          </execution>
-        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

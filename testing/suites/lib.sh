@@ -9,7 +9,7 @@ classes_matching() {
   grep -rlE --include='*.java' --exclude-dir=target --exclude-dir=.git "$1" . | sed 's|.*/||; s|\.java$||' | paste -s -d , -
 }
 
-# run_tagged TAG [MAVEN_ARGUMENT...]: runs the tests with this tag. Linting is left to 'make test'.
+# run_tagged TAG [MAVEN_ARGUMENT...]: runs the tests with this tag.
 run_tagged() {
   local tag=$1 classes
   shift
@@ -17,8 +17,7 @@ run_tagged() {
   classes=$(classes_matching "@Tag\(\"$tag\"\)")
   classes=$(classes_matching "@Tag\(\"$tag\"\)|extends (${classes//,/|})[ <]")
   make --no-print-directory build
-  touch target/quick
-  testing/maven-tests.sh -Dquick -Dspotless.check.skip "-Dtest.groups=$tag" -Dtest.excluded=none \
+  testing/maven-tests.sh "-Dtest.groups=$tag" -Dtest.excluded=none \
     "-Dtest=$classes" -Dsurefire.failIfNoSpecifiedTests=false "$@"
 }
 

@@ -4,5 +4,5 @@
 . testing/suites/lib.sh
 
 make --no-print-directory build
-JAVA_HOME=$(bin/find-jdk) mvn -B -ntp -q -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl testing/testkit -am compile
+JAVA_HOME=$(bin/find-jdk) mvn -B -ntp -q -Dmaven.test.skip=true -pl testing/testkit -am compile
 testing/guest.sh testing/in-guest/nfs.sh "${PROFILE:-raft}"

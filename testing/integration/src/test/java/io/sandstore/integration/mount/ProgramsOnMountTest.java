@@ -136,7 +136,7 @@ class ProgramsOnMountTest {
         """
         rsync -a --exclude target --exclude .git %s/ project/ 2>/dev/null || cp -a %s project
         cd project; export JAVA_HOME=$(bin/find-jdk)
-        mvn -o -q -B -ntp -pl core/wire -am -DskipTests -Dspotless.check.skip package
+        mvn -o -q -B -ntp -pl core/wire -am -DskipTests package
         ls core/wire/target/*.jar | wc -l | sed 's/$/ jar, built by Maven/'
         """
             .formatted(PROJECT, PROJECT));
