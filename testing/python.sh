@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# python.sh [PYTEST_ARGUMENT...]: lints and type-checks the Python code, and runs its tests that need no PyTorch.
+# python.sh [PYTEST_ARGUMENT...]: lints and type-checks the Python code, and runs its tests of the gate.
 set -euo pipefail
 cd "$(dirname "$0")/../clients/python"
 python=$(../../.ci/python-env gate)
 "$python" -m ruff format --config pyproject.toml --check . ../../examples ../../testing/kubernetes
 "$python" -m ruff check --config pyproject.toml . ../../examples ../../testing/kubernetes
 "$python" -m mypy
-"$python" -m pytest --ignore tests/pytorch "$@"
+"$python" -m pytest --ignore tests/pytorch -m 'not long' "$@"

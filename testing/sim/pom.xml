@@ -47,8 +47,8 @@
             <goals><goal>test</goal></goals>
             <configuration>
               <skip>${fuzz.skip}</skip>
-              <!-- Replaying regression inputs needs no coverage of the product's classes. -->
-              <argLine>${argLine} -XX:TieredStopAtLevel=1 -Djazzer.instrument=io.sandstore.fuzz.**</argLine>
+              <!-- Replaying regression inputs needs no instrumentation. -->
+              <argLine>${argLine} -XX:TieredStopAtLevel=1 -Djazzer.hooks=false</argLine>
               <excludes><exclude>none</exclude></excludes>
               <includes><include>**/*FuzzTest</include></includes>
             </configuration>

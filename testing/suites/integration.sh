@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # The slower tests with real nodes: file commands, recovery, full disks and heaps, floods, mount failures, POSIX, S3 rules and java.nio.file.
-# Needs: root fusermount3 setpriv
+# Needs: root fusermount3 setpriv micromamba
 . testing/suites/lib.sh
 
 run_tagged integration
+testing/python.sh -m long
 .ci/demo raft

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The simulations and model tests with their full seed counts.
+# The simulations, model tests and crash-point tests with their full seed and sample counts.
 # Needs:
 . testing/suites/lib.sh
 

@@ -11,6 +11,7 @@ import pytest
 from sandstore._transport import Request
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("role", ["primary", "follower"])
 def test_killed_node_costs_no_byte_and_no_retry(cluster, client, bucket, role):
     objects = {}

@@ -59,6 +59,7 @@ import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -66,6 +67,7 @@ import org.junit.jupiter.api.Test;
  * namespace must agree in every errno and in the tree at the end. What this machine cannot do is
  * left out, and the test says so; without ext4 or root's rights it is skipped.
  */
+@Tag("seeds")
 class NamespaceLinuxTest {
 
   private static final int SEEDS = Integer.getInteger("linux.seeds", 300);

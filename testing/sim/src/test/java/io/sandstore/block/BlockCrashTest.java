@@ -23,6 +23,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** A block that was acknowledged is there, whole, wherever a process or the power ended. */
 @Tag("slow")
+@Tag("seeds")
 class BlockCrashTest {
 
   private static final Host HOST = JvmHost.create(2);

@@ -71,6 +71,7 @@ class ConvertingBlockStoreTest {
 
   @Test
   @Tag("slow")
+  @Tag("seeds")
   void crashAtAnyCallLosesNoBlock() throws IOException {
     putFiles(1, 2, 257);
     int recovered =

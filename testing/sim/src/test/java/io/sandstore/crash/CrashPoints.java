@@ -13,7 +13,7 @@ import java.util.function.Supplier;
 public final class CrashPoints {
 
   /** Up to so many ways to lose what was not forced are all tried; of more, so many. */
-  private static final int SUBSETS_MAX = 64;
+  private static final int SUBSETS_MAX = Integer.getInteger("crash.subsets", 64);
 
   /** The same for a crash of the recovery. */
   private static final int SUBSETS_MAX_AGAIN = 6;

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
  * recovered: what was acknowledged is there, nothing is taken for damage, and writing goes on.
  */
 @Tag("slow")
+@Tag("seeds")
 class LogCrashTest {
 
   private static final int SEGMENT = 8 << 10;

@@ -41,6 +41,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * starts, as one that has installed the snapshot or as one that has not, and goes on from there.
  */
 @Tag("slow")
+@Tag("seeds")
 class MemberCrashTest {
 
   private static final int SEGMENT = 8 << 10;
