@@ -2,6 +2,7 @@ package io.sandstore.cli.internal.connection;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
@@ -12,6 +13,7 @@ import java.net.URLEncoder;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -31,6 +33,20 @@ class LocationFuzzTest {
   void text(byte[] data) throws Exception {
     Bounds.check(LocationFuzzTest::location, data, IllegalArgumentException.class);
     Bounds.check(LocationFuzzTest::addresses, data, IllegalArgumentException.class);
+  }
+
+  /** 128 KiB is the longest argument that Linux passes to a program. */
+  @Test
+  void longestArgumentIsCheap() throws Exception {
+    for (String part : List.of("?", "a", "1", "/", "[", ":", "@", "%", " ")) {
+      text(("sand://" + part.repeat(128 << 10) + "?/").getBytes(UTF_8));
+    }
+  }
+
+  @Test
+  void passwordWithALineBreakIsNotShown() {
+    assertThatThrownBy(() -> Location.parse("sand://ann:secret\nword@n1:9070/a"))
+        .hasMessageNotContaining("secret");
   }
 
   private static void location(byte[] data) {

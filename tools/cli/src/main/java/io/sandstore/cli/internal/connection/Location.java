@@ -41,7 +41,8 @@ public record Location(List<String> seeds, String path) {
     if (authority == null || authority.isEmpty()) {
       return new Location(List.of(), normalize(url.group(2)));
     }
-    List<String> seeds = Addresses.split(authority);
+    // A password may contain separators, and the error must not quote a part of it as an address.
+    List<String> seeds = authority.contains("@") ? List.of(authority) : Addresses.split(authority);
     for (String address : seeds.isEmpty() ? List.of(authority) : seeds) {
       if (!Addresses.isWellFormed(address)) {
         throw invalid(
@@ -136,7 +137,8 @@ public record Location(List<String> seeds, String path) {
   }
 
   private static IllegalArgumentException invalid(String address, String source, String expected) {
-    String withoutPassword = address.replaceFirst(".*@", "...@");
+    int at = address.lastIndexOf('@');
+    String withoutPassword = at < 0 ? address : "..." + address.substring(at);
     return new IllegalArgumentException(
         "invalid address '%s' in %s: expected %s".formatted(withoutPassword, source, expected));
   }
