@@ -81,7 +81,7 @@ final class ProfileFile {
     entries.forEach(
         (key, entry) -> {
           if (entry.text().isBlank()) {
-            throw entry.error(key + " has no value: remove the line to use the default");
+            throw entry.error(key + " has no value: set one, or remove the line");
           }
           if (Parts.KEYS.contains(key)) {
             chosen.put(key, entry.text());

@@ -248,8 +248,13 @@ public final class ContextCommands {
           "%%-1s %%-%ds  %%-%ds  %%-%ds  %%s%%n"
               .formatted(width(rows, 1), width(rows, 2), width(rows, 3));
       rows.forEach(row -> System.out.printf(format, row.toArray()));
-      if (!contexts.current().isEmpty()) {
-        editor.warnIfOverridden(contexts.current());
+      String current = contexts.current();
+      if (contexts.find(current).isPresent()) {
+        editor.warnIfOverridden(current);
+      } else if (!current.isEmpty()) {
+        Output.warn(
+            "the current context '%s' does not exist: choose one with 'sandstore context use'"
+                .formatted(Escapes.value(current)));
       }
     }
 

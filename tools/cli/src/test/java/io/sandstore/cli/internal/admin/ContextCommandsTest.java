@@ -92,6 +92,14 @@ class ContextCommandsTest {
   }
 
   @Test
+  void listWarnsOfAMistypedCurrentContext() throws IOException {
+    run(0, "add laptop -t a1");
+    Path file = directory.resolve("contexts");
+    Files.writeString(file, Files.readString(file).replace("current = laptop", "current = labtop"));
+    assertThat(run(0, "list")).contains("current context 'labtop' does not exist", "a1:9070");
+  }
+
+  @Test
   void onlyTheFirstContextBecomesCurrentUnasked() throws IOException {
     run(0, "add a -t a1,a2:1");
     assertThat(run(0, "add b -t b1")).contains("sandstore context use b");
