@@ -17,16 +17,16 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * No authenticated NFS call causes an internal error. An input is a series of calls to a new
- * simulated cluster, each a procedure's number and its arguments as opaque data. Every field of 32
- * bytes is replaced by the signed handle that its first byte selects.
+ * No authenticated NFS call causes an internal error. An input is a series of calls in a new
+ * directory of a simulated cluster, each a procedure's number and its arguments as opaque data.
+ * Every field of 32 bytes is replaced by the signed handle that its first byte selects.
  */
 @Tag("slow")
 class NfsFuzzTest {
 
   private static final int CALLS_MAX = 64;
   private static final int HANDLE_BYTES = 32;
-  private static final int ROOT = 0;
+  private static final int TOP = 0;
   private static final int FILE = 1;
   private static final int DIRECTORY = 2;
   private static final int SYMLINK = 3;
@@ -37,11 +37,17 @@ class NfsFuzzTest {
 
   private static final byte[] EVERY_PROCEDURE = everyProcedure();
 
+  /** Starting a cluster takes much longer than one input. */
+  private static final int INPUTS_PER_CLUSTER = 200;
+
+  private static SimulatedNfs mounted;
+  private static int inputs;
+
   private static byte[] everyProcedure() {
     RpcMessage calls = new RpcMessage();
     add(calls, NfsClient.GETATTR, on(FILE));
     add(calls, NfsClient.SETATTR, on(FILE).ints(1, 0644, 0, 0, 1).int64(9).ints(1, 2, 5, 6, 0));
-    add(calls, NfsClient.LOOKUP, on(ROOT).string("file"));
+    add(calls, NfsClient.LOOKUP, on(TOP).string("file"));
     add(calls, NfsClient.ACCESS, on(FILE).ints(0x3f));
     add(calls, NfsClient.READLINK, on(SYMLINK));
     add(calls, NfsClient.WRITE, on(FILE).int64(2).ints(3, 0).string("abc"));
@@ -52,14 +58,14 @@ class NfsFuzzTest {
     add(calls, NfsClient.SYMLINK, on(DIRECTORY).string("c").mode(0777).string("a"));
     add(calls, NfsClient.MKNOD, on(DIRECTORY).string("fifo").ints(7).mode(0600));
     add(calls, NfsClient.LINK, on(FILE).opaque(handle(DIRECTORY)).string("e"));
-    add(calls, NfsClient.RENAME, on(DIRECTORY).string("a").opaque(handle(ROOT)).string("é"));
+    add(calls, NfsClient.RENAME, on(DIRECTORY).string("a").opaque(handle(TOP)).string("é"));
     add(calls, NfsClient.READDIR, on(DIRECTORY).int64(0).int64(0).ints(4096));
-    add(calls, NfsClient.READDIRPLUS, on(ROOT).int64(0).int64(0).ints(4096, 4096));
+    add(calls, NfsClient.READDIRPLUS, on(TOP).int64(0).int64(0).ints(4096, 4096));
     add(calls, NfsClient.REMOVE, on(DIRECTORY).string("c"));
     add(calls, NfsClient.RMDIR, on(DIRECTORY).string("b"));
-    add(calls, NfsClient.FSSTAT, on(ROOT));
-    add(calls, NfsClient.FSINFO, on(ROOT));
-    add(calls, NfsClient.PATHCONF, on(ROOT));
+    add(calls, NfsClient.FSSTAT, on(TOP));
+    add(calls, NfsClient.FSINFO, on(TOP));
+    add(calls, NfsClient.PATHCONF, on(TOP));
     return calls.toBytes();
   }
 
@@ -82,19 +88,24 @@ class NfsFuzzTest {
   @MethodSource("series")
   @FuzzTest
   void calls(byte[] data) throws Exception {
-    if (data.length >= 2 * Integer.BYTES) {
-      SimulatedNfs.mounted(nfs -> send(nfs, data));
+    if (data.length < 2 * Integer.BYTES) {
+      return;
     }
+    if (inputs++ % INPUTS_PER_CLUSTER == 0) {
+      SimulatedNfs.mounted(nfs -> mounted = nfs);
+    }
+    mounted.cluster.run(_ -> send(mounted, data));
   }
 
   private static void send(SimulatedNfs nfs, byte[] data) throws IOException {
     NfsClient client = nfs.client;
-    RpcMessage link = client.call(NfsClient.SYMLINK, nfs.root).string("link").mode(0777);
+    NfsClient.Handle top = client.mkdir(nfs.root, "input-" + inputs);
+    RpcMessage link = client.call(NfsClient.SYMLINK, top).string("link").mode(0777);
     List<NfsClient.Handle> handles =
         List.of(
-            nfs.root,
-            client.create(nfs.root, "file", 0644),
-            client.mkdir(nfs.root, "directory"),
+            top,
+            client.create(top, "file", 0644),
+            client.mkdir(top, "directory"),
             client.created(link.string("file")));
     ByteBuffer in = ByteBuffer.wrap(data);
     for (int i = 0; i < CALLS_MAX && in.remaining() >= 2 * Integer.BYTES; i++) {
@@ -103,7 +114,7 @@ class NfsFuzzTest {
       byte[] arguments = new byte[Math.clamp(length, 0, in.remaining())];
       in.get(arguments);
       sign(arguments, handles);
-      int xid = 1000 + i;
+      int xid = -(inputs * CALLS_MAX + i); // never that of a cached reply
       byte[] head = RpcMessage.call(xid, RpcMessage.NFS, 3, procedure, SimulatedNfs.UID).toBytes();
       ByteBuffer call = ByteBuffer.allocate(head.length + arguments.length);
       ByteBuffer reply = nfs.exchange(call.put(head).put(arguments).array());
