@@ -103,7 +103,7 @@ train: build ## add method profiles to the AOT caches, as in the image and the t
 lint: build ## check the format of the Java sources, and run Error Prone and NullAway; SINCE=HEAD runs them on changed files only
 	@testing/lint.sh $(if $(SINCE),'$(SINCE)')
 
-check: lint ## 'make lint', and 'make test' without the tests tagged slow
+check: no-stale-outputs lint ## 'make lint', and 'make test' without the tests tagged slow
 	@testing/gate.sh -q -Dtest.excluded=long,slow
 	@echo "Not run: the tests tagged slow (make test) and the long suites (make test-long)."
 

@@ -30,18 +30,18 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # The optional modules come last, so that Hadoop's libraries hide none of ours. wire has only generated code and its aliases.
-modules=()
+modules=''
 while read -r module; do
-  [ ! -f "$module/target/test-classpath" ] || modules+=("$module")
+  [ ! -f "$module/target/test-classpath" ] || modules+=" $module"
 done < <(grep -o '<module>[^<]*' pom.xml | cut -d '>' -f 2 | grep -vx core/wire)
-[ ${#modules[@]} -gt 0 ] || { echo "nothing has been built: run 'make lint'" >&2; exit 64; }
+[ -n "$modules" ] || { echo "nothing has been built: run 'make lint'" >&2; exit 64; }
 
 joined() { paste -s -d : -; }
-in_modules() { local module; for module in "${modules[@]}"; do [ ! -e "$module/$1" ] || echo "$module/$1"; done; }
+in_modules() { local module; for module in $modules; do [ ! -e "$module/$1" ] || echo "$module/$1"; done; }
 class_path() {
   local module
   in_modules target/classes
-  for module in "${modules[@]}"; do tr : '\n' <"$module/target/test-classpath" && echo; done | awk 'NF && !seen[$0]++'
+  for module in $modules; do tr : '\n' <"$module/target/test-classpath" && echo; done | awk 'NF && !seen[$0]++'
 }
 
 # sources main|test: prints the files to check.
@@ -67,7 +67,12 @@ lint() {
 
 sources main >"$work/main"
 # The tests of release 0.2.0 predate the check.
-exempt=".*/($(git ls-tree -r --name-only eb4f7c37 | sed -n 's|.*/src/test/.*/\(.*\)\.java$|\1|p' | paste -s -d '|' -))\\.java"
+if released=$(git ls-tree -r --name-only eb4f7c37 2>/dev/null); then
+  exempt=".*/($(sed -n 's|.*/src/test/.*/\(.*\)\.java$|\1|p' <<<"$released" | paste -s -d '|' -))\\.java"
+else
+  echo "warning: without the git history, Error Prone skips the tests; run 'git fetch --unshallow'" >&2
+  exempt='.*'
+fi
 sources test | { grep -vE "$exempt" || true; } >"$work/test"
 
 mvn -B -ntp -q spotless:check

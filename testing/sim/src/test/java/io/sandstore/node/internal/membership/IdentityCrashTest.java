@@ -12,9 +12,11 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A node is who it told others that it is, wherever its process or the power ended. */
+@Tag("seeds")
 class IdentityCrashTest {
 
   private static final List<String> LOG = List.of("log-1.seg", "log-2.seg", "snapshot-1");
