@@ -50,7 +50,9 @@ def gateway(cluster, endpoint, *options, **variables):
         yield client
 
 
-@pytest.fixture(scope="module", params=[origins.minio, pytest.param(origins.second_cluster, marks=pytest.mark.long)])
+@pytest.fixture(
+    scope="module", params=[origins.minio, pytest.param(origins.second_cluster, marks=pytest.mark.long)]
+)
 def endpoint(request, tmp_path_factory):
     with request.param(tmp_path_factory.mktemp("origin")) as url:
         yield url
