@@ -4,4 +4,4 @@
 . testing/suites/lib.sh
 
 build_releases
-run_tagged upgrade -pl :sandstore-integration -am
+run_tagged upgrade -pl :sandstore-integration,:sandstore-checks -am

@@ -12,6 +12,7 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.Mkdir;
 import io.sandstore.wire.OpenSession;
 import io.sandstore.wire.Outcome;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What becomes of clients when there are as many as there can be. */
@@ -92,6 +93,8 @@ class SessionsTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("scenarios")
   void sessionsThatNeverDidAnythingMakeRoomAtOnce() {
     long mine = open(-7).getValue();
     assertThat(errno(mkdir(mine, 1, "/mine"))).isEqualTo(Errno.OK);

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,6 +31,14 @@ class JavaApiTest {
 
   @TempDir Path work;
 
+  /** That release passed this test for those before it. */
+  @Test
+  void everyPublicElementOfTheLatestReleaseIsStillThere() throws Exception {
+    everyPublicElementOfAReleaseIsStillThere(Release.ALL.getLast());
+  }
+
+  @Tag("long")
+  @Tag("upgrade")
   @ParameterizedTest
   @FieldSource("io.sandstore.checks.compatibility.Release#ALL")
   void everyPublicElementOfAReleaseIsStillThere(Release release) throws Exception {

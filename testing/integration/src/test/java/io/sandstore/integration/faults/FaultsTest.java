@@ -44,6 +44,8 @@ class FaultsTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void killingEachNodeInTurnLosesNothing() throws Exception {
     try (TestCluster.Writer writer = cluster.new Writer("/each")) {
       for (String name : cluster.nodes.names()) {

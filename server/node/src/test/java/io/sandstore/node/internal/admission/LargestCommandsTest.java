@@ -26,10 +26,16 @@ class LargestCommandsTest {
   }
 
   @Tag("slow")
-  @ParameterizedTest
-  @ValueSource(strings = {"heap", "rocksdb"})
-  void admittedCommandsFitIntoANearlyFullHeap(String engine) throws Exception {
-    run(engine, 20_000, 8 << 20);
+  @Test
+  void admittedCommandsFitIntoANearlyFullHeap() throws Exception {
+    run("heap", 20_000, 8 << 20);
+  }
+
+  @Tag("long")
+  @Tag("metadata")
+  @Test
+  void admittedCommandsFitIntoANearlyFullHeapWithRocksDb() throws Exception {
+    run("rocksdb", 20_000, 8 << 20);
   }
 
   @Tag("long")
