@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The slower tests with real nodes: file commands, recovery, full disks and heaps, floods, mount failures, POSIX, S3 rules and java.nio.file.
+# The slower tests with real nodes: file commands, recovery, full disks and heaps, floods, S3 rules and java.nio.file.
 # Needs: root fusermount3 setpriv micromamba
 . testing/suites/lib.sh
 

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Replaces the processes of the mount and driver pods in the ways that Kubernetes does. */
 @Timeout(value = 300, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("long")
-@Tag("integration")
+@Tag("mount")
 class CsiHandoverTest {
   private static final String STORED = "/.csi/volumes/data";
   private static final int MNT_FORCE_DETACH = 3;

@@ -314,7 +314,7 @@ class CsiNodeTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void unpublishWorksDuringAnOutageAndCleanupSurvivesAKill() throws Exception {
     Path persistent = publishWithFile("outage");
     Path ephemeral = publish(inline("scratch", "scratch"));
@@ -347,7 +347,7 @@ class CsiNodeTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void deadMountCanBeUnpublishedOrPublishedAgain() throws Exception {
     Path first = publishWithFile("dead");
     publish(request("dead", "second"));

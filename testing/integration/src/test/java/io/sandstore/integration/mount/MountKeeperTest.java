@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** The process that serves a mount is killed, and programs go on. */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("long")
-@Tag("integration")
+@Tag("mount")
 class MountKeeperTest {
 
   private static final int O_DSYNC = 010000;

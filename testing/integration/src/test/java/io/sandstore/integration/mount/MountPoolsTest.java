@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Loads each of a mount's pools (decision 31) with at least four times its size. */
 @Tag("long")
-@Tag("integration")
+@Tag("mount")
 @Timeout(value = 300, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class MountPoolsTest {
 

@@ -52,7 +52,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("long")
-@Tag("integration")
+@Tag("mount")
 class MountPosixTest {
 
   private static final int O_NOFOLLOW = 0400000;

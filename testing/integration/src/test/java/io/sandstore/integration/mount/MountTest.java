@@ -192,7 +192,7 @@ class MountTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void tenThousandNamesAreListedOnceWhileOthersComeAndGo() throws Exception {
     int count = 10_000;
     String inCluster = "/" + first.relativize(here) + "/";
@@ -331,7 +331,7 @@ class MountTest {
   /** Also while what was written is being flushed for others' sake. */
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void aFileIsAsLongAsTheLastWriteMadeIt() throws Exception {
     List<FutureTask<Void>> programs = new ArrayList<>();
     for (int n = 0; n < 8; n++) {
@@ -430,7 +430,7 @@ class MountTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void writersWaitWhileTheNodesAreKilledInTurnAndLoseNothing() throws Exception {
     byte[] data = new byte[MIB];
     Path path = here.resolve("file");
@@ -481,7 +481,7 @@ class MountTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void whatKilledProcessesLeaveIsTakenAway() throws Exception {
     Path third = mounted.mount("third");
     Files.writeString(third.resolve("before"), "kept");
@@ -499,7 +499,7 @@ class MountTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void aMountInUseIsTakenAwayOnlyIfThatIsSaid() throws Exception {
     Path third = mounted.mount("inuse");
     long fd = call("open", third.resolve("a").toString(), SystemCalls.O_RDWR | 0100, 0600);
@@ -522,7 +522,7 @@ class MountTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void nothingIsChangedThroughAReadOnlyMount() throws Exception {
     Files.writeString(here.resolve("file"), "content");
     Path third = mounted.mount("readonly", "--read-only");
@@ -536,7 +536,7 @@ class MountTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void aCachedMountShowsOthersChangesWhenAFileIsOpened() throws Exception {
     Path third = mounted.mount("cached", "--cache");
     Path mine = third.resolve(first.relativize(here)).resolve("file");
@@ -558,7 +558,7 @@ class MountTest {
 
   @Test
   @Tag("long")
-  @Tag("integration")
+  @Tag("mount")
   void aDeadClusterIsAnErrorAfterTheTimeoutAndTheMountIsTakenAway() throws Exception {
     Path third = mounted.mount("dead", "--timeout", "6");
     Files.writeString(third.resolve("alive"), "content");
