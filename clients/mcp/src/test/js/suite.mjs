@@ -172,17 +172,23 @@ test("plans and automatic snapshots", async (t) => {
     await assert.rejects(agent.apply("write", { path, content: "x".repeat(1001) }), /EDQUOT/);
     assert.deepEqual(await agent.entries("snapshots", { path: "tight" }), kept);
 
-    for (const name of "abcd") await agent.call("snapshot", { action: "create", path: "tight", name });
+    // A snapshot uses its allowance only once the file has changed. The CLI takes no automatic snapshot.
+    writeFileSync(`${CLUSTER}/other`, "x".repeat(1000));
+    const keepVersion = async (name) => {
+      await agent.call("snapshot", { action: "create", path: "tight", name });
+      await sandstore("put", "--in-place", `${CLUSTER}/other`, `/team/plans/${path}`);
+    };
+    for (const name of "abcd") await keepVersion(name);
     await agent.apply("snapshot", { action: "restore", path: "tight", name: kept[0].name });
     assert.equal(Number(await agent.text(path)), 296);
 
-    for (const name of "efg") await agent.call("snapshot", { action: "create", path: "tight", name });
+    for (const name of "efg") await keepVersion(name);
     // A named snapshot does not evict the one that undoes the last change.
     const last = { action: "create", path: "tight", name: "h" };
     await agent.fails(/EDQUOT/, "snapshot", last);
     const undo = (await agent.entries("snapshots", { path: "tight" })).find((snapshot) => "expires" in snapshot);
     await sandstore("snapshot", "delete", "/team/plans/tight", undo.name);
-    await agent.call("snapshot", last);
+    await keepVersion(last.name);
     await assert.rejects(write(301), /EDQUOT: nothing was changed/);
     await agent.apply("snapshot", { action: "delete", path: "tight", name: "a" });
     await write(302);
