@@ -9,6 +9,7 @@ import io.sandstore.client.internal.shard.ShardTables;
 import io.sandstore.client.internal.shard.Table;
 import io.sandstore.client.internal.shard.TarParser;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Logs;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DirectoryEntry;
@@ -32,7 +33,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Stores shard indexes as files in a private directory, so that each version of a shard is scanned
@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ShardIndexStore {
 
-  private static final Logger log = LoggerFactory.getLogger(ShardIndexStore.class);
+  private static final Logger log = Logs.of(ShardIndexStore.class);
 
   private static final Pattern FILE_NAME =
       Pattern.compile("[0-9a-f]{16}-file-([0-9]{1,18})-[0-9]+-[0-9]+");

@@ -392,6 +392,20 @@ class ArchitectureTest {
         .check(all);
   }
 
+  /** SLF4J prints a warning in a user's program that has no provider. */
+  @Test
+  void clientLibraryCreatesLoggersThroughLogs() {
+    noClasses()
+        .that()
+        .resideInAnyPackage("io.sandstore.client..", "io.sandstore.rpc..", "io.sandstore.host..")
+        .and()
+        .doNotHaveFullyQualifiedName("io.sandstore.host.Logs")
+        .should()
+        .dependOnClassesThat()
+        .haveFullyQualifiedName("org.slf4j.LoggerFactory")
+        .check(all);
+  }
+
   @Test
   void nothingInANodeKnowsItsDisk() {
     noClasses()

@@ -1,6 +1,7 @@
 package io.sandstore.client.internal;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Logs;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
@@ -8,7 +9,6 @@ import java.io.IOException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a long-running process connected while nodes are replaced, and after an in-memory cluster
@@ -92,7 +92,7 @@ public final class ClusterTracker<T> implements Closeable {
       if (current == known && !closed) {
         if (owned == null || owned == known.client) {
           // Not a constant: starting the logger would delay every short program.
-          Logger log = LoggerFactory.getLogger(ClusterTracker.class);
+          Logger log = Logs.of(ClusterTracker.class);
           log.warn("the cluster has lost its data; continuing with the new, empty cluster");
           discard.accept(known.state);
           owned = known.client.reconnect();

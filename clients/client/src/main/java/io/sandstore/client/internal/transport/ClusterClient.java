@@ -9,6 +9,7 @@ import io.sandstore.host.Crc32c;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.host.Logs;
 import io.sandstore.rpc.DamagedException;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
@@ -48,7 +49,6 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The nodes a client knows, and how a request gets to one that answers: the one that answered last
@@ -57,7 +57,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClusterClient implements Closeable {
 
-  private static final Logger log = LoggerFactory.getLogger(ClusterClient.class);
+  private static final Logger log = Logs.of(ClusterClient.class);
 
   private static final Duration RETRY_MIN = Duration.ofMillis(10);
   private static final Duration RETRY_MAX = Duration.ofMillis(250);

@@ -3,12 +3,12 @@ package io.sandstore.client.internal.transport;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.host.Host;
+import io.sandstore.host.Logs;
 import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /** Notices when a cluster's nodes change, and when a new cluster has replaced it. Thread-safe. */
 public final class ClusterWatch {
@@ -49,7 +49,7 @@ public final class ClusterWatch {
           pause = outage ? RETRY : INTERVAL;
         } catch (RuntimeException e) {
           if (!logged) {
-            LoggerFactory.getLogger(ClusterWatch.class).warn("cannot poll the nodes; retrying", e);
+            Logs.of(ClusterWatch.class).warn("cannot poll the nodes; retrying", e);
           }
           logged = true;
           pause = INTERVAL;
