@@ -56,8 +56,9 @@
     <!-- Tags of tests: see docs/internals/testing.md. -->
     <test.groups/>
     <test.excluded>long</test.excluded>
-    <!-- With its default inlining, C2 takes about as much CPU time as the tests that it compiles. -->
-    <test.compiler>-XX:FreqInlineSize=60 -XX:InlineSmallCode=800 -XX:MaxInlineLevel=7 -XX:LoopOptsCount=5</test.compiler>
+    <!-- C2 takes more CPU time than it saves, except in modules with simulations or large inputs, and there only with limited inlining. -->
+    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
+    <test.compiler.c2>-XX:FreqInlineSize=60 -XX:InlineSmallCode=800 -XX:MaxInlineLevel=7 -XX:LoopOptsCount=5</test.compiler.c2>
     <argLine>${test.compiler} -Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
   </properties>
 

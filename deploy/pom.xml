@@ -7,8 +7,6 @@
   <description>Tests of the manifests and flows; nothing here ships in a jar.</description>
 
   <properties>
-    <!-- These tests mostly wait for other processes, which need the CPU time that C2 would take. -->
-    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
     <deploy.forks>2</deploy.forks>
   </properties>
 

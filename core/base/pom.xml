@@ -5,6 +5,8 @@
   <artifactId>sandstore-base</artifactId>
   <name>Sand Store: base</name>
 
+  <properties><test.compiler>${test.compiler.c2}</test.compiler></properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-wire</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.conscrypt</groupId><artifactId>conscrypt-openjdk-uber</artifactId></dependency>

@@ -5,6 +5,8 @@
   <artifactId>sandstore-node</artifactId>
   <name>Sand Store: node</name>
 
+  <properties><test.compiler>${test.compiler.c2}</test.compiler></properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-replication</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-profiles</artifactId><version>${project.version}</version><scope>test</scope></dependency>

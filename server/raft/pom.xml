@@ -5,6 +5,8 @@
   <artifactId>sandstore-raft</artifactId>
   <name>Sand Store: raft</name>
 
+  <properties><test.compiler>${test.compiler.c2}</test.compiler></properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-replication</artifactId><version>${project.version}</version></dependency>
   </dependencies>

@@ -6,11 +6,6 @@
   <name>Sand Store: checks</name>
   <description>Checks of the repository as a whole: architecture, compatibility and test tiers.</description>
 
-  <properties>
-    <!-- These tests mostly wait for other processes, which need the CPU time that C2 would take. -->
-    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
-  </properties>
-
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version><scope>test</scope></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-generators</artifactId><version>${project.version}</version><scope>test</scope></dependency>

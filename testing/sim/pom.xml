@@ -6,6 +6,7 @@
   <name>Sand Store: sim</name>
 
   <properties>
+    <test.compiler>${test.compiler.c2}</test.compiler>
     <maven.test.skip>false</maven.test.skip>
     <fuzz.skip>${maven.test.skip}</fuzz.skip>
   </properties>
