@@ -7,4 +7,5 @@ python=$(.ci/python-env pytorch)
 make --no-print-directory build
 PATH=$(dirname "$python"):$PATH PYTHONPATH=$PWD/clients/python/src \
   .ci/documented-commands docs/guides/{python,training,checkpoints,remote-buckets,disk-cache,models,kv-cache}.md
+testing/python.sh -m long
 "$python" -m pytest -rP clients/python/tests/pytorch
