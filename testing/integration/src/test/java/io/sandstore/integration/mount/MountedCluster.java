@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.cli.InProcess;
 import io.sandstore.integration.TestCluster;
-import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -70,20 +69,12 @@ final class MountedCluster implements AutoCloseable {
   Path mount(String name, String... options) throws IOException {
     Path at = Files.createDirectories(directory.resolve(name));
     keepers.putIfAbsent(at, 0L);
-    List<String> words =
-        JvmOptions.command(JvmOptions.of("jvm_short_lived"), System.getProperty("java.class.path"));
-    words.addAll(List.of("mount", at.toString()));
+    List<String> words = new ArrayList<>(List.of("mount", at.toString()));
     words.addAll(List.of(options));
     words.addAll(List.of("--log", log(name).toString()));
-    words.addAll(List.of("--target", nodes.nodes.seeds(), "--certs", nodes.certificates));
-    ProcessBuilder command = new ProcessBuilder(words).redirectErrorStream(true);
-    if (Boolean.getBoolean("mount.c1")) {
-      command.environment().put("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1");
-    }
-    Process process = command.start();
-    String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    assertThat(process.onExit().join().exitValue()).as(output).isZero();
-    keepers.put(at, Long.parseLong(output.replaceAll("(?s).* process (\\d+),.*", "$1")));
+    TestCluster.Run run = nodes.run(words.toArray(String[]::new));
+    assertThat(run.code()).as(run.err()).isZero();
+    keepers.put(at, Long.parseLong(run.out().replaceAll("(?s).* process (\\d+),.*", "$1")));
     return at;
   }
 
