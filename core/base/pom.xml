@@ -18,6 +18,12 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <!-- All remaining modules wait for this one, so its tests can use both cores. -->
+        <configuration><forkCount>2</forkCount></configuration>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
           <archive><manifestEntries><Automatic-Module-Name>io.sandstore.base</Automatic-Module-Name></manifestEntries></archive>

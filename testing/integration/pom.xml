@@ -6,6 +6,8 @@
   <name>Sand Store: integration</name>
   <description>Tests that start real nodes, one package per subject.</description>
 
+  <properties><integration.forks>1</integration.forks></properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version><scope>test</scope></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-testkit</artifactId><version>${project.version}</version><scope>test</scope></dependency>
@@ -18,4 +20,15 @@
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <!-- The gate runs two classes at a time. Long suites load both cores or measure time, so they run one. -->
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <configuration><forkCount>${integration.forks}</forkCount></configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

@@ -82,12 +82,11 @@ public final class TestCluster implements AutoCloseable {
    * @param pages with metrics and dashboard
    */
   public TestCluster(Path directory, Map<String, String> more, boolean pages) throws Exception {
-    // A range of ports for each test process and cluster, so that runs do not meet. Below those
-    // that
-    // outgoing connections get: one of them could have a dead node's port when that comes back.
+    // Each test process has 30 ports, which include the dashboards'. They are below the ephemeral
+    // range, where an outgoing connection could take the port of a node that is down.
     int base =
         11000
-            + (int) (ProcessHandle.current().pid() % 1800) * 10
+            + (int) (ProcessHandle.current().pid() % 600) * 30
             + 4 * (PORTS.getAndIncrement() % 2);
     Map<String, String> environment = new TreeMap<>(more);
     boolean inMemory = NodeConfig.profile(environment).needsViews();

@@ -153,6 +153,7 @@ class MountCacheTest {
     assertThat(shell(here, script)).isEqualTo("f\n" + here.resolve("b/x").toRealPath());
   }
 
+  @Tag("mount")
   @ParameterizedTest
   @ValueSource(strings = {"two users", "root on a private mount", "write-back", "write-back alone"})
   void randomCallsThroughTwoMountsMatchALocalDirectory(String mode) throws Exception {
