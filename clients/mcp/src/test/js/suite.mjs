@@ -183,16 +183,17 @@ test("plans and automatic snapshots", async (t) => {
     assert.equal(Number(await agent.text(path)), 296);
 
     for (const name of "efg") await keepVersion(name);
+    await write(301);
     // A named snapshot does not evict the one that undoes the last change.
     const last = { action: "create", path: "tight", name: "h" };
     await agent.fails(/EDQUOT/, "snapshot", last);
     const undo = (await agent.entries("snapshots", { path: "tight" })).find((snapshot) => "expires" in snapshot);
     await sandstore("snapshot", "delete", "/team/plans/tight", undo.name);
     await keepVersion(last.name);
-    await assert.rejects(write(301), /EDQUOT: nothing was changed/);
+    await assert.rejects(write(302), /EDQUOT: nothing was changed/);
     await agent.apply("snapshot", { action: "delete", path: "tight", name: "a" });
-    await write(302);
-    assert.equal(Number(await agent.text(path)), 302);
+    await write(303);
+    assert.equal(Number(await agent.text(path)), 303);
   });
 });
 
