@@ -281,12 +281,7 @@ final class LogStore implements Closeable {
   private Segment roll(long voidUpTo) throws IOException {
     long number = segments.isEmpty() ? 1 : segments.lastKey() + 1;
     String path = path(directory, number);
-    List<String> spares = spares();
-    if (!spares.isEmpty()) {
-      String spare = directory + "/" + spares.getFirst();
-      unmark(spare);
-      disk.rename(spare, path);
-    }
+    recycleSpare(path);
     DiskFile file = disk.openDirect(path, true);
     if (file.size() < segmentBytes) {
       fillWithZeros(file);
@@ -306,6 +301,31 @@ final class LogStore implements Closeable {
 
   private long lastIndex() {
     return segments.values().stream().mapToLong(segment -> segment.lastIndex).max().orElse(0);
+  }
+
+  /**
+   * Renames a spare segment, if there is one. On a file system without a journal, a power loss
+   * during a rename can leave a segment in use under its spare name too; that name is deleted.
+   */
+  private void recycleSpare(String path) throws IOException {
+    for (String name : spares()) {
+      String spare = directory + "/" + name;
+      if (mayBeInUse(spare)) {
+        disk.delete(spare);
+      } else {
+        unmark(spare);
+        disk.rename(spare, path);
+        return;
+      }
+    }
+  }
+
+  private boolean mayBeInUse(String spare) throws IOException {
+    try (DiskFile file = disk.openDirect(spare, false)) {
+      return header(file).filter(header -> segments.containsKey(header.getLong(16))).isPresent();
+    } catch (CorruptLogException _) {
+      return true; // Unreadable. Deleting a spare name is always safe.
+    }
   }
 
   /** Without a header and a first frame it can never be taken for a segment in use. */

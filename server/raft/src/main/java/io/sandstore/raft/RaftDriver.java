@@ -220,7 +220,7 @@ public final class RaftDriver implements CommandLog {
     this.proposals = new ProposalBatcher(clock, inbox, core, applier, machine, pending);
     this.reads = new LeaseReads(clock, timing, self, transport, inbox, core, applier);
     this.membership =
-        new MembershipChanges(host, disk, inbox, core, status, reads, applier, proposals);
+        new MembershipChanges(host, reserve, inbox, core, status, reads, applier, proposals);
     this.streams =
         new SnapshotStreams(
             host, self, transport, snapshots, sizes.chunkBytes(), inbox, core, applier, status);

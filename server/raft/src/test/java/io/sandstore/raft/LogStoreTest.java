@@ -222,6 +222,21 @@ class LogStoreTest {
     assertThat(entries).hasSize((int) (900 - entries.getFirst().index() + 1));
   }
 
+  /** Without a journal, a power loss during a rename can leave both names. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void segmentInUseThatAlsoHasASpareNameIsNotRecycled(int number) throws IOException {
+    filled(300).close();
+    Files.createLink(directory.resolve("raft/spare-%016x".formatted(1)), segment(number));
+    try (LogStore store = recover()) {
+      for (int i = 301; i <= 600; i++) {
+        store.append(Optional.empty(), List.of(entry(3, i)));
+      }
+    }
+    recover().close();
+    assertThat(entries).hasSize(600);
+  }
+
   @Test
   void aResetForgetsEntriesButNotTheVote() throws IOException {
     LogStore store = filled(300);

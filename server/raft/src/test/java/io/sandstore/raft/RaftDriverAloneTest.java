@@ -26,6 +26,8 @@ import io.sandstore.wire.TermStart;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -457,6 +459,28 @@ class RaftDriverAloneTest {
     assertThatThrownBy(this::open)
         .isInstanceOf(CorruptLogException.class)
         .hasMessageContaining("removed");
+  }
+
+  @Test
+  void removedMemberWithoutFreeInodesUsesTheReserve() throws Exception {
+    driver.close();
+    Disk real = disk;
+    int filesMax = real.list("raft").size();
+    InvocationHandler full =
+        (_, method, arguments) -> {
+          if (method.getName().equals("open")
+              && !real.exists((String) arguments[0])
+              && real.list("raft").size() >= filesMax) {
+            throw new NoRoomException("no free inodes");
+          }
+          return method.invoke(real, arguments);
+        };
+    disk =
+        (Disk)
+            Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {Disk.class}, full);
+    driver = open();
+    driver.start();
+    aMemberThatHearsItIsRemovedStopsAndComesBackAsAnother();
   }
 
   /** Alive, and deaf for ever: a primary like that nobody would replace. */

@@ -20,10 +20,10 @@ class MembershipSimulationTest {
     try (SeedWorkers workers = new SeedWorkers(Runtime.getRuntime().availableProcessors())) {
       results = workers.run("raft" + Resizer.SUFFIX, FIRST, SEEDS, 0);
     }
-    assertThat(results.values())
+    assertThat(results).hasSize(SEEDS);
+    assertThat(results.values().stream().filter(result -> result.startsWith("FAILED")))
         .as("replay one with: make sim SEED=... PROFILE=raft+resize")
-        .hasSize(SEEDS)
-        .noneMatch(result -> result.startsWith("FAILED"));
+        .isEmpty();
     String events = String.join(";", results.values());
     assertThat(events).contains("added node");
     if (SEEDS >= 100) {
