@@ -492,9 +492,13 @@ class MountCacheTest {
     return commands / files;
   }
 
+  /** The mount also commits every 200 ms, so a busy machine needs more commits. */
   @Test
   void extractingWithWriteBackTakesAtMostOneCommitPerTenFiles() throws Exception {
-    assertThat(commandsPerFile(writeBack, 500)).isBetween(0.001, 0.1);
+    long start = System.nanoTime();
+    double commands = commandsPerFile(writeBack, 500);
+    double periodic = Duration.ofNanos(System.nanoTime() - start).toMillis() / 200.0 / 500;
+    assertThat(commands).isBetween(0.001, Math.max(0.1, 0.05 + periodic));
   }
 
   @Test
