@@ -324,7 +324,7 @@ final class LogStore implements Closeable {
     try (DiskFile file = disk.openDirect(spare, false)) {
       return header(file).filter(header -> segments.containsKey(header.getLong(16))).isPresent();
     } catch (CorruptLogException _) {
-      return true; // Unreadable. Deleting a spare name is always safe.
+      return true; // The header is unreadable.
     }
   }
 
@@ -412,8 +412,10 @@ final class LogStore implements Closeable {
 
   /** Keeps a segment that is not needed for later use, or removes it. */
   private void retire(long number) throws IOException {
+    String spare = "%s/spare-%016x".formatted(directory, number);
+    disk.delete(spare); // If it names this same file, the rename would do nothing.
     if (spares().size() < SPARES_MAX) {
-      disk.rename(path(directory, number), "%s/spare-%016x".formatted(directory, number));
+      disk.rename(path(directory, number), spare);
     } else {
       disk.delete(path(directory, number));
     }

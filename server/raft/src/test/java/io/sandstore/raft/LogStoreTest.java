@@ -237,6 +237,17 @@ class LogStoreTest {
     assertThat(entries).hasSize(600);
   }
 
+  /** A rename from one name of a file to another does nothing. */
+  @Test
+  void segmentThatAlreadyHasItsSpareNameIsCompacted() throws IOException {
+    filled(300).close();
+    Files.createLink(directory.resolve("raft/spare-%016x".formatted(1)), segment(1));
+    try (LogStore store = recover()) {
+      store.compactTo(290);
+    }
+    assertThat(segment(1)).doesNotExist();
+  }
+
   @Test
   void aResetForgetsEntriesButNotTheVote() throws IOException {
     LogStore store = filled(300);
