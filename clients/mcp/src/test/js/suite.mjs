@@ -172,28 +172,31 @@ test("plans and automatic snapshots", async (t) => {
     await assert.rejects(agent.apply("write", { path, content: "x".repeat(1001) }), /EDQUOT/);
     assert.deepEqual(await agent.entries("snapshots", { path: "tight" }), kept);
 
-    // A snapshot uses its allowance only once the file has changed. The CLI takes no automatic snapshot.
+    // Data that is overwritten in place counts toward the snapshots' allowance immediately. A replaced file counts later.
     writeFileSync(`${CLUSTER}/other`, "x".repeat(1000));
+    const overwrite = () => sandstore("put", "--in-place", `${CLUSTER}/other`, `/team/plans/${path}`);
     const keepVersion = async (name) => {
       await agent.call("snapshot", { action: "create", path: "tight", name });
-      await sandstore("put", "--in-place", `${CLUSTER}/other`, `/team/plans/${path}`);
+      await overwrite();
     };
     for (const name of "abcd") await keepVersion(name);
     await agent.apply("snapshot", { action: "restore", path: "tight", name: kept[0].name });
     assert.equal(Number(await agent.text(path)), 296);
 
     for (const name of "efg") await keepVersion(name);
-    await write(301);
+    await agent.create("tight/empty", "");
+    await agent.apply("delete", { path: "tight/empty" });
+    await overwrite();
     // A named snapshot does not evict the one that undoes the last change.
     const last = { action: "create", path: "tight", name: "h" };
     await agent.fails(/EDQUOT/, "snapshot", last);
     const undo = (await agent.entries("snapshots", { path: "tight" })).find((snapshot) => "expires" in snapshot);
     await sandstore("snapshot", "delete", "/team/plans/tight", undo.name);
     await keepVersion(last.name);
-    await assert.rejects(write(302), /EDQUOT: nothing was changed/);
+    await assert.rejects(write(301), /EDQUOT: nothing was changed/);
     await agent.apply("snapshot", { action: "delete", path: "tight", name: "a" });
-    await write(303);
-    assert.equal(Number(await agent.text(path)), 303);
+    await write(302);
+    assert.equal(Number(await agent.text(path)), 302);
   });
 });
 
