@@ -44,7 +44,8 @@ import software.amazon.awssdk.http.SdkHttpRequest;
 import software.amazon.awssdk.http.auth.aws.signer.AwsV4HttpSigner;
 
 /** Imports and attached buckets. The bucket "full" has a quota that admits no copy. */
-@Tag("slow")
+@Tag("long")
+@Tag("integration")
 class RemoteBucketsTest {
 
   private static final String SECRET = "0123456789abcdefghijklmnopqrstuv";

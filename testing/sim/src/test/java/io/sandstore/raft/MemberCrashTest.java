@@ -206,6 +206,8 @@ class MemberCrashTest {
   /** The log ends before the snapshot, at it, or behind it with other entries. */
   @ParameterizedTest
   @CsvSource({"8, 1", "15, 1", "30, 1", "30, 12"})
+  @Tag("long")
+  @Tag("seeds")
   void anInstalledSnapshotReplacesALogThatDoesNotContinueIt(int entries, int from)
       throws IOException {
     int recovered =

@@ -8,11 +8,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs a program that was compiled against 0.1.0 on today's classes and today's cluster. */
+@Tag("long")
+@Tag("upgrade")
 @ExtendWith(SharedCluster.Resolver.class)
 class OldProgramTest {
 

@@ -104,6 +104,8 @@ class MountPagesTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"remote writer", "local writer", "reopening"})
+  @Tag("long")
+  @Tag("mount")
   void concurrentFollowersReadEverySyncedByte(String mode) throws Exception {
     byte[] content = TestCluster.content(1, RECORDS * RECORD_BYTES);
     Path path = Files.createFile(here.resolve(mode));

@@ -240,7 +240,7 @@ class MountTest {
 
   @Test
   void aTreeIsCopiedThereAndBack() throws Exception {
-    Path sources = Path.of("../../tools/cli/src").toAbsolutePath();
+    Path sources = Path.of("../../core/replication/src").toAbsolutePath();
     shell(here, "cp -a %s there && diff -r %s there".formatted(sources, sources));
     Path back = directory.resolve("back");
     shell(here, "cp -a there %s && diff -r there %s".formatted(back, back));

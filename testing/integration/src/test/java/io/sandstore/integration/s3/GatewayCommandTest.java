@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
@@ -99,6 +100,8 @@ class GatewayCommandTest {
   }
 
   @Test
+  @Tag("long")
+  @Tag("integration")
   void secondRunReadsFromTheCacheAndSignalsAndExitCodesPassThrough() throws Exception {
     byte[] weights = TestCluster.content(1, 9_000_000);
     try (SandstoreClient client = cluster.client()) {
