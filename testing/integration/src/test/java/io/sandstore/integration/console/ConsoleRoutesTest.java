@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.sandstore.cli.internal.console.ConsoleServer;
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.Identity;
 import io.sandstore.integration.TestCluster;
 import java.net.Socket;
@@ -86,6 +87,19 @@ class ConsoleRoutesTest {
     api.post("files/upload?path=/big&replace=true");
     assertThat(api.download("/big")).isEmpty();
     assertThat(store.client.stat("/big").mode()).isEqualTo(0600);
+  }
+
+  @Test
+  void replacedFileKeepsItsPinAndItsUsersAttributes() throws Exception {
+    store.write("/pinned/file", "old");
+    ExtendedAttributes xattrs = store.client.xattrs("/pinned/file");
+    xattrs.set("user.sandstore.cache", "pin".getBytes(UTF_8));
+    xattrs.set("user.note", "kept".getBytes(UTF_8));
+    xattrs.set("user.s3.tags", "of=old".getBytes(UTF_8));
+    api.post("files/upload?path=/pinned/file&replace=true");
+    assertThat(store.read("/pinned/file")).isEmpty();
+    assertThat(xattrs.list()).containsExactlyInAnyOrder("user.sandstore.cache", "user.note");
+    assertThat(xattrs.get("user.note")).asString(UTF_8).isEqualTo("kept");
   }
 
   @Test

@@ -5,6 +5,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TarReader;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
@@ -118,7 +119,13 @@ record ContentRoutes(SandstoreClient client, Tickets tickets) {
       while ((count = call.body().readNBytes(chunk, 0, chunk.length)) > 0) {
         file.write(ByteBuffer.wrap(chunk, 0, count));
       }
-      var condition = call.flag("replace") ? WholeFiles.ANYTHING : WholeFiles.NOTHING;
+      boolean replace = call.flag("replace");
+      if (replace) {
+        for (Map.Entry<String, byte[]> xattr : KeptXattrs.of(client.lxattrs(path)).entrySet()) {
+          file.xattrs().set(xattr.getKey(), xattr.getValue());
+        }
+      }
+      var condition = replace ? WholeFiles.ANYTHING : WholeFiles.NOTHING;
       new WholeFiles(client).keepingPermissions(0777, "").publish(file, path, Map.of(), condition);
     }
   }
