@@ -100,7 +100,8 @@ class ArchitectureTest {
     List<Path> classes = new ArrayList<>();
     for (String group : GROUPS.keySet()) {
       modules(group).stream()
-          .filter(module -> !module.endsWith("wire")) // generated, large, and exempt from every rule
+          .filter(
+              module -> !module.endsWith("wire")) // generated, large, and exempt from every rule
           .map(module -> module.resolve("target/classes"))
           .filter(Files::exists)
           .forEach(classes::add);
