@@ -13,7 +13,9 @@ final class MoveThrottle {
   /** Repair that makes no progress for this long does not hold up moves. */
   private static final Duration STALLED = Duration.ofSeconds(20);
 
-  /** While clients are active, the pause after a batch is this multiple of its duration. */
+  /**
+   * While clients are active, the pause after a batch is at least this multiple of its duration.
+   */
   private static final int PAUSE_FACTOR = 3;
 
   private static final Duration PAUSE_MAX = Duration.ofSeconds(10);
@@ -57,9 +59,12 @@ final class MoveThrottle {
   /**
    * Ends a batch. Its duration shows how busy the CPUs, disks and links on its path are, also when
    * other members share them, so a pause in proportion leaves most of the bottleneck to clients.
+   *
+   * @param receivers on this machine, which together are busy for at most half of the time
    */
-  void release() {
-    long pause = Math.min(PAUSE_MAX.toNanos(), PAUSE_FACTOR * (local.clock.nanos() - startedNanos));
+  void release(int receivers) {
+    int factor = Math.max(PAUSE_FACTOR, 2 * receivers - 1);
+    long pause = Math.min(PAUSE_MAX.toNanos(), factor * (local.clock.nanos() - startedNanos));
     if (local.takeClientActivity() && pause > next.left().toNanos()) {
       next = local.clock.deadline(Duration.ofNanos(pause));
     }

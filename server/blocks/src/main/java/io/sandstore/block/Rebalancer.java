@@ -1,9 +1,11 @@
 package io.sandstore.block;
 
 import io.sandstore.host.Deadline;
+import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockUsage;
 import io.sandstore.replication.Catalog;
 import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Member;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -222,10 +224,21 @@ final class Rebalancer {
       if (!batch.isEmpty() && isCurrent()) {
         throttle.acquire(cost);
         moved += isCurrent() ? mover.move(topology, List.copyOf(batch)) : 0;
-        throttle.release();
+        throttle.release(receiversOnMachine());
       }
       batch.clear();
       cost = 0;
+    }
+
+    /** Returns how many members on this machine are well below their share. */
+    private int receiversOnMachine() {
+      BlockCensus census = local.catalog.census();
+      int receivers = 0;
+      for (Member member : topology.members(topology.onMachineOf(own))) {
+        long deficit = MoveBacklog.of(topology, census, HolderMask.bit(member)).deficitBytes();
+        receivers += deficit > throttle.batchCost() ? 1 : 0;
+      }
+      return receivers;
     }
   }
 }

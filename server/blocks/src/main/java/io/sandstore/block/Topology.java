@@ -134,6 +134,17 @@ final class Topology {
     return union(hosts, mask);
   }
 
+  /** Like {@link #onHostsOf}, and includes members whose address differs only in the port. */
+  long onMachineOf(long mask) {
+    List<String> names =
+        members(mask).stream().map(Topology::hostName).filter(name -> !name.isEmpty()).toList();
+    return onHostsOf(mask) | mask(configuration, other -> names.contains(hostName(other)));
+  }
+
+  private static String hostName(Member member) {
+    return member.getAddress().substring(0, Math.max(0, member.getAddress().lastIndexOf(':')));
+  }
+
   /** Returns true if these members span as many zones and hosts as a block's replicas can. */
   boolean isSpread(long mask) {
     return distinct(zones, mask) >= zonesWanted && distinct(hosts, mask) >= hostsWanted;

@@ -9,8 +9,10 @@ import io.sandstore.replication.Configurations;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.BlockCluster.Node;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Member;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -98,6 +100,28 @@ class RebalanceTest {
       added.readAll();
     }
     cluster.pass(4);
+    return cluster.bytesMoved >> 19;
+  }
+
+  @Test
+  void receiversOnOneMachinePauseLonger() {
+    assertThat(batchesOfFourReceivers(member -> member)).isGreaterThanOrEqualTo(12);
+    assertThat(batchesOfFourReceivers(member -> member.setHost("laptop"))).isBetween(4L, 7L);
+    assertThat(batchesOfFourReceivers(member -> member.setAddress("10.0.0.1:" + member.getSlot())))
+        .isBetween(4L, 7L);
+  }
+
+  /** Counts the batches, of about one second each, in the seven seconds after a client's reads. */
+  private long batchesOfFourReceivers(UnaryOperator<Member.Builder> location) {
+    BlockCluster cluster = cluster(3, 200);
+    cluster.settings.put("SANDSTORE_REBALANCE_MB", "1");
+    cluster.moveDelay = Duration.ofMillis(400);
+    cluster.growTo(7);
+    List<Node> added = cluster.nodes.subList(3, 7);
+    added.forEach(node -> node.change(location));
+    added.forEach(Node::readAll);
+    cluster.world.run(Duration.ofMinutes(1).toNanos(), () -> cluster.bytesMoved > 0);
+    cluster.pass(7);
     return cluster.bytesMoved >> 19;
   }
 
