@@ -13,10 +13,8 @@ final class MoveThrottle {
   /** Repair that makes no progress for this long does not hold up moves. */
   private static final Duration STALLED = Duration.ofSeconds(20);
 
-  /**
-   * While clients are active, the pause after a batch is at least this multiple of its duration.
-   */
-  private static final int PAUSE_FACTOR = 3;
+  /** While clients are active, a machine spends one part in this many of its time on moves. */
+  private static final int TIME_PARTS = 4;
 
   private static final Duration PAUSE_MAX = Duration.ofSeconds(10);
   private static final Duration POLL = Duration.ofSeconds(1);
@@ -60,10 +58,10 @@ final class MoveThrottle {
    * Ends a batch. Its duration shows how busy the CPUs, disks and links on its path are, also when
    * other members share them, so a pause in proportion leaves most of the bottleneck to clients.
    *
-   * @param receivers on this machine, which together are busy for at most half of the time
+   * @param receivers the members on this machine that share its time for moves
    */
   void release(int receivers) {
-    int factor = Math.max(PAUSE_FACTOR, 2 * receivers - 1);
+    int factor = TIME_PARTS * Math.max(1, receivers) - 1;
     long pause = Math.min(PAUSE_MAX.toNanos(), factor * (local.clock.nanos() - startedNanos));
     if (local.takeClientActivity() && pause > next.left().toNanos()) {
       next = local.clock.deadline(Duration.ofNanos(pause));
