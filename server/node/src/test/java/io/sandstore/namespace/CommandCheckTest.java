@@ -71,6 +71,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -484,12 +485,13 @@ class CommandCheckTest {
   }
 
   @Test
+  @Tag("seeds")
   void longSequencesOfOddCommandsLeaveEveryReplicaTheSameAndWhole() {
     List<Message> all = new ArrayList<>();
     examples().forEach(example -> all.addAll(variants(example)));
     all.addAll(examples());
     all.removeIf(command -> isOfALaterRelease((Command) command));
-    for (long seed = 1; seed <= 300; seed++) {
+    for (long seed = 1; seed <= Integer.getInteger("commands.seeds", 300); seed++) {
       Random random = new Random(seed);
       Namespace one = prepared(seed % 10 == 0);
       Namespace other = prepared(seed % 10 == 0);

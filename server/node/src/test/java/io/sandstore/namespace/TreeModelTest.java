@@ -61,7 +61,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("seeds")
 class TreeModelTest {
-  private static final int SEEDS = Math.max(30, Integer.getInteger("model.seeds", 2500) / 5);
+  private static final int SEEDS = Integer.getInteger("tree.seeds", 500);
   private static final int COMMANDS = 250;
 
   private final Random random = new Random();
