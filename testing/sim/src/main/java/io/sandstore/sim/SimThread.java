@@ -6,14 +6,16 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedTransferQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A virtual thread whose steps the simulation schedules.
  *
  * <p>The JDK's own threads briefly hold monitors that a simulated thread may need, such as that of
- * a reference queue. A step that blocks on one waits for it in real time and then continues, so
- * that the seed alone decides the order of steps.
+ * a reference queue. When direct memory is short, an allocation also calls {@code Object.wait}
+ * until they have freed some. A step that stops at a monitor waits in real time and then continues,
+ * so that the seed alone decides the order of steps.
  */
 final class SimThread {
   private static final String UNBLOCKER = "VirtualThread-unblocker";
@@ -64,7 +66,19 @@ final class SimThread {
 
   private boolean stoppedAtMonitor() {
     Thread.State state = thread.getState(); // RUNNABLE if the monitor is already free again
-    return !scheduled && (state == Thread.State.BLOCKED || state == Thread.State.RUNNABLE);
+    return !scheduled
+        && (state == Thread.State.BLOCKED
+            || state == Thread.State.RUNNABLE
+            || (state == Thread.State.WAITING && isInObjectWait()));
+  }
+
+  /** A stack trace is expensive, and most parked threads have a blocker. */
+  private boolean isInObjectWait() {
+    if (LockSupport.getBlocker(thread) != null) {
+      return false;
+    }
+    StackTraceElement[] stack = thread.getStackTrace();
+    return stack.length > 0 && stack[0].getClassName().equals(Object.class.getName());
   }
 
   private Runnable awaitMonitor() {

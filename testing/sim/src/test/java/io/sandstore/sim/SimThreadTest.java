@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 
@@ -48,6 +49,45 @@ class SimThreadTest {
     world.run(SECOND, () -> false);
 
     assertThat(events).containsExactly("entered", "timer");
+  }
+
+  @Test
+  void aNotificationFromOutsideTheSimulationDoesNotChangeTheOrder() {
+    CompletableFuture<Thread> waiter = new CompletableFuture<>();
+    AtomicBoolean notified = new AtomicBoolean();
+    Thread.ofPlatform()
+        .daemon()
+        .start(
+            () -> {
+              while (waiter.join().getState() != Thread.State.WAITING) {
+                LockSupport.parkNanos(SECOND / 100);
+              }
+              LockSupport.parkNanos(SECOND / 10);
+              synchronized (monitor) {
+                notified.set(true);
+                monitor.notifyAll();
+              }
+            });
+    Runnable task =
+        () -> {
+          waiter.complete(Thread.currentThread());
+          synchronized (monitor) {
+            try {
+              while (!notified.get()) {
+                monitor.wait();
+              }
+              events.add("notified");
+            } catch (InterruptedException e) {
+              Thread.currentThread().interrupt();
+            }
+          }
+        };
+    new SimThread("waiter", task, world::enqueue, Duration.ofSeconds(30)).start();
+    world.after(1, () -> events.add("timer"));
+
+    world.run(SECOND, () -> false);
+
+    assertThat(events).containsExactly("notified", "timer");
   }
 
   @Test
