@@ -395,6 +395,9 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
       state.changes.forget();
       measure();
       state.locks.takeEnded();
+    } catch (Refused invalid) {
+      throw new IOException(
+          "the namespace snapshot has an invalid row: " + invalid.getMessage(), invalid);
     } finally {
       lock.writeLock().unlock();
     }
