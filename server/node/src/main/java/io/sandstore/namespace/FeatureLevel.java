@@ -63,7 +63,10 @@ public enum FeatureLevel {
   RELEASE_0_3("0.3"),
 
   /** All new commands, and all changes to how a command applies, of release 0.4.0. */
-  RELEASE_0_4("0.4");
+  RELEASE_0_4("0.4"),
+
+  /** All new commands, and all changes to how a command applies, of release 0.5.0. */
+  RELEASE_0_5("0.5");
 
   private final String since;
 
