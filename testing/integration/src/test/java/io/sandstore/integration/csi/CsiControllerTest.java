@@ -16,6 +16,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
+import io.sandstore.integration.ShortTempDir;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -52,7 +53,9 @@ import org.junit.jupiter.api.io.TempDir;
 class CsiControllerTest {
   private static final String VOLUMES = "/.csi/volumes/";
 
-  @TempDir static Path directory;
+  @TempDir(factory = ShortTempDir.class)
+  static Path directory;
+
   private static TestCluster cluster;
   private static SandstoreClient client;
   private static CsiPlugin plugin;
@@ -142,7 +145,8 @@ class CsiControllerTest {
   }
 
   @Test
-  void rejectedRegistrationExitsAndRemovesTheSockets(@TempDir Path home) throws Exception {
+  void rejectedRegistrationExitsAndRemovesTheSockets(
+      @TempDir(factory = ShortTempDir.class) Path home) throws Exception {
     Path registry = home.resolve("registry.sock");
     String service = "pluginregistration.Registration/";
     try (var node =

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.grpc.StatusRuntimeException;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.integration.ShortTempDir;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.mcp.McpService;
 import io.sandstore.mcp.StdioTransport;
@@ -42,7 +43,8 @@ class ServicesAfterRestartTest {
   private static final Duration HOUR = Duration.ofHours(1);
 
   @Test
-  void servicesContinueAndOldHandlesFail(@TempDir Path directory) throws Exception {
+  void servicesContinueAndOldHandlesFail(@TempDir(factory = ShortTempDir.class) Path directory)
+      throws Exception {
     try (TestCluster cluster =
             new TestCluster(directory.resolve("cluster"), Map.of("SANDSTORE_PROFILE", "chain"));
         FileSystem files =

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Workspaces;
 import io.sandstore.host.internal.MountEntry;
+import io.sandstore.integration.ShortTempDir;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.csi.CsiPlugin;
 import io.sandstore.testkit.internal.JvmOptions;
@@ -50,7 +51,9 @@ class CsiHandoverTest {
   private static final int RESENDS_AT = 1;
   private static final int VERSION_AT = 2;
 
-  @TempDir Path directory;
+  @TempDir(factory = ShortTempDir.class)
+  Path directory;
+
   private final List<MountPod> pods = new ArrayList<>();
   private MountedCluster cluster;
   private SandstoreClient client;

@@ -11,6 +11,7 @@ import io.grpc.Status.Code;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.integration.ShortTempDir;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.csi.CsiPlugin;
 import io.sandstore.wire.csi.NodeGetVolumeStatsResponse;
@@ -44,7 +45,9 @@ class CsiNodeTest {
   private static final int ENODATA = 61;
   private static final String CAPABILITY = "security.capability";
 
-  @TempDir static Path directory;
+  @TempDir(factory = ShortTempDir.class)
+  static Path directory;
+
   private static MountedCluster cluster;
   private static SandstoreClient client;
   private static CsiPlugin plugin;

@@ -4,6 +4,7 @@ import static io.sandstore.integration.mount.SystemCalls.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sandstore.integration.ShortTempDir;
 import io.sandstore.integration.TestCluster;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -49,7 +50,9 @@ class MountCacheTest {
   private static final int SIGCONT = 18;
   private static final int SIGSTOP = 19;
 
-  @TempDir static Path directory;
+  @TempDir(factory = ShortTempDir.class)
+  static Path directory;
+
   private static MountedCluster mounted;
   private static Path shared;
   private static Path cached;

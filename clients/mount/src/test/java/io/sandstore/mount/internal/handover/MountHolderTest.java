@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.mount.MountPoint;
+import io.sandstore.mount.ShortTempDir;
 import io.sandstore.mount.internal.posix.Libc;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,7 +30,8 @@ class MountHolderTest {
       print sysread($socket, $response, 1), " bytes";
       """;
 
-  @TempDir Path directory;
+  @TempDir(factory = ShortTempDir.class)
+  Path directory;
 
   @BeforeEach
   void requireRoot() {

@@ -3,6 +3,7 @@ package io.sandstore.mount.internal.nfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.mount.ShortTempDir;
 import io.sandstore.mount.internal.rpc.RpcListener;
 import io.sandstore.mount.internal.rpc.RpcService;
 import java.io.DataInputStream;
@@ -23,7 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class PrivateSocketTest {
 
-  @TempDir Path home;
+  @TempDir(factory = ShortTempDir.class)
+  Path home;
 
   private final MountSecret secret = MountSecret.random();
   private int uid;
