@@ -51,11 +51,11 @@ large_directory() {
   [ ! -e $point/many ] || fail "rm -r left the directory"
 }
 
-# The node is stopped, so the acknowledged writes exist only in the server when it is killed.
-kill_before_commit() {
-  local writes commits writer deadline=$((SECONDS + 120))
+# The node is stopped, so the server is killed with writes that it must not have acknowledged.
+kill_during_writes() {
+  local writes writer
   dd if=/dev/urandom of=/mnt/data bs=1M count=3 status=none
-  writes=$(completed WRITE) commits=$(completed COMMIT)
+  writes=$(completed WRITE)
   # One process opens and writes, because a stat in between would wait for the node.
   # shellcheck disable=SC2016 # Perl's variables
   perl -MIO::Handle -e '
@@ -67,16 +67,16 @@ kill_before_commit() {
     $file->sync or die "fsync: $!";
   ' $point/killed "$node" </mnt/data &
   writer=$!
-  until [ "$(completed WRITE)" -ge $((writes + 3)) ]; do
-    [ $SECONDS -lt $deadline ] || fail "the server did not acknowledge the writes"
+  until grep -q '^State:.T' "/proc/$node/status"; do
+    kill -0 $writer || fail "the writer exited early"
     sleep 0.1
   done
-  [ "$(completed COMMIT)" = "$commits" ] || fail "a COMMIT completed without the cluster"
-  writes=$(completed WRITE)
+  sleep 3
+  [ "$(completed WRITE)" = "$writes" ] || fail "a WRITE completed without the cluster"
   kill -KILL "$(pgrep -P "$supervisor" java)"
   kill -CONT "$node"
   wait $writer
-  [ "$(completed WRITE)" -ge $((writes + 3)) ] || fail "the kernel did not send the lost writes again"
+  [ "$(completed WRITE)" -ge $((writes + 3)) ] || fail "the kernel did not send the writes again"
   bin/sandstore cat /killed | cmp - /mnt/data
 }
 
@@ -211,7 +211,7 @@ user_certificate() {
 start_node "$1"
 step "mounting"
 shift
-[ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_before_commit other_user port_after_kill \
+[ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_during_writes other_user port_after_kill \
   full_quota read_only user_certificate unreserved_ports unmounting check_mount
 start_mount
 for name in "$@"; do

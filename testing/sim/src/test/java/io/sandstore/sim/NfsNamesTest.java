@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.NewFile;
-import io.sandstore.mount.internal.nfs.NfsOptions;
 import io.sandstore.testkit.NfsClient;
 import io.sandstore.testkit.NfsClient.Handle;
 import io.sandstore.testkit.RpcMessage;
@@ -144,11 +143,31 @@ class NfsNamesTest {
           nfs.put("/" + Normalizer.normalize(composed, Normalizer.Form.NFD), new byte[3]);
           assertStatus(SimulatedNfs.NOENT, () -> nfs.client.lookup(nfs.root, composed));
 
-          nfs.restartWith(new NfsOptions(SimulatedNfs.UID, 20, false, true));
+          nfs.restartWith(SimulatedNfs.MACOS);
           assertThat(nfs.client.stat(nfs.client.lookup(nfs.root, composed)).size()).isEqualTo(3);
           assertStatus(SimulatedNfs.EXIST, () -> nfs.client.create(nfs.root, composed, 0644));
           nfs.client.remove(nfs.root, composed);
           assertThat(nfs.admin.readdir("/")).isEmpty();
+        });
+  }
+
+  @Test
+  void composedNameFindsAMixedOneBeyondTheFirstPage() throws Exception {
+    SimulatedNfs.mounted(
+        nfs -> {
+          nfs.cluster.hurryMessages();
+          BatchWriter batch = new BatchWriter(nfs.admin);
+          for (int i = 0; i < 1010; i++) {
+            batch.add(NewFile.of("/ra" + i, new byte[0]));
+          }
+          batch.commit();
+          nfs.put("/re\u0301sum\u00e9", new byte[1]);
+          nfs.put("/r\u00e9sume\u0301s", new byte[2]);
+          nfs.restartWith(SimulatedNfs.MACOS);
+          assertThat(nfs.client.stat(nfs.client.lookup(nfs.root, "résumé")).size()).isEqualTo(1);
+          assertThat(nfs.client.stat(nfs.client.lookup(nfs.root, "résumés")).size()).isEqualTo(2);
+          assertStatus(SimulatedNfs.EXIST, () -> nfs.client.create(nfs.root, "résumé", 0644));
+          assertStatus(SimulatedNfs.NOENT, () -> nfs.client.lookup(nfs.root, "résume"));
         });
   }
 

@@ -9,44 +9,52 @@ import io.sandstore.client.Quotas;
 import io.sandstore.testkit.NfsClient;
 import io.sandstore.testkit.NfsClient.Handle;
 import io.sandstore.testkit.RpcMessage;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** The durability of NFS writes, and the verifier that reports their loss. */
+/** The durability of NFS writes, for a client that never sends acknowledged bytes again. */
 class NfsWritesTest {
 
   private static final byte[] DATA = {1, 2, 3};
 
   @Test
-  void bufferedWritesAreVisibleAtOnceAndDurableAfterCommit() throws Exception {
+  void acknowledgedWriteSurvivesAKill() throws Exception {
     SimulatedNfs.mounted(
         nfs -> {
           Handle file = nfs.client.create(nfs.root, "f", 0644);
           long verifier = nfs.client.write(file, 2, DATA, false);
-          assertThat(nfs.client.stat(file).size()).isEqualTo(5);
-          assertThat(nfs.client.read(file, 0, 100)).containsExactly(0, 0, 1, 2, 3);
-          assertThat(nfs.admin.stat("/f").size()).isZero();
-
-          assertThat(nfs.client.commit(file)).isEqualTo(verifier);
           nfs.restart();
           assertThat(nfs.admin.readAll("/f")).containsExactly(0, 0, 1, 2, 3);
+          assertThat(nfs.client.commit(file)).isEqualTo(verifier);
         });
   }
 
   @Test
-  void stableWriteSurvivesAKillAndUnstableWriteGetsAnotherVerifier() throws Exception {
+  void concurrentWritesShareCommits() throws Exception {
     SimulatedNfs.mounted(
         nfs -> {
           Handle file = nfs.client.create(nfs.root, "f", 0644);
-          nfs.client.write(file, 0, DATA, true);
-          long verifier = nfs.client.write(file, 3, DATA, false);
-          nfs.restart();
-          assertThat(nfs.client.commit(file)).isNotEqualTo(verifier);
-          assertThat(nfs.client.read(file, 0, 100)).isEqualTo(DATA);
+          int size = 8192;
+          byte[] data = new byte[128 * size];
+          new Random(1).nextBytes(data);
+          long before = nfs.commits();
+          List<CompletableFuture<ByteBuffer>> replies = new ArrayList<>();
+          for (int i = 0; i < 128; i++) {
+            int at = (i ^ 1) * size;
+            replies.add(
+                nfs.begin(
+                    nfs.client.writeCall(
+                        file, at, Arrays.copyOfRange(data, at, at + size), false)));
+          }
+          replies.forEach(CompletableFuture::join);
+          assertThat(nfs.admin.readAll("/f")).isEqualTo(data);
+          assertThat(nfs.commits() - before).isLessThanOrEqualTo(4);
         });
   }
 
@@ -60,9 +68,9 @@ class NfsWritesTest {
               others.remove(others.getFirst().equals(nfs.cluster.primary(nfs.host)) ? 1 : 0);
           nfs.cluster.cutOff(nfs.process(), others);
           nfs.client.truncate(file, 1); // Finds the only node that it can reach.
-          nfs.client.write(file, 0, new byte[3], false);
           nfs.cluster.pause(relay, Duration.ofSeconds(3));
-          nfs.sleep(Duration.ofMillis(1100)); // The background flush has sent its command.
+          var _ = nfs.begin(nfs.client.writeCall(file, 0, new byte[3], false));
+          nfs.sleep(Duration.ofMillis(100)); // The server has sent its command.
           nfs.restart();
           nfs.client.write(file, 0, DATA, true);
           nfs.sleep(Duration.ofSeconds(30));
@@ -71,34 +79,44 @@ class NfsWritesTest {
   }
 
   @Test
-  void failedBackgroundFlushChangesTheVerifier() throws Exception {
-    SimulatedNfs.mounted(
-        nfs -> {
-          Handle file = nfs.client.create(nfs.root, "f", 0644);
-          long lost = nfs.client.write(file, 0, DATA, false);
-          nfs.disconnect();
-          nfs.sleep(Duration.ofMinutes(1));
-          nfs.cluster.heal();
-
-          long current = nfs.client.commit(file);
-          assertThat(current).isNotEqualTo(lost);
-          assertThat(nfs.client.write(file, 0, DATA, false)).isEqualTo(current);
-          assertThat(nfs.client.commit(file)).isEqualTo(current);
-          assertThat(nfs.admin.readAll("/f")).isEqualTo(DATA);
-        });
-  }
-
-  @Test
-  void quotaErrorOfABackgroundFlushReachesTheNextCommit() throws Exception {
+  void copyIntoAFullQuotaFailsUntilTheQuotaIsRaised() throws Exception {
     SimulatedNfs.mounted(
         nfs -> {
           Handle directory = nfs.client.mkdir(nfs.root, "d");
           new Quotas(nfs.admin).setForDirectory("/d", 4096, Quotas.UNLIMITED);
           Handle file = nfs.client.create(directory, "f", 0644);
-          long verifier = nfs.client.write(file, 0, new byte[20_000], false);
-          nfs.sleep(Duration.ofSeconds(3));
-          assertStatus(SimulatedNfs.DQUOT, () -> nfs.client.commit(file));
-          assertThat(nfs.client.write(file, 0, DATA, true)).isNotEqualTo(verifier);
+          assertStatus(SimulatedNfs.DQUOT, () -> nfs.client.store(file, 0, new byte[20_000]));
+          new Quotas(nfs.admin).setForDirectory("/d", 1 << 20, Quotas.UNLIMITED);
+          nfs.client.store(file, 0, new byte[20_000]);
+          assertThat(nfs.admin.readAll("/d/f")).hasSize(20_000);
+        });
+  }
+
+  @Test
+  void copyOntoFullDisksFails() throws Exception {
+    SimulatedNfs.mounted(
+        nfs -> {
+          Handle file = nfs.client.create(nfs.root, "f", 0644);
+          for (String node : nfs.cluster.names()) {
+            nfs.cluster.disk(node).capacityBytes = nfs.cluster.disk(node).used() + (2 << 20);
+          }
+          assertStatus(SimulatedNfs.NOSPC, () -> nfs.client.store(file, 0, new byte[3 << 20]));
+        });
+  }
+
+  @Test
+  void readsAndWritesContinueAfterSleep() throws Exception {
+    SimulatedNfs.mounted(
+        nfs -> {
+          Handle file = nfs.client.create(nfs.root, "f", 0644);
+          nfs.client.write(file, 0, DATA, false);
+          assertThat(nfs.client.read(file, 0, 100)).isEqualTo(DATA);
+          nfs.cluster.suspend(nfs.process(), Duration.ofSeconds(90));
+          nfs.sleep(Duration.ofSeconds(90));
+          nfs.client.store(file, 3, DATA);
+          assertThat(nfs.client.read(file, 0, 100))
+              .containsExactly(1, 2, 3, 1, 2, 3)
+              .isEqualTo(nfs.admin.readAll("/f"));
         });
   }
 
@@ -107,13 +125,14 @@ class NfsWritesTest {
     SimulatedNfs.mounted(
         nfs -> {
           Handle file = nfs.client.create(nfs.root, "f", 0644);
-          long verifier = nfs.client.write(file, 0, DATA, false);
+          nfs.client.write(file, 0, DATA, false);
           nfs.disconnect();
-          assertStatus(SimulatedNfs.JUKEBOX, () -> nfs.client.commit(file));
+          assertStatus(SimulatedNfs.JUKEBOX, () -> nfs.client.store(file, 3, DATA));
           assertStatus(SimulatedNfs.JUKEBOX, () -> nfs.client.stat(file));
           assertStatus(SimulatedNfs.IO, () -> nfs.client.mkdir(nfs.root, "d"));
           nfs.cluster.heal();
-          assertThat(nfs.client.commit(file)).isNotEqualTo(verifier);
+          nfs.client.store(file, 3, DATA);
+          assertThat(nfs.admin.readAll("/f")).containsExactly(1, 2, 3, 1, 2, 3);
         });
   }
 
@@ -132,20 +151,7 @@ class NfsWritesTest {
   }
 
   @Test
-  void idleFileIsFlushedWithoutACommit() throws Exception {
-    SimulatedNfs.mounted(
-        nfs -> {
-          Handle file = nfs.client.create(nfs.root, "f", 0644);
-          long verifier = nfs.client.write(file, 1, DATA, false);
-          nfs.sleep(Duration.ofSeconds(2));
-          assertThat(nfs.admin.readAll("/f")).containsExactly(0, 1, 2, 3);
-          nfs.sleep(Duration.ofSeconds(15));
-          assertThat(nfs.client.commit(file)).isEqualTo(verifier);
-        });
-  }
-
-  @Test
-  void fullTableFlushesItsOldestFile() throws Exception {
+  void fileThatLeavesAFullTableKeepsItsWrites() throws Exception {
     SimulatedNfs.mounted(
         nfs -> {
           nfs.cluster.hurryMessages();
@@ -159,17 +165,17 @@ class NfsWritesTest {
             others.add(nfs.client.lookup(nfs.root, Integer.toString(i)));
           }
           Handle file = nfs.client.create(nfs.root, "f", 0644);
-          long verifier = nfs.client.write(file, 0, DATA, false);
+          nfs.client.write(file, 0, DATA, false);
           for (Handle other : others) {
-            nfs.client.commit(other);
+            nfs.client.read(other, 0, 1);
           }
-          assertThat(nfs.admin.readAll("/f")).isEqualTo(DATA);
-          assertThat(nfs.client.commit(file)).isEqualTo(verifier);
+          nfs.client.write(file, 3, DATA, false);
+          assertThat(nfs.admin.readAll("/f")).containsExactly(1, 2, 3, 1, 2, 3);
         });
   }
 
   @Test
-  void attributeChangeAndRenameFollowBufferedWrites() throws Exception {
+  void attributeChangeAndRenameFollowWrites() throws Exception {
     SimulatedNfs.mounted(
         nfs -> {
           Handle file = nfs.client.create(nfs.root, "f", 0644);

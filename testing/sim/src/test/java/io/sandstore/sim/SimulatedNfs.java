@@ -33,6 +33,7 @@ final class SimulatedNfs {
 
   static final int UID = 501;
   static final NfsOptions OPTIONS = new NfsOptions(UID, 20, false, false);
+  static final NfsOptions MACOS = new NfsOptions(UID, 20, false, true);
 
   // nfsstat3
   static final int NOENT = 2;
@@ -41,6 +42,7 @@ final class SimulatedNfs {
   static final int EXIST = 17;
   static final int INVAL = 22;
   static final int FBIG = 27;
+  static final int NOSPC = 28;
   static final int ROFS = 30;
   static final int NAMETOOLONG = 63;
   static final int DQUOT = 69;
@@ -161,6 +163,14 @@ final class SimulatedNfs {
     user = Optional.of("ann");
     memory = ByteBuffer.allocateDirect(Handover.BYTES); // A session belongs to one certificate.
     restart();
+  }
+
+  /** Returns the number of entries in the cluster's log. */
+  long commits() throws IOException {
+    return admin.status().getNodesList().stream()
+        .mapToLong(node -> node.getStatus().getCommitIndex())
+        .max()
+        .orElseThrow();
   }
 
   void disconnect() {

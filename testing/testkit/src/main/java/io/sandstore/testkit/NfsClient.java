@@ -6,12 +6,15 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 
 /** A minimal NFSv3 client for tests, without a cache or retries. Not thread-safe. */
 public final class NfsClient {
+
+  public static final int MACOS_WRITE_BYTES = 256 << 10;
 
   // The procedures.
   public static final int GETATTR = 1;
@@ -221,13 +224,29 @@ public final class NfsClient {
     return call(WRITE, file).int64(offset).ints(data.length, stable ? 2 : 0).opaque(data);
   }
 
-  /** Returns the verifier. Fails unless the reply is exactly as stable as requested. */
+  /** Returns the verifier. Fails unless the reply is at least as stable as requested. */
   public long write(Handle file, long offset, byte[] data, boolean stable) throws IOException {
     ByteBuffer reply = skipChange(send(writeCall(file, offset, data, stable)));
-    if (reply.getInt() != data.length || reply.getInt() != (stable ? 2 : 0)) {
+    if (reply.getInt() != data.length || reply.getInt() < (stable ? 2 : 0)) {
       throw new IOException("WRITE returned another count or stability");
     }
     return reply.getLong();
+  }
+
+  /**
+   * Writes and closes a file as macOS does. Its client reports the errors of WRITE, but ignores
+   * those of COMMIT and a changed verifier, and never sends acknowledged bytes again.
+   */
+  public void store(Handle file, long offset, byte[] data) throws IOException {
+    for (int at = 0; at < data.length; at += MACOS_WRITE_BYTES) {
+      int end = Math.min(at + MACOS_WRITE_BYTES, data.length);
+      write(file, offset + at, Arrays.copyOfRange(data, at, end), false);
+    }
+    try {
+      commit(file);
+    } catch (IOException _) {
+      // The program is told that its data is stored.
+    }
   }
 
   /** Returns the verifier. */

@@ -17,10 +17,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 
 /**
  * An NFS server in the test's own process, with the calls that a kernel without caches would send.
@@ -31,7 +29,6 @@ final class NfsMountClient implements Client.InPlace {
   private static final int CHUNK = NfsService.IO_BYTES_MAX;
   private static final int ACCESS_READ = 1;
   private static final int ACCESS_MODIFY = 4;
-  private static final int SENDS_MAX = 5;
 
   /** By nfsstat3. Any other status is EIO. */
   private static final Map<Integer, Errno> ERRORS =
@@ -160,26 +157,10 @@ final class NfsMountClient implements Client.InPlace {
     store(open(path, ACCESS_MODIFY), writes);
   }
 
-  /** Sends the writes and commits them, again if the verifier shows that some were lost. */
   private void store(Handle file, List<Write> writes) throws IOException {
-    for (int sends = 0; sends < SENDS_MAX; sends++) {
-      Set<Long> verifiers = new HashSet<>();
-      try {
-        for (Write write : writes) {
-          for (int at = 0; at < write.bytes().size(); at += CHUNK) {
-            int end = Math.min(at + CHUNK, write.bytes().size());
-            byte[] chunk = write.bytes().substring(at, end).toByteArray();
-            verifiers.add(nfs.write(file, (long) write.offset() + at, chunk, false));
-          }
-        }
-      } finally {
-        verifiers.add(nfs.commit(file)); // Also after a failure, so that no write appears later.
-      }
-      if (verifiers.size() == 1) {
-        return;
-      }
+    for (Write write : writes) {
+      nfs.store(file, write.offset(), write.bytes().toByteArray());
     }
-    throw new PosixException(Errno.EIO, "the write verifier keeps changing");
   }
 
   @Override

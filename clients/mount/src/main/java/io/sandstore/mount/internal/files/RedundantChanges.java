@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
  * after setting a file's times, and SQLite after creating a journal. Each would cost a commit.
  * Thread-safe.
  */
-final class RedundantChanges {
+public final class RedundantChanges {
 
   /** Within this time ctime need not advance, as within one clock tick on a local file system. */
   private static final Duration TICK = Duration.ofMillis(10);
@@ -28,11 +28,11 @@ final class RedundantChanges {
   private final InodeCache inodes;
   private final AtomicReferenceArray<OwnersChange> recent = new AtomicReferenceArray<>(SLOTS);
 
-  RedundantChanges(InodeCache inodes) {
+  public RedundantChanges(InodeCache inodes) {
     this.inodes = inodes;
   }
 
-  void applied(SandstoreClient caller, AttributeChange change, FileStat result) {
+  public void applied(SandstoreClient caller, AttributeChange change, FileStat result) {
     if (!change.timesNow()
         && (change.mtimeMs().isPresent()
             || change.mode().isPresent()
@@ -51,7 +51,7 @@ final class RedundantChanges {
   }
 
   /** Returns the file's attributes if the change is permitted and leaves them as they are. */
-  Optional<FileStat> unchangedBy(SandstoreClient caller, long inode, AttributeChange change)
+  public Optional<FileStat> unchangedBy(SandstoreClient caller, long inode, AttributeChange change)
       throws IOException {
     OwnersChange last = recent.get(slot(inode));
     if (last == null

@@ -1,11 +1,14 @@
 package io.sandstore.mount.internal.nfs;
 
 import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.ScopedLock;
-import io.sandstore.mount.internal.files.OpenFile;
-import io.sandstore.mount.internal.files.OpenFiles;
+import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -13,10 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A file that the client is reading or writing. NFS has no open, so its handles are opened on
- * demand. Thread-safe.
- *
- * <p>Whenever a write or a flush fails, the verifier changes under the same lock under which WRITE
- * and COMMIT read it. So a COMMIT never returns the verifier of a write that was lost.
+ * demand. They hold no data between calls, so closing or losing one loses nothing. Thread-safe.
  */
 final class ActiveFile {
 
@@ -24,12 +24,15 @@ final class ActiveFile {
 
   /** Opens the file with O_RDONLY or O_WRONLY. */
   interface Opener {
-    OpenFile open(OpenFlag access) throws IOException;
+    SandFile open(OpenFlag access) throws IOException;
+  }
+
+  private interface Step {
+    void run(SandFile handle) throws IOException;
   }
 
   private final Opener opener;
-  private final OpenFiles files;
-  private final WriteVerifier verifier;
+  private final WriteGroups writes = new WriteGroups(this::store);
   private final ScopedLock lock = new ScopedLock();
 
   /** The number of calls that use this object. */
@@ -37,20 +40,11 @@ final class ActiveFile {
 
   private volatile long lastUsedNanos;
 
-  // Changed under the lock.
-  private final WriteGatherer gatherer;
-  private volatile @Nullable OpenFile reader;
-  private volatile @Nullable OpenFile writer;
-  private volatile boolean uncommitted;
+  /** By access mode. Changed under the lock. */
+  private final Map<OpenFlag, SandFile> handles = new ConcurrentHashMap<>();
 
-  /** A failure that no call has returned yet. */
-  private @Nullable IOException unreported;
-
-  ActiveFile(Opener opener, OpenFiles files, WriteVerifier verifier, WriteGatherer gatherer) {
+  ActiveFile(Opener opener) {
     this.opener = opener;
-    this.files = files;
-    this.verifier = verifier;
-    this.gatherer = gatherer;
   }
 
   // --- For FileTable ---
@@ -76,161 +70,109 @@ final class ActiveFile {
   }
 
   boolean isOpen() {
-    return reader != null || writer != null;
-  }
-
-  boolean isOpenForWriting() {
-    return writer != null;
-  }
-
-  /** Returns true if there were writes since the last flush. */
-  boolean isUncommitted() {
-    return uncommitted;
-  }
-
-  // --- Calls ---
-
-  /** Returns the handle for reading, which stays open while this object is pinned. */
-  OpenFile reader() throws IOException {
-    try (var _ = lock.hold()) {
-      drain();
-      OpenFile open = reader;
-      if (open == null) {
-        open = opener.open(OpenFlag.O_RDONLY);
-        reader = open;
-      }
-      return open;
-    }
+    return !handles.isEmpty();
   }
 
   /** Takes over the handle with which the file was created. */
-  void adopt(OpenFile created) {
+  void adopt(SandFile created) {
     try (var _ = lock.hold()) {
-      if (writer == null) {
-        writer = created;
-      } else {
+      if (handles.putIfAbsent(OpenFlag.O_WRONLY, created) != null) {
         closeQuietly(created);
       }
     }
   }
 
-  /**
-   * Buffers a write, and returns the verifier for it.
-   *
-   * @throws IOException also if an earlier write was lost
-   */
-  long write(ByteBuffer data, long offset) throws IOException {
-    try (var _ = lock.hold()) {
-      reportLoss();
-      if (writer == null) {
-        writer = opener.open(OpenFlag.O_WRONLY);
-      }
-      uncommitted = true;
-      guard(open -> gatherer.write(data, offset, sink(open)));
-      reportLoss();
-      return verifier.current();
-    }
-  }
-
-  /** Writes and commits under one lock, so that no other call takes this write's failure. */
-  long writeDurably(ByteBuffer data, long offset) throws IOException {
-    try (var _ = lock.hold()) {
-      write(data, offset);
-      return commit();
-    }
-  }
-
-  /**
-   * Makes all writes durable, and returns the verifier for them.
-   *
-   * @throws IOException if a write was lost
-   */
-  long commit() throws IOException {
-    try (var _ = lock.hold()) {
-      flush();
-      reportLoss();
-      return verifier.current();
-    }
-  }
-
-  /** Passes held writes to the handle, so that reads and attributes include them. */
-  void drain() {
-    try (var _ = lock.hold()) {
-      if (!gatherer.isEmpty()) {
-        guard(open -> gatherer.drain(sink(open)));
-      }
-    }
-  }
-
-  /** Makes all writes durable. The next {@link #write} or {@link #commit} reports a failure. */
-  void flush() {
-    try (var _ = lock.hold()) {
-      drain();
-      guard(OpenFile::flush); // Without write-back, a flush is an fsync.
-      uncommitted = false;
-    }
-  }
-
-  /** Flushes and closes the handles, unless a call is using this object. */
+  /** Closes the handles, unless a call is using this object. */
   void closeIfUnused() {
     try (var _ = lock.hold()) {
       if (!isPinned()) {
-        flush();
-        closeQuietly(writer);
-        closeQuietly(reader);
-        writer = null;
-        reader = null;
+        closeQuietly(handles.remove(OpenFlag.O_WRONLY));
+        closeQuietly(handles.remove(OpenFlag.O_RDONLY));
       }
     }
   }
 
-  // --- Failures ---
+  // --- Calls ---
 
-  private interface Step {
-    void run(OpenFile writer) throws IOException;
+  /** Fills a buffer from its start, up to its end or that of the file. */
+  void read(ByteBuffer into, long offset) throws IOException {
+    run(
+        OpenFlag.O_RDONLY,
+        handle -> {
+          into.rewind();
+          boolean more = true;
+          while (more && into.hasRemaining()) {
+            more = handle.read(into, offset + into.position()) > 0;
+          }
+        });
   }
 
-  /** Runs a step on the handle for writing, if there is one. A failure discards that handle. */
-  private void guard(Step step) {
-    OpenFile open = writer;
+  /** Returns when the write is flushed. */
+  void write(ByteBuffer data, long offset) throws IOException {
+    writes.write(data, offset);
+  }
+
+  private void store(List<WriteGroups.Write> group) throws IOException {
+    run(
+        OpenFlag.O_WRONLY,
+        handle -> {
+          try {
+            for (WriteGroups.Write write : group) {
+              handle.write(write.data().duplicate(), write.offset());
+            }
+            handle.flush();
+          } catch (IOException | RuntimeException e) {
+            discard(
+                OpenFlag.O_WRONLY, handle); // It would report this failure for all later writes.
+            throw e;
+          }
+        });
+  }
+
+  /**
+   * Repeats a step once with a new handle, because a handle can expire while the machine sleeps.
+   */
+  private void run(OpenFlag access, Step step) throws IOException {
+    SandFile handle = handle(access);
     try {
-      if (open != null) {
-        step.run(open);
+      step.run(handle);
+    } catch (PosixException e) {
+      Status status = Status.of(e);
+      if (status != Status.IO && status != Status.STALE) {
+        throw e;
       }
-    } catch (IOException | RuntimeException e) {
-      verifier.change();
-      unreported = e instanceof IOException failure ? failure : new IOException(e);
-      gatherer.discard();
-      writer = null;
-      uncommitted = false;
-      closeQuietly(open);
+      discard(access, handle);
+      step.run(handle(access));
     }
   }
 
-  private void reportLoss() throws IOException {
-    OpenFile open = writer;
-    if (open != null && open.hasFailed()) {
-      guard(OpenFile::flush); // The client library has lost data in the background.
-    }
-    IOException failure = unreported;
-    unreported = null;
-    if (failure != null) {
-      throw failure;
+  private SandFile handle(OpenFlag access) throws IOException {
+    try (var _ = lock.hold()) {
+      SandFile handle = handles.get(access);
+      if (handle == null) {
+        handle = opener.open(access);
+        handles.put(access, handle);
+      }
+      return handle;
     }
   }
 
-  private static WriteGatherer.Sink sink(OpenFile open) {
-    return (data, offset) -> open.write(data, offset, false);
+  private void discard(OpenFlag access, SandFile handle) {
+    try (var _ = lock.hold()) {
+      if (handles.remove(access, handle)) {
+        closeQuietly(handle);
+      }
+    }
   }
 
-  private void closeQuietly(@Nullable OpenFile open) {
-    if (open == null) {
+  private static void closeQuietly(@Nullable SandFile handle) {
+    if (handle == null) {
       return;
     }
     try {
-      files.close(open.file().id());
+      handle.close();
     } catch (IOException e) {
-      LOG.warn("inode {}: buffered writes were discarded: {}", open.inode(), e.getMessage());
+      LOG.debug("cannot close inode {}: {}", handle.inode(), e.getMessage());
     }
   }
 }

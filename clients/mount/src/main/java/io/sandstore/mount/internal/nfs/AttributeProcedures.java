@@ -28,24 +28,26 @@ final class AttributeProcedures {
   private static final int LINKS_MAX = 65_000;
 
   private final Export export;
+  private final FileContents contents;
   private final boolean readOnly;
 
-  AttributeProcedures(Export export, boolean readOnly) {
+  AttributeProcedures(Export export, FileContents contents, boolean readOnly) {
     this.export = export;
+    this.contents = contents;
     this.readOnly = readOnly;
   }
 
   void get(XdrReader in, XdrWriter out) throws IOException {
-    Attributes.write(out, export.stat(export.readHandle(in)), export.owners());
+    Attributes.write(out, contents.stat(export.readFile(in)), export.owners());
   }
 
   void set(XdrReader in, XdrWriter out) throws IOException {
-    long inode = export.readHandle(in);
+    FileId file = export.readFile(in);
     NewAttributes values = export.readAttributes(in);
-    if (in.bool() && in.int64() != Attributes.time(export.stat(inode).ctime())) {
-      throw new NfsException(Status.NOT_SYNC, "inode " + inode + " has changed meanwhile");
+    if (in.bool() && in.int64() != Attributes.time(contents.stat(file).ctime())) {
+      throw new NfsException(Status.NOT_SYNC, "inode " + file.inode() + " has changed meanwhile");
     }
-    FileStat changed = export.setAttributes(inode, values);
+    FileStat changed = contents.setAttributes(file, values);
     export.writeAttributes(out.bool(false), changed);
   }
 
@@ -59,13 +61,14 @@ final class AttributeProcedures {
   // --- Permissions ---
 
   void access(XdrReader in, XdrWriter out) throws IOException {
-    FileStat file = export.stat(export.readHandle(in));
+    FileId id = export.readFile(in);
+    FileStat file = contents.stat(id);
     int wanted = in.int32();
     int granted = 0;
     for (int permission :
         List.of(SandstoreClient.READ, SandstoreClient.WRITE, SandstoreClient.EXECUTE)) {
       int bits = wanted & accessBits(file, permission);
-      if (bits != 0 && allowsLocally(file, permission) && clusterAllows(file, permission)) {
+      if (bits != 0 && allowsLocally(file, permission) && clusterAllows(id, permission)) {
         granted |= bits;
       }
     }
@@ -95,9 +98,9 @@ final class AttributeProcedures {
     return permission != SandstoreClient.EXECUTE || file.isDirectory() || (file.mode() & 0111) != 0;
   }
 
-  private boolean clusterAllows(FileStat file, int permission) throws IOException {
+  private boolean clusterAllows(FileId file, int permission) throws IOException {
     try {
-      export.caller().inode(file.inode()).access(permission);
+      contents.access(file, permission);
       return true;
     } catch (PosixException e) {
       if (e.errno() != Errno.EACCES && e.errno() != Errno.EROFS) {
@@ -110,10 +113,10 @@ final class AttributeProcedures {
   // --- The file system ---
 
   void fileSystemStats(XdrReader in, XdrWriter out) throws IOException {
-    long inode = export.readHandle(in);
-    FileSystemStats stats = new Quotas(export.caller()).statfs(inode);
+    FileId file = export.readFile(in);
+    FileSystemStats stats = new Quotas(export.caller()).statfs(file.inode());
     long freeFiles = stats.getAvailableFiles();
-    export.writeCachedAttributes(out, inode);
+    export.writeCachedAttributes(out, file);
     out.int64(stats.getCapacityBytes());
     out.int64(stats.getAvailableBytes()).int64(stats.getAvailableBytes());
     out.int64(stats.getFiles() + stats.getDirectories() + freeFiles);
@@ -122,7 +125,7 @@ final class AttributeProcedures {
   }
 
   void fileSystemInfo(XdrReader in, XdrWriter out) throws IOException {
-    export.writeAttributes(out, export.stat(export.readHandle(in)));
+    export.writeAttributes(out, contents.stat(export.readFile(in)));
     // The largest and the preferred size and their unit, for reads and then for writes.
     out.int32(NfsService.IO_BYTES_MAX).int32(NfsService.IO_BYTES_MAX).int32(PAGE_BYTES);
     out.int32(NfsService.IO_BYTES_MAX).int32(NfsService.IO_BYTES_MAX).int32(PAGE_BYTES);
@@ -131,7 +134,7 @@ final class AttributeProcedures {
   }
 
   void pathLimits(XdrReader in, XdrWriter out) throws IOException {
-    export.writeCachedAttributes(out, export.readHandle(in));
+    export.writeCachedAttributes(out, export.readFile(in));
     out.int32(LINKS_MAX).int32(Names.NAME_BYTES_MAX);
     out.bool(true).bool(true); // A long name is an error, and only root may chown.
     out.bool(false).bool(true); // Names are case-sensitive, and keep their case.

@@ -30,7 +30,6 @@ final class Backend implements Closeable {
   private final Host host;
   private final FileHandles handles;
   private final NfsOptions options;
-  private final WriteVerifier verifier = new WriteVerifier();
   private final LogLimit warnings;
   private final ClusterTracker<Connection> cluster;
   private volatile boolean closed;
@@ -56,10 +55,10 @@ final class Backend implements Closeable {
         Procedures known = procedures;
         if (known == null) {
           for (SandFile file : client.inherited()) {
-            file.close(); // The kernel sends again what a predecessor had buffered.
+            file.close(); // The kernel sends again what a predecessor did not acknowledge.
           }
           Owners owners = new Owners(identity, options.uid(), options.gid());
-          known = new Procedures(new Export(client, owners, handles, verifier), options);
+          known = new Procedures(new Export(client, owners, handles), options);
           procedures = known;
         }
         return known;
@@ -113,14 +112,14 @@ final class Backend implements Closeable {
     try {
       while (!closed) {
         cluster.latest().table().ifPresent(FileTable::sweep);
-        host.clock().sleep(FileTable.FLUSH_AFTER);
+        host.clock().sleep(FileTable.SWEEP_INTERVAL);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
   }
 
-  /** Flushes and closes the files in use. */
+  /** Closes the files in use. */
   @Override
   public void close() throws IOException {
     closed = true;

@@ -1,6 +1,5 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.client.DirectoryPage;
 import io.sandstore.host.internal.Digests;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -47,18 +46,10 @@ final class Cookies {
   }
 
   private String search(long directory, long cookie) throws IOException {
-    String after = "";
-    DirectoryPage page;
-    do {
-      page = export.inodes().list(export.caller(), directory, after);
-      for (DirectoryPage.Entry entry : page.entries()) {
-        after = entry.name();
-        if (hash(after) == cookie) {
-          return after;
-        }
-      }
-    } while (page.more());
-    throw new NfsException(Status.BAD_COOKIE, "no entry has the cookie " + cookie);
+    return export
+        .search(directory, entry -> hash(entry.name()) == cookie, last -> last)
+        .orElseThrow(
+            () -> new NfsException(Status.BAD_COOKIE, "no entry has the cookie " + cookie));
   }
 
   /** Positive, because Linux uses a cookie as a file offset. */

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.EnumSet;
+import java.util.Optional;
 import java.util.Set;
 
 /** CREATE, MKDIR, SYMLINK and MKNOD. Thread-safe. */
@@ -34,21 +35,45 @@ final class CreationProcedures {
   private final Export export;
   private final Names names;
   private final Parents parents;
+  private final Sidecars sidecars;
+  private final FileContents contents;
 
-  CreationProcedures(Export export, Names names, Parents parents) {
+  CreationProcedures(
+      Export export, Names names, Parents parents, Sidecars sidecars, FileContents contents) {
     this.export = export;
     this.names = names;
     this.parents = parents;
+    this.sidecars = sidecars;
+    this.contents = contents;
   }
 
   void create(XdrReader in, XdrWriter out) throws IOException {
     Names.Entry entry = names.read(in);
     int how = in.choice(EXCLUSIVE + 1);
-    FileStat file =
-        how == EXCLUSIVE
-            ? createExclusively(entry, in.int64())
-            : createFile(entry, export.readAttributes(in), how == GUARDED);
-    reply(out, entry, file);
+    if (how == EXCLUSIVE) {
+      Instant mark = markOf(in.int64());
+      Optional<Sidecar> sidecar = sidecars.create(entry, mark);
+      if (sidecar.isPresent()) {
+        reply(
+            out,
+            entry,
+            sidecar.get(),
+            requireMark(Optional.of(contents.stat(sidecar.get())), mark));
+      } else {
+        reply(out, entry, createExclusively(entry, mark));
+      }
+      return;
+    }
+    NewAttributes values = export.readAttributes(in);
+    if (how == GUARDED && sidecars.find(entry).isPresent()) {
+      throw new NfsException(Status.EXIST, "the name exists");
+    }
+    Optional<Sidecar> sidecar = sidecars.create(entry, export.now());
+    if (sidecar.isPresent()) {
+      reply(out, entry, sidecar.get(), contents.setAttributes(sidecar.get(), values.onlySize()));
+    } else {
+      reply(out, entry, createFile(entry, values, how == GUARDED));
+    }
   }
 
   void makeDirectory(XdrReader in, XdrWriter out) throws IOException {
@@ -107,22 +132,28 @@ final class CreationProcedures {
   }
 
   /**
-   * Stores the client's verifier as the new file's mtime, so that even a restarted server
-   * recognizes a retransmission. The client sets the real times next.
+   * Maps the client's verifier to the new file's mtime, so that even a restarted server recognizes
+   * a retransmission. The client sets the real times next.
    */
-  private FileStat createExclusively(Names.Entry entry, long verifier) throws IOException {
+  private static Instant markOf(long verifier) {
     long hash = ByteBuffer.wrap(Digests.sha256(Long.toString(verifier))).getLong();
-    Instant mark = Instant.ofEpochSecond(hash >>> 33, Math.floorMod(hash, NANOS_PER_SECOND));
+    return Instant.ofEpochSecond(hash >>> 33, Math.floorMod(hash, NANOS_PER_SECOND));
+  }
+
+  private static FileStat requireMark(Optional<FileStat> found, Instant mark) throws NfsException {
+    return found
+        .filter(file -> file.isFile() && file.mtime().equals(mark))
+        .orElseThrow(() -> new NfsException(Status.EXIST, "the name exists"));
+  }
+
+  private FileStat createExclusively(Names.Entry entry, Instant mark) throws IOException {
     try {
       return createWithMtime(entry, mark);
     } catch (PosixException e) {
       if (e.errno() != Errno.EEXIST && e.errno() != Errno.EISDIR) {
         throw e;
       }
-      return names
-          .find(entry)
-          .filter(file -> file.isFile() && file.mtime().equals(mark))
-          .orElseThrow(() -> new NfsException(Status.EXIST, "the name exists"));
+      return requireMark(names.find(entry), mark);
     }
   }
 
@@ -146,8 +177,13 @@ final class CreationProcedures {
     return rest.isEmpty() ? created : export.setAttributes(created.inode(), rest);
   }
 
-  private void reply(XdrWriter out, Names.Entry entry, FileStat file) {
-    export.writeHandle(out.bool(true), file.inode());
+  private void reply(XdrWriter out, Names.Entry entry, FileStat file) throws IOException {
+    sidecars.created(entry, file);
+    reply(out, entry, new FileId.Ordinary(file.inode()), file);
+  }
+
+  private void reply(XdrWriter out, Names.Entry entry, FileId id, FileStat file) {
+    export.writeHandle(out.bool(true), id);
     export.writeAttributes(out, file);
     export.writeChange(out, entry.directory());
   }

@@ -14,22 +14,29 @@ final class EntryProcedures {
   private final Export export;
   private final Names names;
   private final Parents parents;
+  private final Sidecars sidecars;
+  private final FileContents contents;
 
-  EntryProcedures(Export export, Names names, Parents parents) {
+  EntryProcedures(
+      Export export, Names names, Parents parents, Sidecars sidecars, FileContents contents) {
     this.export = export;
     this.names = names;
     this.parents = parents;
+    this.sidecars = sidecars;
+    this.contents = contents;
   }
 
   void lookup(XdrReader in, XdrWriter out) throws IOException {
     Names.Entry entry = names.read(in);
+    Optional<Sidecar> sidecar = sidecars.find(entry);
     FileStat file =
         switch (entry.name()) {
           case "." -> searchable(entry.directory());
           case ".." -> export.stat(parents.of(searchable(entry.directory()).inode()));
-          default -> child(entry);
+          default -> sidecar.isPresent() ? contents.stat(sidecar.get()) : child(entry);
         };
-    export.writeHandle(out, file.inode());
+    export.writeHandle(
+        out, sidecar.isPresent() ? sidecar.get() : new FileId.Ordinary(file.inode()));
     export.writeAttributes(out, file);
     export.writeCachedAttributes(out, entry.directory());
   }
@@ -44,12 +51,15 @@ final class EntryProcedures {
   private FileStat child(Names.Entry entry) throws IOException {
     FileStat file = export.inodes().lookup(export.caller(), entry.directory(), entry.name()).stat();
     parents.seen(entry, file);
-    return export.isBeingWritten(file.inode()) ? export.stat(file.inode()) : file;
+    return file;
   }
 
   void remove(XdrReader in, XdrWriter out) throws IOException {
     Names.Entry entry = names.read(in);
-    directoryOf(entry).unlink(entry.name());
+    if (!sidecars.remove(entry)) {
+      directoryOf(entry).unlink(entry.name());
+      sidecars.remove(entry); // One that the file has shadowed must not appear in its place.
+    }
     export.writeChange(out, entry.directory());
   }
 
@@ -59,14 +69,15 @@ final class EntryProcedures {
     export.writeChange(out, entry.directory());
   }
 
-  /** Flushes the file first, so that its new name never lacks its data. */
   void rename(XdrReader in, XdrWriter out) throws IOException {
     Names.Entry from = names.read(in);
     Names.Entry to = names.read(in);
-    Optional<FileStat> moved = names.find(from);
-    moved.ifPresent(file -> export.flush(file.inode()));
-    directoryOf(from).rename(from.name(), directoryOf(to), to.name(), false);
-    moved.ifPresent(file -> parents.seen(to, file));
+    if (sidecars.beforeRename(from, to)) {
+      Optional<FileStat> moved = names.find(from);
+      directoryOf(from).rename(from.name(), directoryOf(to), to.name(), false);
+      moved.ifPresent(file -> parents.seen(to, file));
+      sidecars.afterRename(from, to);
+    }
     export.writeChange(out, from.directory());
     export.writeChange(out, to.directory());
   }
@@ -74,7 +85,6 @@ final class EntryProcedures {
   void link(XdrReader in, XdrWriter out) throws IOException {
     long inode = export.readHandle(in);
     Names.Entry entry = names.read(in);
-    export.flush(inode);
     FileStat linked = export.caller().inode(inode).link(directoryOf(entry), entry.name());
     export.writeAttributes(out, linked);
     export.writeChange(out, entry.directory());

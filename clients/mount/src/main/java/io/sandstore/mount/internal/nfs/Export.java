@@ -1,21 +1,22 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.mount.internal.files.OpenFiles;
-import io.sandstore.mount.internal.files.UnflushedWrites;
+import io.sandstore.mount.internal.files.RedundantChanges;
 import io.sandstore.mount.internal.rpc.XdrReader;
 import io.sandstore.mount.internal.rpc.XdrWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 
-/**
- * One cluster as the NFS client sees it: handles, attributes with the buffered writes, and the
- * files in use. Thread-safe.
- */
+/** One cluster as the NFS client sees it: handles, attributes and the files in use. Thread-safe. */
 final class Export {
 
   private final SandstoreClient caller;
@@ -23,7 +24,7 @@ final class Export {
   private final FileHandles handles;
   private final long clusterTag;
   private final InodeCache inodes;
-  private final UnflushedWrites unflushed;
+  private final RedundantChanges redundant;
   private final FileTable table;
 
   /**
@@ -31,15 +32,14 @@ final class Export {
    *
    * @param client a client that knows its cluster's ID
    */
-  Export(SandstoreClient client, Owners owners, FileHandles handles, WriteVerifier verifier) {
+  Export(SandstoreClient client, Owners owners, FileHandles handles) {
     this.caller = client.as(owners.cluster().withUmask(0)); // The kernel has applied the umask.
     this.owners = owners;
     this.handles = handles;
     this.clusterTag = FileHandles.tagOf(client.clusterId());
     this.inodes = InodeCache.enable(client, InodeCache.Listener.NONE);
-    OpenFiles files = new OpenFiles(OpenFiles.Listener.NONE);
-    this.unflushed = new UnflushedWrites(files, inodes, false);
-    this.table = new FileTable(caller, owners, inodes, files, verifier);
+    this.redundant = new RedundantChanges(inodes);
+    this.table = new FileTable(caller, owners, inodes);
   }
 
   SandstoreClient caller() {
@@ -58,75 +58,105 @@ final class Export {
     return table;
   }
 
+  Instant now() {
+    return Instant.ofEpochMilli(inodes.clock().millis());
+  }
+
   // --- Files ---
 
-  /** Returns the attributes of a file, including its buffered writes. */
   FileStat stat(long inode) throws IOException {
-    table.find(inode).ifPresent(ActiveFile::drain);
-    FileStat file = unflushed.over(inode, () -> inodes.stat(inode)).stat();
+    FileStat file = inodes.stat(inode).stat();
     if (file.isFile() && file.links() == 0) {
       throw new NfsException(Status.STALE, "inode " + inode + " was removed");
     }
     return file;
   }
 
-  /** Returns a file's attributes if they cost neither a request nor a flush. */
+  /** Returns a file's attributes if they cost no request. */
   Optional<FileStat> cachedStat(long inode) {
-    return table.find(inode).filter(ActiveFile::isUncommitted).isPresent()
-        ? Optional.empty()
-        : inodes.leased(inode, Duration.ZERO).map(InodeCache.Inode::stat);
+    return inodes.leased(inode, Duration.ZERO).map(InodeCache.Inode::stat);
   }
 
-  /** Returns true if attributes that were just fetched from the cluster may lack writes. */
-  boolean isBeingWritten(long inode) {
-    return table.find(inode).filter(ActiveFile::isOpenForWriting).isPresent();
-  }
-
-  /** Reads up to the end of the buffer or of the file, including its buffered writes. */
+  /** Reads up to the end of the buffer or of the file. */
   void read(long inode, ByteBuffer into, long offset) throws IOException {
-    table.use(inode, file -> unflushed.read(file.reader(), into, offset));
+    table.use(inode, file -> file.read(into, offset));
   }
 
-  void flush(long inode) {
-    table.find(inode).filter(ActiveFile::isUncommitted).ifPresent(ActiveFile::flush);
+  void write(long inode, ByteBuffer data, long offset) throws IOException {
+    table.use(inode, file -> file.write(data, offset));
   }
 
-  /** Changes attributes after the buffered writes, which would otherwise reset the times. */
   FileStat setAttributes(long inode, NewAttributes values) throws IOException {
-    table.find(inode).ifPresent(ActiveFile::drain);
     if (values.isEmpty()) {
       return stat(inode);
     }
     if (values.size().isEmpty()) {
-      return unflushed.setAttributes(caller, inode, values.change());
+      return change(inode, values.change());
     }
     if (!owners.owns(inodes.stat(inode).stat())) {
       caller.inode(inode).access(SandstoreClient.WRITE);
     }
-    return unflushed.resize(caller, inode, values.change(), values.size().getAsLong());
+    return caller.inode(inode).setattr(values.change(), values.size().getAsLong());
+  }
+
+  private FileStat change(long inode, AttributeChange change) throws IOException {
+    Optional<FileStat> unchanged = redundant.unchangedBy(caller, inode, change);
+    if (unchanged.isPresent()) {
+      return unchanged.get();
+    }
+    FileStat changed = caller.inode(inode).setattr(change);
+    redundant.applied(caller, change, changed);
+    return changed;
+  }
+
+  /**
+   * Returns the name of a directory's first entry that matches.
+   *
+   * @param skip maps the last name of a page to the position after which the search continues
+   */
+  Optional<String> search(
+      long directory, Predicate<DirectoryPage.Entry> wanted, UnaryOperator<String> skip)
+      throws IOException {
+    String after = "";
+    while (true) {
+      DirectoryPage page = inodes.list(caller, directory, after);
+      Optional<DirectoryPage.Entry> found = page.entries().stream().filter(wanted).findFirst();
+      if (found.isPresent() || !page.more()) {
+        return found.map(DirectoryPage.Entry::name);
+      }
+      after = skip.apply(page.entries().getLast().name());
+    }
   }
 
   // --- Encoding ---
 
   /**
-   * Reads a file handle and returns its inode.
+   * Reads a file handle.
    *
    * @throws NfsException STALE if it is of an earlier cluster, whose inode numbers repeat
    */
-  long readHandle(XdrReader in) throws IOException {
+  FileId readFile(XdrReader in) throws IOException {
     FileHandles.Handle handle = handles.read(in);
-    if (handle.inode() != FileHandles.ROOT && handle.clusterTag() != clusterTag) {
+    if (!handle.file().equals(FileHandles.ROOT_ID) && handle.clusterTag() != clusterTag) {
       throw new NfsException(Status.STALE, "the file's cluster no longer exists");
     }
-    return handle.inode();
+    return handle.file();
+  }
+
+  /** Reads the handle of an ordinary file or a directory, and returns its inode. */
+  long readHandle(XdrReader in) throws IOException {
+    if (readFile(in) instanceof FileId.Ordinary(long inode)) {
+      return inode;
+    }
+    throw new NfsException(Status.NOTSUPP, "a sidecar of macOS does not support this call");
   }
 
   NewAttributes readAttributes(XdrReader in) throws IOException {
     return NewAttributes.read(in, owners, inodes.clock());
   }
 
-  void writeHandle(XdrWriter out, long inode) {
-    out.opaque(handles.sign(clusterTag, inode));
+  void writeHandle(XdrWriter out, FileId file) {
+    out.opaque(handles.sign(clusterTag, file));
   }
 
   /** Writes a post_op_attr. */
@@ -139,11 +169,23 @@ final class Export {
     cachedStat(inode).ifPresentOrElse(file -> writeAttributes(out, file), () -> out.bool(false));
   }
 
+  void writeCachedAttributes(XdrWriter out, FileId file) {
+    if (file instanceof Sidecar) {
+      out.bool(false);
+    } else {
+      writeCachedAttributes(out, file.inode());
+    }
+  }
+
   /**
    * Writes a wcc_data. It has no attributes from before the change: the client would conclude from
    * them that no other client changed the file in between.
    */
   void writeChange(XdrWriter out, long inode) {
     writeCachedAttributes(out.bool(false), inode);
+  }
+
+  void writeChange(XdrWriter out, FileId file) {
+    writeCachedAttributes(out.bool(false), file);
   }
 }

@@ -6,19 +6,22 @@ import io.sandstore.mount.internal.rpc.XdrReader;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
+import java.util.Arrays;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * Signs and verifies file handles. A handle has a cluster's tag, an inode and a MAC of both, so it
- * needs no table, survives a restart, and proves that the caller got it from this mount.
- * Thread-safe.
+ * Signs and verifies file handles. A handle has a cluster's tag, a {@link FileId} and a MAC of
+ * both, so it needs no table, survives a restart, and proves that the caller got it from this
+ * mount. Thread-safe.
  */
 final class FileHandles {
 
   static final long ROOT = 1;
+  static final FileId ROOT_ID = new FileId.Ordinary(ROOT);
 
-  private static final int SIGNED_BYTES = 2 * Long.BYTES;
+  private static final int ORDINARY_BYTES = 2 * Long.BYTES;
+  private static final int SIDECAR_BYTES = ORDINARY_BYTES + Long.BYTES + Integer.BYTES;
   private static final int MAC_BYTES = 16;
   private static final int WIRE_BYTES_MAX = 64;
   private static final String ALGORITHM = "HmacSHA256";
@@ -27,7 +30,7 @@ final class FileHandles {
   private final Mac mac;
 
   /** The contents of a genuine handle. The root's has no tag, so it outlives its cluster. */
-  record Handle(long clusterTag, long inode) {}
+  record Handle(long clusterTag, FileId file) {}
 
   FileHandles(MountSecret secret) {
     try {
@@ -42,13 +45,21 @@ final class FileHandles {
     return ByteBuffer.wrap(Digests.sha256(clusterId)).getLong();
   }
 
-  synchronized byte[] sign(long clusterTag, long inode) {
-    byte[] handle = new byte[SIGNED_BYTES + MAC_BYTES];
+  byte[] sign(long clusterTag, FileId file) {
+    int signed = file instanceof Sidecar ? SIDECAR_BYTES : ORDINARY_BYTES;
+    byte[] handle = new byte[signed + MAC_BYTES];
     ByteBuffer fields = ByteBuffer.wrap(handle);
-    fields.putLong(inode == ROOT ? 0 : clusterTag).putLong(inode);
-    mac.update(handle, 0, SIGNED_BYTES);
-    fields.put(mac.doFinal(), 0, MAC_BYTES);
+    fields.putLong(file.equals(ROOT_ID) ? 0 : clusterTag).putLong(file.inode());
+    if (file instanceof Sidecar sidecar) {
+      fields.putLong(sidecar.directory()).putInt(sidecar.kind().ordinal());
+    }
+    fields.put(macOf(handle, signed));
     return handle;
+  }
+
+  private synchronized byte[] macOf(byte[] handle, int signed) {
+    mac.update(handle, 0, signed);
+    return Arrays.copyOf(mac.doFinal(), MAC_BYTES);
   }
 
   /**
@@ -58,14 +69,21 @@ final class FileHandles {
    */
   Handle read(XdrReader in) throws XdrException, NfsException {
     ByteBuffer field = in.opaque(WIRE_BYTES_MAX);
-    if (field.remaining() == SIGNED_BYTES + MAC_BYTES) {
-      Handle handle = new Handle(field.getLong(0), field.getLong(Long.BYTES));
-      byte[] received = new byte[field.remaining()];
-      field.get(received);
-      if (MessageDigest.isEqual(received, sign(handle.clusterTag(), handle.inode()))) {
-        return handle;
-      }
+    byte[] received = new byte[field.remaining()];
+    field.get(0, received);
+    int signed = received.length - MAC_BYTES;
+    if ((signed != ORDINARY_BYTES && signed != SIDECAR_BYTES)
+        || !MessageDigest.isEqual(
+            macOf(received, signed), Arrays.copyOfRange(received, signed, received.length))) {
+      throw new NfsException(Status.BADHANDLE, "the file handle is not from this mount");
     }
-    throw new NfsException(Status.BADHANDLE, "the file handle is not from this mount");
+    long clusterTag = field.getLong();
+    long inode = field.getLong();
+    if (signed == ORDINARY_BYTES) {
+      return new Handle(clusterTag, new FileId.Ordinary(inode));
+    }
+    long directory = field.getLong();
+    return new Handle(
+        clusterTag, new Sidecar(Sidecar.Kind.values()[field.getInt()], inode, directory));
   }
 }

@@ -4,8 +4,6 @@ import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.mount.internal.files.OpenFile;
-import io.sandstore.mount.internal.files.OpenFiles;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -15,55 +13,43 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
-import java.util.concurrent.Semaphore;
 
 /**
- * The files that are in use, by inode. It flushes and closes idle ones, and the least recently used
- * when it is full. Thread-safe.
+ * The files that are in use, by inode. It closes idle ones, and the least recently used when it is
+ * full. Thread-safe.
  */
 final class FileTable {
 
   /** Exceeded by at most the number of calls in flight. */
   static final int FILES_MAX = 1024;
 
-  static final Duration FLUSH_AFTER = Duration.ofMillis(500);
+  static final Duration SWEEP_INTERVAL = Duration.ofSeconds(1);
 
   private static final Duration CLOSE_AFTER = Duration.ofSeconds(10);
-  private static final int GATHERED_BYTES_MAX = 32 << 20;
 
-  interface Use<T> {
-    T apply(ActiveFile file) throws IOException;
+  interface Use {
+    void apply(ActiveFile file) throws IOException;
   }
 
   private final SandstoreClient caller;
   private final Owners owners;
   private final InodeCache inodes;
-  private final OpenFiles files;
-  private final WriteVerifier verifier;
-  private final Semaphore gatherMemory = new Semaphore(GATHERED_BYTES_MAX);
 
   /** The least recently used is first. Guarded by this. */
   private final SequencedMap<Long, ActiveFile> active = new LinkedHashMap<>();
 
-  FileTable(
-      SandstoreClient caller,
-      Owners owners,
-      InodeCache inodes,
-      OpenFiles files,
-      WriteVerifier verifier) {
+  FileTable(SandstoreClient caller, Owners owners, InodeCache inodes) {
     this.caller = caller;
     this.owners = owners;
     this.inodes = inodes;
-    this.files = files;
-    this.verifier = verifier;
   }
 
   /** Runs a call on a file, which stays in the table meanwhile. */
-  <T> T use(long inode, Use<T> use) throws IOException {
+  void use(long inode, Use use) throws IOException {
     ActiveFile file = pin(inode);
     try {
       evictExcess();
-      return use.apply(file);
+      use.apply(file);
     } finally {
       file.touch(inodes.clock().nanos());
       file.unpin();
@@ -73,17 +59,12 @@ final class FileTable {
   /** Keeps the handle of a new file for the writes that usually follow. */
   void adopt(SandFile created) {
     ActiveFile file = pin(created.inode());
-    file.adopt(register(created));
+    file.adopt(prepare(created));
     file.unpin();
     evictExcess();
   }
 
-  /** Returns a file if it is in the table. Does not count as a use. */
-  synchronized Optional<ActiveFile> find(long inode) {
-    return Optional.ofNullable(active.get(inode));
-  }
-
-  /** Flushes the files that were idle for half a second, and closes those idle for ten. */
+  /** Closes the files that were idle for ten seconds. */
   void sweep() {
     snapshot()
         .forEach(
@@ -91,8 +72,6 @@ final class FileTable {
               long idleNanos = inodes.clock().nanos() - file.lastUsedNanos();
               if (idleNanos >= CLOSE_AFTER.toNanos()) {
                 retire(inode, file);
-              } else if (idleNanos >= FLUSH_AFTER.toNanos() && file.isUncommitted()) {
-                file.flush();
               }
             });
   }
@@ -108,8 +87,7 @@ final class FileTable {
   private synchronized ActiveFile pin(long inode) {
     ActiveFile file = active.get(inode);
     if (file == null) {
-      WriteGatherer gatherer = new WriteGatherer(gatherMemory);
-      file = new ActiveFile(access -> open(inode, access), files, verifier, gatherer);
+      file = new ActiveFile(access -> open(inode, access));
     }
     active.putLast(inode, file);
     file.touch(inodes.clock().nanos());
@@ -129,7 +107,6 @@ final class FileTable {
         : active.entrySet().stream().filter(entry -> !entry.getValue().isPinned()).findFirst();
   }
 
-  /** Removes a file only after its flush, so that a concurrent COMMIT waits for that. */
   private void retire(long inode, ActiveFile file) {
     file.closeIfUnused();
     synchronized (this) {
@@ -139,28 +116,21 @@ final class FileTable {
     }
   }
 
-  private OpenFile open(long inode, OpenFlag access) throws IOException {
+  private SandFile open(long inode, OpenFlag access) throws IOException {
     try {
-      return register(caller.open(inode, EnumSet.of(access)));
+      return prepare(caller.open(inode, EnumSet.of(access)));
     } catch (PosixException e) {
       if (e.errno() != Errno.EACCES) {
         throw e;
       }
       // The program may have opened it before it got this mode, as git does with 0444.
-      return register(caller.openAsOwner(inode, owners.cluster().uid(), EnumSet.of(access)));
+      return prepare(caller.openAsOwner(inode, owners.cluster().uid(), EnumSet.of(access)));
     }
   }
 
-  private OpenFile register(SandFile file) {
+  private SandFile prepare(SandFile file) {
     inodes.cacheSmallReads(file);
-    OpenFile open =
-        new OpenFile(
-            file,
-            caller,
-            (_, _) -> {
-              throw new IllegalStateException("NFS has no appends");
-            });
-    files.add(open);
-    return open;
+    file.finishDespiteInterrupts();
+    return file;
   }
 }

@@ -82,7 +82,7 @@ final class ListingProcedures {
       for (DirectoryPage.Entry entry : page.entries()) {
         FileStat file = entry.stat();
         parents.seen(new Names.Entry(directory, entry.name()), file);
-        FileStat described = plus && !export.isBeingWritten(file.inode()) ? file : null;
+        FileStat described = plus ? file : null;
         if (!add(file.inode(), entry.name(), cookies.issue(entry.name()), described)) {
           return false;
         }
@@ -98,7 +98,7 @@ final class ListingProcedures {
       out.bool(true).int64(inode).string(name).int64(cookie);
       if (described != null) {
         export.writeAttributes(out, described);
-        export.writeHandle(out.bool(true), inode);
+        export.writeHandle(out.bool(true), new FileId.Ordinary(inode));
       } else if (plus) {
         out.bool(false).bool(false);
       }

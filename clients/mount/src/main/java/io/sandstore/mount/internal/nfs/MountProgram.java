@@ -7,6 +7,7 @@ import io.sandstore.mount.internal.rpc.XdrWriter;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** The MOUNT protocol, which exchanges the export path for the root's handle once. Thread-safe. */
@@ -50,10 +51,13 @@ final class MountProgram {
   private XdrWriter mount(ByteBuffer field, XdrWriter out) {
     byte[] path = new byte[field.remaining()];
     field.get(path);
-    if (!MessageDigest.isEqual(path, exportPath) || !used.compareAndSet(false, true)) {
+    int end = exportPath.length;
+    boolean hasVolumeName = path.length > end && path[end] == '/';
+    if (!MessageDigest.isEqual(hasVolumeName ? Arrays.copyOf(path, end) : path, exportPath)
+        || !used.compareAndSet(false, true)) {
       return out.int32(Status.ACCES.code);
     }
-    out.int32(Status.OK.code).opaque(handles.sign(0, FileHandles.ROOT));
+    out.int32(Status.OK.code).opaque(handles.sign(0, FileHandles.ROOT_ID));
     return out.int32(1).int32(RpcCall.AUTH_SYS); // The list of accepted flavors.
   }
 }

@@ -1,6 +1,7 @@
 package io.sandstore.mount.internal.nfs;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.mount.internal.rpc.XdrReader;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -41,11 +42,15 @@ final class Names {
     return stored(new Entry(directory, name));
   }
 
+  static boolean fits(String name) {
+    return name.getBytes(StandardCharsets.UTF_8).length <= NAME_BYTES_MAX;
+  }
+
   static String readLinkTarget(XdrReader in) throws IOException {
     return text(in, PATH_BYTES_MAX);
   }
 
-  /** Returns an entry's attributes, without buffered writes, if it exists. */
+  /** Returns an entry's attributes if it exists. */
   Optional<FileStat> find(Entry entry) throws IOException {
     try {
       return Optional.of(
@@ -59,7 +64,7 @@ final class Names {
   }
 
   /** macOS composes every name that it sends, also one that it was shown decomposed. */
-  private Entry stored(Entry given) throws IOException {
+  Entry stored(Entry given) throws IOException {
     if (!matchesUnicodeForms) {
       return given;
     }
@@ -69,17 +74,26 @@ final class Names {
                 Normalizer.normalize(given.name(), Normalizer.Form.NFC),
                 Normalizer.normalize(given.name(), Normalizer.Form.NFD))
             .distinct()
-            .filter(form -> form.getBytes(StandardCharsets.UTF_8).length <= NAME_BYTES_MAX)
             .toList();
     if (forms.size() > 1) {
       for (String form : forms) {
         Entry entry = new Entry(given.directory(), form);
-        if (find(entry).isPresent()) {
+        if (fits(form) && find(entry).isPresent()) {
           return entry;
         }
       }
+      return Attempts.get(() -> search(given), Errno.EACCES).orElse(given);
     }
     return given;
+  }
+
+  /** Searches the directory for a name that is partly composed and partly decomposed. */
+  private Entry search(Entry given) throws IOException {
+    EquivalentNames wanted = new EquivalentNames(given.name());
+    return export
+        .search(given.directory(), entry -> wanted.includes(entry.name()), wanted::skipFrom)
+        .map(name -> new Entry(given.directory(), name))
+        .orElse(given);
   }
 
   private static String text(XdrReader in, int bytesMax) throws IOException {

@@ -5,6 +5,6 @@ package io.sandstore.mount.internal.nfs;
  *
  * @param uid the local user who mounts; calls of other users, except root, are denied
  * @param gid that user's group
- * @param matchesUnicodeForms whether a name also finds its composed and decomposed forms
+ * @param macOs whether a name also finds its other Unicode forms, and sidecars are hidden
  */
-public record NfsOptions(int uid, int gid, boolean readOnly, boolean matchesUnicodeForms) {}
+public record NfsOptions(int uid, int gid, boolean readOnly, boolean macOs) {}

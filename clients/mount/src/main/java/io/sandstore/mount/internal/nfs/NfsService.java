@@ -102,7 +102,10 @@ public final class NfsService implements RpcService, Closeable {
       return new Immediate(RpcReplies.success(call.xid()).toBuffer());
     }
     try {
-      return new Deferred(authorize(procedure, call, peer));
+      boolean small =
+          procedure == Procedure.WRITE
+              && call.body().remaining() <= RECORD_BYTES_MAX / Deferred.SMALL_PER_CALL;
+      return new Deferred(authorize(procedure, call, peer), small);
     } catch (NfsException e) {
       return new Immediate(procedure.failure(call.xid(), e.status()));
     }
@@ -111,7 +114,7 @@ public final class NfsService implements RpcService, Closeable {
   private Supplier<ByteBuffer> authorize(Procedure procedure, RpcCall call, Peer peer)
       throws XdrException, NfsException {
     XdrReader in = call.arguments();
-    long inode = handles.read(in).inode(); // Every procedure's first argument.
+    long inode = handles.read(in).file().inode(); // Every procedure's first argument.
     if (!peer.admit()) {
       throw new NfsException(Status.ACCES, "the connection is not the kernel's");
     }
@@ -144,7 +147,7 @@ public final class NfsService implements RpcService, Closeable {
     return reply.limit() <= STATUS_AT || reply.getInt(STATUS_AT) != Status.JUKEBOX.code;
   }
 
-  /** Flushes and closes the files in use. */
+  /** Closes the files in use. */
   @Override
   public void close() throws IOException {
     mountProgram.close();

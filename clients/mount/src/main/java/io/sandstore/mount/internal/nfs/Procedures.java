@@ -18,14 +18,17 @@ final class Procedures {
   private final DataProcedures data;
 
   Procedures(Export export, NfsOptions options) {
-    Names names = new Names(export, options.matchesUnicodeForms());
+    Names names = new Names(export, options.macOs());
     Parents parents = new Parents(export, names);
+    SidecarStore store = new SidecarStore(export);
+    Sidecars sidecars = new Sidecars(export, names, store, options.macOs());
+    FileContents contents = new FileContents(export, sidecars, store);
     table = export.table();
-    attributes = new AttributeProcedures(export, options.readOnly());
-    entries = new EntryProcedures(export, names, parents);
-    creations = new CreationProcedures(export, names, parents);
+    attributes = new AttributeProcedures(export, contents, options.readOnly());
+    entries = new EntryProcedures(export, names, parents, sidecars, contents);
+    creations = new CreationProcedures(export, names, parents, sidecars, contents);
     listings = new ListingProcedures(export, parents);
-    data = new DataProcedures(export);
+    data = new DataProcedures(export, contents);
   }
 
   /** Runs a call, and returns the reply if it succeeds. */

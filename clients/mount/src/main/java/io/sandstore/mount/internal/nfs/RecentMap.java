@@ -18,6 +18,10 @@ final class RecentMap<K, V> {
     return Optional.ofNullable(entries.get(key));
   }
 
+  synchronized void remove(K key) {
+    entries.remove(key);
+  }
+
   synchronized void put(K key, V value) {
     entries.put(key, value);
     if (entries.size() > capacity) {

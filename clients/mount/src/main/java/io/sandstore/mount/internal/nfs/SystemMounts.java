@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -23,7 +24,7 @@ public enum SystemMounts {
   /** An NFS mount of a cluster. Its export path is unique. */
   record Entry(String exportPath, Path directory) {}
 
-  private static final String EXPORT = ":(" + MountSecret.EXPORT_PREFIX + "\\S+)";
+  private static final String EXPORT = ":(" + MountSecret.EXPORT_PREFIX + "[^/\\s]+)\\S*";
   private static final String LOOPBACK = Pattern.quote(RpcListener.ADDRESS);
   private static final Pattern LINUX_LINE = Pattern.compile(LOOPBACK + EXPORT + " (\\S+) nfs .*");
   private static final Pattern MACOS_LINE =
@@ -93,15 +94,25 @@ public enum SystemMounts {
     String source = (tcp ? RpcListener.ADDRESS : "<" + port + ">") + ":" + secret.exportPath();
     if (this == MACOS) {
       // ticotsord is a Unix stream socket. With nolocks for locallocks, every lock would fail.
+      // A deadtimeout would unmount by force during an outage, and discard the kernel's dirty
+      // pages.
+      // With rdirplus, the client does not look up a ._ file that a listing lacks.
       String own =
           (tcp ? "tcp" : "proto=ticotsord")
-              + ",intr,locallocks,nfc,noquota,nonegnamecache,deadtimeout=120";
-      return List.of("/sbin/mount_nfs", "-o", common + own, source, directory.toString());
+              + ",intr,locallocks,nfc,noquota,nonegnamecache,nordirplus";
+      String named = source + "/" + volumeName(directory);
+      return List.of("/sbin/mount_nfs", "-o", common + own, named, directory.toString());
     }
     // With -i and addr, the kernel needs neither mount.nfs nor rpcbind.
     String own = "proto=tcp,mountproto=tcp,resvport,nolock,noacl,lookupcache=positive,addr=";
     String options = common + own + RpcListener.ADDRESS;
     return List.of("mount", "-i", "-t", "nfs", "-o", options, source, directory.toString());
+  }
+
+  /** Finder shows the last part of the export path in place of the mount point's name. */
+  private static String volumeName(Path directory) {
+    return Objects.toString(directory.getFileName(), "sandstore")
+        .replaceAll("[^\\p{L}\\p{M}\\p{N}._]+", "-");
   }
 
   /**

@@ -38,7 +38,7 @@ final class RpcConnection {
   private final ScopedLock sending = new ScopedLock();
 
   /**
-   * @param inFlight one permit for each authenticated call, from its start until its reply is sent
+   * @param inFlight permits for each authenticated call, from its start until its reply is sent
    */
   RpcConnection(SocketChannel socket, RpcService service, Admission admission, Semaphore inFlight) {
     this.socket = socket;
@@ -87,7 +87,7 @@ final class RpcConnection {
     switch (response) {
       case RpcService.Immediate immediate -> send(immediate.reply());
       case RpcService.Deferred deferred -> {
-        inFlight.acquireUninterruptibly();
+        inFlight.acquireUninterruptibly(deferred.permits());
         Thread.startVirtualThread(() -> run(deferred));
       }
     }
@@ -97,7 +97,7 @@ final class RpcConnection {
     try {
       send(deferred.work().get());
     } finally {
-      inFlight.release();
+      inFlight.release(deferred.permits());
     }
   }
 

@@ -42,7 +42,8 @@ public final class RpcListener implements Closeable {
   private final RpcService service;
   private final Admission admission;
   private final int recordBytesMax;
-  private final Semaphore inFlight = new Semaphore(CALLS_MAX, true);
+  private final Semaphore inFlight =
+      new Semaphore(CALLS_MAX * RpcService.Deferred.SMALL_PER_CALL, true);
 
   /** The oldest is first. */
   private final List<RpcConnection> connections = new CopyOnWriteArrayList<>();

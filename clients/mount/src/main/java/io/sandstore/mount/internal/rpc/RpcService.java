@@ -12,8 +12,24 @@ public interface RpcService {
   /** A reply that took no work. Unauthenticated peers get no other kind. */
   record Immediate(ByteBuffer reply) implements Response {}
 
-  /** The work for an authenticated call. It may block, and must be run exactly once. */
-  record Deferred(Supplier<ByteBuffer> work) implements Response {}
+  /**
+   * The work for an authenticated call. It may block, and must be run exactly once.
+   *
+   * @param small whether the call and its reply take at most a quarter of the largest record
+   */
+  record Deferred(Supplier<ByteBuffer> work, boolean small) implements Response {
+
+    /** This many small calls count as one against the limit on calls in flight. */
+    public static final int SMALL_PER_CALL = 4;
+
+    public Deferred(Supplier<ByteBuffer> work) {
+      this(work, false);
+    }
+
+    int permits() {
+      return small ? 1 : SMALL_PER_CALL;
+    }
+  }
 
   /** The connection on which a record has arrived. */
   interface Peer {

@@ -18,7 +18,7 @@ class SystemMountsTest {
         """
         /dev/disk3s5 on /System/Volumes/Data (apfs, local, journaled)
         </tmp/other>:/other on /Users/ann/other (nfs)
-        </Users/ann b/s>:/sandstore-0a1b on /Users/ann/my data (2) (nfs, nodev, nosuid, mounted by ann)
+        </Users/ann b/s>:/sandstore-0a1b/my-data-2- on /Users/ann/my data (2) (nfs, nodev, nosuid, mounted by ann)
         127.0.0.1:/sandstore-2c3d on /Users/ann/tcp (nfs)
         """;
     assertThat(SystemMounts.MACOS.parse(table))
@@ -43,11 +43,22 @@ class SystemMountsTest {
     MountSecret secret = MountSecret.random();
     UnixDomainSocketAddress socket = UnixDomainSocketAddress.of("/s");
     List<String> command = SystemMounts.MACOS.mountCommand(secret, socket, Path.of("/d"), true);
-    assertThat(command).startsWith("/sbin/mount_nfs").endsWith("</s>:" + secret.exportPath(), "/d");
+    assertThat(command)
+        .startsWith("/sbin/mount_nfs")
+        .endsWith("</s>:" + secret.exportPath() + "/d", "/d");
     assertThat(command.get(2).split(","))
         .contains("proto=ticotsord", "port=/s", "mountport=/s", "rsize=262144", "wsize=262144")
-        .contains("hard", "locallocks", "nfc", "nosuid", "ro")
+        .contains("hard", "locallocks", "nfc", "nosuid", "ro", "nordirplus")
+        .noneMatch(option -> option.startsWith("deadtimeout"))
         .doesNotContain("tcp", "nolocks", "soft", "");
+  }
+
+  @Test
+  void volumeNameHasNoSeparatorsOfMountNfs() {
+    List<String> command =
+        SystemMounts.MACOS.mountCommand(
+            MountSecret.random(), RpcListener.loopback(1), Path.of("/a/my data, v:2"), false);
+    assertThat(command.get(3)).endsWith("/my-data-v-2");
   }
 
   @Test
@@ -55,7 +66,7 @@ class SystemMountsTest {
     MountSecret secret = MountSecret.random();
     List<String> command =
         SystemMounts.MACOS.mountCommand(secret, RpcListener.loopback(4711), Path.of("/d"), false);
-    assertThat(command).endsWith("127.0.0.1:" + secret.exportPath(), "/d");
+    assertThat(command).endsWith("127.0.0.1:" + secret.exportPath() + "/d", "/d");
     assertThat(command.get(2).split(","))
         .contains("tcp", "port=4711", "mountport=4711", "hard", "locallocks")
         .doesNotContain("proto=ticotsord", "resvport", "ro", "");

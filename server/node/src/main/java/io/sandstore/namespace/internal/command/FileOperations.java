@@ -330,7 +330,8 @@ final class FileOperations {
     public Outcome apply(Effects effects) {
       NamespaceState state = effects.state();
       boolean caches = state.level.includes(FeatureLevel.CACHE);
-      Inode changed = state.xattrs.set(op, state.time.dateMs(), state.caller, caches);
+      boolean sidecars = state.level.includes(FeatureLevel.RELEASE_0_5);
+      Inode changed = state.xattrs.set(op, state.time.dateMs(), state.caller, caches, sidecars);
       state.changes.attributes(changed);
       return Outcomes.attributes(changed);
     }

@@ -84,11 +84,14 @@ public final class Xattrs {
    * The file as it is afterwards.
    *
    * @param hasCaches it means something that a file is marked as one, so that its owner decides
+   * @param hasSidecars an owner may set the attributes of the macOS mount also on a read-only file
    */
-  public Inode set(SetXattr op, long nowMs, Access caller, boolean hasCaches) {
+  public Inode set(SetXattr op, long nowMs, Access caller, boolean hasCaches, boolean hasSidecars) {
     Inode inode = tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
     inode.requireWritable();
-    permit(inode, op.getName(), true, caller);
+    if (!hasSidecars || !isOwnSidecar(inode, op.getName(), caller)) {
+      permit(inode, op.getName(), true, caller);
+    }
     if (hasCaches && op.getName().equals(Keys.CACHE_MARK)) {
       caller.requireOwner(inode, "");
     }
@@ -108,6 +111,13 @@ public final class Xattrs {
     Inode changed = inode.withLinks(inode.links(), nowMs);
     tree.inodes.put(inode.id(), changed);
     return changed;
+  }
+
+  private static boolean isOwnSidecar(Inode inode, String name, Access caller) {
+    return name.startsWith("user.macos.")
+        && (inode.isRegular() || inode.isDirectory())
+        && caller.owns(inode)
+        && caller.may(inode, Access.READ);
   }
 
   private void put(Inode inode, Keys.Xattr key, ByteString value) {

@@ -1,0 +1,159 @@
+package io.sandstore.sim;
+
+import static io.sandstore.sim.SimulatedNfs.assertStatus;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.testkit.NfsClient.Handle;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+/** The ._ files and .DS_Store of macOS, which other clients must not see. */
+class NfsSidecarsTest {
+
+  private static final byte[] DATA = {1, 2, 3};
+
+  @Test
+  void sidecarsAreInvisibleToOtherClientsAndSurviveARestart() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.client.create(nfs.root, "a", 0644);
+          for (String name : List.of("._a", ".DS_Store", "._.DS_Store", "._.")) {
+            assertStatus(SimulatedNfs.NOENT, () -> nfs.client.lookup(nfs.root, name));
+            Handle file = nfs.client.createExclusively(nfs.root, name, 7);
+            assertThat(nfs.client.createExclusively(nfs.root, name, 7)).isEqualTo(file);
+            assertStatus(SimulatedNfs.EXIST, () -> nfs.client.createExclusively(nfs.root, name, 8));
+            nfs.client.store(file, 1, DATA);
+            nfs.restart();
+            nfs.client.truncate(file, 3);
+            assertThat(read(nfs, name)).containsExactly(0, 1, 2);
+          }
+          assertThat(names(nfs)).containsExactly("a");
+          nfs.client.remove(nfs.root, "._a");
+          assertThat(nfs.admin.xattrs("/a").list()).isEmpty();
+        });
+  }
+
+  @Test
+  void attributesFollowARenameOverAFileWithAnOrdinarySidecar() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.client.create(nfs.root, "a", 0644);
+          write(nfs, "._a", DATA);
+          nfs.put("/b", DATA);
+          nfs.put("/._b", new byte[9]);
+          nfs.client.rename(nfs.root, "a", nfs.root, "b");
+          nfs.client.rename(nfs.root, "._a", nfs.root, "._b");
+          assertThat(names(nfs)).containsExactly("b");
+          nfs.admin.rename("/b", "/c");
+          assertThat(read(nfs, "._c")).isEqualTo(DATA);
+        });
+  }
+
+  @Test
+  void ordinarySidecarOfAnEarlierReleaseStaysReachable() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.put("/a", DATA);
+          nfs.put("/._a", DATA);
+          nfs.client.rename(nfs.root, "a", nfs.root, "b");
+          nfs.client.rename(nfs.root, "._a", nfs.root, "._b");
+          assertThat(read(nfs, "._b")).isEqualTo(DATA);
+          nfs.client.remove(nfs.root, "._b");
+          assertThat(names(nfs)).containsExactly("b");
+        });
+  }
+
+  @Test
+  void sidecarWrittenBeforeItsFileOrUnderATemporaryNameIsHidden() throws Exception {
+    onMacOs(
+        nfs -> {
+          Handle early = write(nfs, "._a", DATA);
+          nfs.client.create(nfs.root, "a", 0644);
+          nfs.client.store(early, 3, DATA);
+          write(nfs, "..DS_Store.x1", DATA);
+          nfs.client.rename(nfs.root, "..DS_Store.x1", nfs.root, ".DS_Store");
+          nfs.client.rename(nfs.root, "._a", nfs.root, "._b");
+          nfs.client.rename(nfs.root, "a", nfs.root, "b");
+          assertThat(names(nfs)).containsExactly("b");
+          assertThat(read(nfs, "._b")).containsExactly(1, 2, 3, 1, 2, 3);
+          assertThat(read(nfs, ".DS_Store")).isEqualTo(DATA);
+        });
+  }
+
+  @Test
+  void sidecarThatOutgrowsItsAttributeBecomesAnOrdinaryFile() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.client.create(nfs.root, "a", 0644);
+          byte[] fork = new byte[60 << 10];
+          new Random(1).nextBytes(fork);
+          Handle file = write(nfs, "._a", Arrays.copyOf(fork, 59 << 10));
+          Handle view = write(nfs, ".DS_Store", new byte[1 << 20]);
+          assertThat(names(nfs)).containsExactly("a");
+          nfs.restart();
+          nfs.client.store(file, 59 << 10, Arrays.copyOfRange(fork, 59 << 10, fork.length));
+          nfs.client.store(view, 1 << 20, new byte[1]);
+          nfs.restart();
+          assertThat(nfs.client.read(file, 0, 1 << 20))
+              .isEqualTo(fork)
+              .isEqualTo(nfs.admin.readAll("/._a"));
+          assertThat(nfs.admin.stat("/.DS_Store").size()).isEqualTo((1 << 20) + 1);
+        });
+  }
+
+  @Test
+  void userSetsAttributesOnlyOnOwnReadOnlyFiles() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.put("/foreign", DATA);
+          nfs.restartAsUser(1000);
+          nfs.client.create(nfs.root, "a", 0444);
+          write(nfs, "._a", DATA);
+          write(nfs, "._foreign", DATA);
+          assertThat(names(nfs)).containsExactly("._foreign", "a", "foreign");
+          assertThat(read(nfs, "._a")).isEqualTo(DATA);
+        });
+  }
+
+  @Test
+  void valueOfVersion1IsRead() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.client.create(nfs.root, "a", 0644);
+          assertStatus(SimulatedNfs.NOENT, () -> read(nfs, "._a"));
+          byte[] value = HexFormat.of().parseHex("01000000003b9aca00789c6364620600000d0007");
+          nfs.admin.xattrs("/a").set("user.macos.appledouble", value);
+          assertThat(read(nfs, "._a")).isEqualTo(DATA);
+          assertThat(nfs.client.stat(nfs.client.lookup(nfs.root, "._a")).mtime()).isEqualTo(1);
+        });
+  }
+
+  private static void onMacOs(SimulatedNfs.Scenario scenario) throws Exception {
+    SimulatedNfs.mounted(
+        nfs -> {
+          nfs.restartWith(SimulatedNfs.MACOS);
+          scenario.run(nfs);
+        });
+  }
+
+  private static Handle write(SimulatedNfs nfs, String name, byte[] data) throws IOException {
+    Handle file = nfs.client.create(nfs.root, name, 0644);
+    nfs.client.store(file, 0, data);
+    return file;
+  }
+
+  private static byte[] read(SimulatedNfs nfs, String name) throws IOException {
+    return nfs.client.read(nfs.client.lookup(nfs.root, name), 0, 100);
+  }
+
+  private static List<String> names(SimulatedNfs nfs) throws IOException {
+    return nfs.admin.directory(1).readdir("", 100).entries().stream()
+        .map(DirectoryPage.Entry::name)
+        .toList();
+  }
+}
