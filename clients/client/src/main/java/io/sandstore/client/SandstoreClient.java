@@ -666,6 +666,16 @@ public final class SandstoreClient implements Closeable {
   }
 
   /**
+   * Notifies a listener, on a background thread, when waiting cannot restore the connection. It
+   * gets an {@link io.sandstore.rpc.UntrustedException} if this client and the nodes reject each
+   * other's certificates, ESTALE if a new cluster on disks has their addresses, and empty when that
+   * has ended.
+   */
+  public void onRejection(Consumer<Optional<IOException>> listener) {
+    watch.listen(listener);
+  }
+
+  /**
    * Closes this client, discarding what it cannot flush, and returns a new one with the same
    * configuration and identity. Inode numbers of a replaced cluster mean other files in the new
    * one.
@@ -679,6 +689,7 @@ public final class SandstoreClient implements Closeable {
       next = new SandstoreClient(host, config, handover.reset(this::discard));
     }
     cluster.cachedReads().ifPresent(reads -> next.cluster.useCache(reads.cache()));
+    watch.passListeners(next.watch);
     doors.forEach(door -> next.showAsDoor(door.kind(), door.name(), door.users()));
     return new SandstoreClient(next, next.metadata.as(metadata));
   }

@@ -82,6 +82,7 @@ public final class ClusterClient implements Closeable {
   private volatile RpcClient preferred;
   private volatile String clusterId = "";
   private volatile boolean replaced;
+  private volatile Optional<IOException> rejection = Optional.empty();
   private volatile @Nullable PosixException abandoned;
   private volatile Optional<CachedReads> cachedReads = Optional.empty();
 
@@ -147,6 +148,13 @@ public final class ClusterClient implements Closeable {
     return replaced;
   }
 
+  /** Returns, once, the error of a poll that found another cluster or a distrusted certificate. */
+  Optional<IOException> takeRejection() {
+    Optional<IOException> last = rejection;
+    rejection = Optional.empty();
+    return last;
+  }
+
   /** Makes every current and future request fail with ESTALE, without a retry. */
   void abandon() {
     abandoned = new PosixException(Errno.MISMATCH, "a new cluster has replaced it");
@@ -189,8 +197,12 @@ public final class ClusterClient implements Closeable {
         } catch (PosixException e) {
           if (e.errno() == Errno.MISMATCH && !continuesWithout(peer)) {
             replaced = true;
+            rejection = Optional.of(otherCluster(e));
             return false;
           }
+        } catch (UntrustedException e) {
+          rejection = Optional.of(e);
+          routes.failed(peer);
         } catch (IOException _) {
           routes.failed(peer);
         }

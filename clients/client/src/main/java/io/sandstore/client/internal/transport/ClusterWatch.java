@@ -4,10 +4,15 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.host.Host;
 import io.sandstore.host.Logs;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Notices when a cluster's nodes change, and when a new cluster has replaced it. Thread-safe. */
@@ -24,6 +29,11 @@ public final class ClusterWatch {
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
   private final ScopedLock probing = new ScopedLock();
   private volatile Probe latest = new Probe(false, null);
+
+  private final List<Consumer<Optional<IOException>>> listeners = new CopyOnWriteArrayList<>();
+
+  /** Only the polling thread uses it. */
+  private Optional<IOException> reported = Optional.empty();
 
   private record Probe(boolean replaced, @Nullable IOException failure) {}
 
@@ -44,8 +54,12 @@ public final class ClusterWatch {
       boolean logged = false;
       for (int round = 0; !Waits.succeeds(host.clock(), closed, pause); round++) {
         try {
-          boolean outage =
-              !cluster.clusterId().isEmpty() && !cluster.pollNodes(round) && !cluster.isReplaced();
+          boolean reached = cluster.clusterId().isEmpty() || cluster.pollNodes(round);
+          Optional<IOException> rejection = cluster.takeRejection();
+          if (reached || rejection.isPresent()) {
+            report(reached ? Optional.empty() : rejection);
+          }
+          boolean outage = !reached && !cluster.isReplaced();
           pause = outage ? RETRY : INTERVAL;
         } catch (RuntimeException e) {
           if (!logged) {
@@ -58,6 +72,38 @@ public final class ClusterWatch {
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** See {@code SandstoreClient.onRejection}. */
+  public void listen(Consumer<Optional<IOException>> listener) {
+    listeners.add(listener);
+  }
+
+  /** Passes the listeners on to the watch of the client that replaces this one. */
+  public void passListeners(ClusterWatch next) {
+    listeners.forEach(listener -> listener.accept(Optional.empty()));
+    next.listeners.addAll(listeners);
+  }
+
+  private void report(Optional<IOException> found) {
+    if (listeners.isEmpty() || isReported(found)) {
+      return;
+    }
+    try {
+      boolean followed = found.orElse(null) instanceof PosixException && isReplaced();
+      Optional<IOException> rejection = followed ? Optional.empty() : found;
+      if (!isReported(rejection)) {
+        reported = rejection;
+        listeners.forEach(listener -> listener.accept(rejection));
+      }
+    } catch (IOException _) {
+      // The new cluster does not serve yet. The next poll checks again.
+    }
+  }
+
+  /** Compares only the kinds, because the messages name different nodes. */
+  private boolean isReported(Optional<IOException> rejection) {
+    return rejection.map(Object::getClass).equals(reported.map(Object::getClass));
   }
 
   /** See {@code SandstoreClient.isClusterReplaced}. Concurrent callers share one probe. */

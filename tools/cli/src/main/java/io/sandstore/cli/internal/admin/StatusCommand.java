@@ -4,6 +4,7 @@ import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.EscapingPrintStream;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Text;
+import io.sandstore.cli.internal.serve.BrokenMounts;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
 import io.sandstore.control.StatusJson;
@@ -53,6 +54,7 @@ public final class StatusCommand extends FileCommand {
 
   @Override
   protected void run(SandstoreClient client) throws IOException, InterruptedException {
+    BrokenMounts.warn();
     while (true) {
       ClusterStatus status = ask(client);
       if (watch && System.console() != null) {

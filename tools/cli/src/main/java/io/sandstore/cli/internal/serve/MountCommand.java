@@ -156,6 +156,9 @@ public final class MountCommand implements Callable<Integer> {
     checkHandoverOptions();
     MountPoint point = mountPoint();
     if (!kept) { // A restarted mount does not respond yet, so no path may be resolved.
+      if (handover.isEmpty()) {
+        BrokenMounts.checkBeforeMounting(point.directory());
+      }
       diskCache.requireOutside(point.directory());
     }
     if (handover.isPresent() && !kept) {
@@ -227,6 +230,7 @@ public final class MountCommand implements Callable<Integer> {
     try (CacheOptions.Opened disk = diskCache.open(host);
         SandstoreClient client = client(host, keeps)) {
       disk.cache().ifPresent(client::useDiskCache);
+      BrokenMounts.watch(client, point);
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<NfsMount> mounted = new CompletableFuture<>();
       Runtime.getRuntime().addShutdownHook(new Thread(() -> endNfs(mounted, disk), "end"));
@@ -261,6 +265,7 @@ public final class MountCommand implements Callable<Integer> {
     try (CacheOptions.Opened disk = diskCache.open(host);
         SandstoreClient client = client(host, keeps)) {
       disk.cache().ifPresent(client::useDiskCache);
+      BrokenMounts.watch(client, point.directory());
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<FuseMount> mounted = new CompletableFuture<>();
       Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted, keeps, disk), "end"));
