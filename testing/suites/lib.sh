@@ -45,4 +45,5 @@ build_releases() {
   build_release 0.1.0 86897540
   build_release 0.2.0 eb4f7c37
   build_release 0.3.0 f833d8a3
+  build_release 0.4.0 21895bde
 }

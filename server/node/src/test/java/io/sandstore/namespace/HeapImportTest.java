@@ -90,7 +90,7 @@ class HeapImportTest {
   }
 
   @ParameterizedTest
-  @EnumSource(names = {"RELEASE_0_3", "RELEASE_0_4"})
+  @EnumSource(names = {"RELEASE_0_3", "RELEASE_0_4", "RELEASE_0_5"})
   void rowsReplaceThoseInTheStoreAndDoNotStayOnTheHeap(FeatureLevel level) throws IOException {
     TestTrees trees = manyRows(level);
     byte[] source = snapshot(trees.namespace);

@@ -190,6 +190,8 @@ class LockDelegationCommandsTest {
 
   @Test
   void snapshotKeepsDelegations() throws IOException {
+    namespace = TestNamespace.empty(FeatureLevel.newest(), FeatureLevel.RELEASE_0_4);
+    createFilesAndSessions();
     assertThat(state(1, READ)).isEqualTo(LOCK_GRANTED); // The stored grant lists it.
     long id = send(1, SHARED).getValue();
     ByteArrayOutputStream out = new ByteArrayOutputStream();

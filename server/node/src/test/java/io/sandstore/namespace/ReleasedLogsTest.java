@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertAll;
 
 import io.sandstore.block.HolderMask;
 import io.sandstore.namespace.internal.command.Operations;
+import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
@@ -22,32 +23,40 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 import java.util.zip.GZIPInputStream;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Keeps released feature levels frozen. The fixture holds logs that this package's tests produced,
- * with the CRC32C of the outcomes and of the final snapshot that release 0.3.0 computes from each.
- * A difference means that nodes of two releases would diverge: move the change to a new level, and
- * never update the fixture.
+ * Keeps released feature levels frozen. Each fixture holds logs that this package's tests produced,
+ * with the CRC32C of the outcomes and of the final snapshot that its release computes from each. A
+ * difference means that nodes of two releases would diverge: move the change to a new level, and
+ * never update a fixture.
  */
 class ReleasedLogsTest {
 
-  private static final Path FIXTURE = Path.of("src/test/resources/formats/logs-0.3.0.gz");
-
   private record Entry(long index, Batch batch, int outcomesChecksum) {}
 
-  private record Log(String name, FeatureLevel level, List<Entry> entries, int snapshotChecksum) {}
+  private record Log(
+      String name,
+      FeatureLevel level,
+      int walkLimit,
+      boolean hasMember,
+      List<Entry> entries,
+      int snapshotChecksum) {}
 
-  @Test
-  void logsOfRelease030ReplayToTheSameOutcomesAndState() throws IOException {
-    assertAll(logs().stream().<Executable>map(log -> () -> replay(log)));
+  @ParameterizedTest
+  @ValueSource(strings = {"0.3.0", "0.4.0"})
+  void logsOfAReleaseReplayToTheSameOutcomesAndState(String release) throws IOException {
+    assertAll(logs(release).stream().<Executable>map(log -> () -> replay(log)));
   }
 
-  @Test
-  void fixtureHasEveryCommandOfLevel10() throws IOException {
+  @ParameterizedTest
+  @CsvSource({"0.3.0, RELEASE_0_3", "0.4.0, RELEASE_0_4"})
+  void fixtureHasEveryCommandOfItsLevel(String release, FeatureLevel level) throws IOException {
     Stream<Command.OpCase> recorded =
-        logs().stream()
+        logs(release).stream()
             .flatMap(log -> log.entries().stream())
             .flatMap(entry -> entry.batch().getCommandsList().stream())
             .map(Command::getOpCase)
@@ -60,20 +69,22 @@ class ReleasedLogsTest {
                         Command.newBuilder()
                             .setField(op, Command.getDefaultInstance().getField(op))
                             .build())
-                .filter(
-                    command -> FeatureLevel.RELEASE_0_3.includes(Operations.of(command).level()))
+                .filter(command -> level.includes(Operations.of(command).level()))
                 .map(Command::getOpCase)
                 .toList());
   }
 
   private static void replay(Log log) throws IOException {
     Namespace namespace =
-        new Namespace(
-            new NamespaceModelTest.Memory(),
-            new HolderMask(),
-            FeatureLevel.newest(),
-            log.level(),
-            Optional.empty());
+        log.hasMember()
+            ? TestNamespace.empty(FeatureLevel.newest(), log.level())
+            : new Namespace(
+                new NamespaceModelTest.Memory(),
+                new HolderMask(),
+                FeatureLevel.newest(),
+                log.level(),
+                Optional.empty());
+    namespace.state.tree.walkLimit = log.walkLimit();
     ConcurrentScan scan = new ConcurrentScan(namespace);
     for (Entry entry : log.entries()) {
       List<Outcome> outcomes = namespace.apply(entry.index(), entry.batch());
@@ -93,19 +104,23 @@ class ReleasedLogsTest {
         .isEqualTo(log.snapshotChecksum());
   }
 
-  private static List<Log> logs() throws IOException {
+  private static List<Log> logs(String release) throws IOException {
+    Path fixture = Path.of("src/test/resources/formats/logs-" + release + ".gz");
+    boolean extended = !release.equals("0.3.0");
     List<Log> logs = new ArrayList<>();
     try (DataInputStream in =
         new DataInputStream(
-            new BufferedInputStream(new GZIPInputStream(Files.newInputStream(FIXTURE))))) {
+            new BufferedInputStream(new GZIPInputStream(Files.newInputStream(fixture))))) {
       while (in.readBoolean()) {
         String name = in.readUTF();
         FeatureLevel level = FeatureLevel.numbered(in.readByte()).orElseThrow();
+        // A low limit reaches the code for large trees with few entries.
+        int walkLimit = extended ? in.readInt() : Limits.TREE_ENTRIES_MAX;
         List<Entry> entries = new ArrayList<>();
         while (in.readBoolean()) {
           entries.add(new Entry(in.readLong(), Batch.parseDelimitedFrom(in), in.readInt()));
         }
-        logs.add(new Log(name, level, entries, in.readInt()));
+        logs.add(new Log(name, level, walkLimit, extended, entries, in.readInt()));
       }
     }
     return logs;

@@ -136,23 +136,30 @@ final class JsonFields {
       throw new IOException("'%s --json' failed: %s".formatted(command, result));
     }
     sampled.add(command);
-    try (JsonParser parser = JSON.createParser(result.out())) {
-      while (parser.nextToken() != null) {
-        addChildren(command + " ", parser.readValueAsTree());
-      }
-    }
+    fields.addAll(in(command, result.out()));
   }
 
-  private void addChildren(String path, JsonNode parent) {
+  /** Returns the path and type of each field in a sequence of JSON values, after a prefix. */
+  static Set<String> in(String prefix, String json) throws IOException {
+    Set<String> found = new TreeSet<>();
+    try (JsonParser parser = JSON.createParser(json)) {
+      while (parser.nextToken() != null) {
+        addChildren(found, prefix + " ", parser.readValueAsTree());
+      }
+    }
+    return found;
+  }
+
+  private static void addChildren(Set<String> fields, String path, JsonNode parent) {
     if (parent.isArray()) {
-      parent.forEach(element -> addChildren(path + "[]", element));
+      parent.forEach(element -> addChildren(fields, path + "[]", element));
     }
     parent.forEachEntry(
         (name, value) -> {
           String field = path + "." + name;
           fields.add(field + " " + value.getNodeType().name().toLowerCase(Locale.ROOT));
           if (!MAPS.contains(name)) {
-            addChildren(field, value);
+            addChildren(fields, field, value);
           }
         });
   }

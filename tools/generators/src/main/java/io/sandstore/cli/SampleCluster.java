@@ -112,7 +112,7 @@ public final class SampleCluster implements AutoCloseable {
     return LocalCluster.certificates(directory);
   }
 
-  private String adminCertificate() {
+  String adminCertificate() {
     return LocalCluster.clientCertificates(directory).orElseThrow().toString();
   }
 

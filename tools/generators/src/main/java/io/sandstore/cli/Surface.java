@@ -76,6 +76,8 @@ public final class Surface {
     JsonFields.of(cluster).forEach(field -> surface.documented.add("json " + field));
     surface.addExitCodes(cluster);
     surface.addClientSettings(cluster);
+    surface.addContextVariables(cluster);
+    surface.documented.addAll(ConsoleSamples.of(cluster));
     surface.addMetrics(Metric.ofNodes(cluster));
     surface.addMetrics(Metric.ofGateway(cluster));
     surface.addRoutes(cluster, "node", cluster.nodes().getFirst(), NODE_ROUTES);
@@ -184,6 +186,25 @@ public final class Surface {
             "SANDSTORE_TOKEN", cluster.run("token", "add", "ann").out().strip());
     if (cluster.spawn(guest, "stat", "/shared").waitFor() == 0) {
       documented.add("setting client SANDSTORE_TOKEN");
+    }
+  }
+
+  private void addContextVariables(SampleCluster cluster) throws IOException, InterruptedException {
+    Path file = cluster.file("contexts");
+    String seeds = cluster.clientEnvironment().getOrDefault("SANDSTORE_SEEDS", "");
+    cluster.runWithContexts(
+        "context", "add", "sample", "--target", seeds, "--certs", cluster.adminCertificate());
+    if (Files.exists(file) && Files.readString(file).contains("sample")) {
+      documented.add("setting client SANDSTORECONFIG");
+    }
+    cluster.runWithContexts("context", "use", "lab"); // Only the variable may select this cluster.
+    Map<String, String> named =
+        Map.of(
+            "SANDSTORECONFIG", file.toString(),
+            "SANDSTORE_CONTEXT", "sample",
+            "SANDSTORE_SEEDS", "");
+    if (cluster.spawn(named, "stat", "/shared").waitFor() == 0) {
+      documented.add("setting client SANDSTORE_CONTEXT");
     }
   }
 

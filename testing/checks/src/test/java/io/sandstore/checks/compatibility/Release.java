@@ -77,7 +77,14 @@ record Release(String version, String commit, List<String> modules) {
               "tools/devcluster",
               "tools/cli"));
 
-  static final List<Release> ALL = List.of(V0_1_0, V0_2_0, V0_3_0);
+  /** Every shipped jar. */
+  static final Release V0_4_0 =
+      new Release(
+          "0.4.0",
+          "21895bde865ec2c54e472f02c454a12184ddaace",
+          Stream.concat(V0_3_0.modules.stream(), Stream.of("server/web")).toList());
+
+  static final List<Release> ALL = List.of(V0_1_0, V0_2_0, V0_3_0, V0_4_0);
 
   private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
   private static final Path CACHE = Path.of("target/releases").toAbsolutePath();

@@ -26,20 +26,22 @@ final class CsiVolumes {
   private static final String COPY = VOLUMES + "/copy";
   private static final long MIB = 1 << 20;
 
-  /** The limit that release 0.3.0 gives every volume. */
-  private static final long FILES_MAX = 100_000;
-
   private final MixedCluster cluster;
   private final SandstoreClient client;
   private final Path directory;
   private final Map<String, String> inSnapshot;
   private final Map<String, String> inVolume;
+
+  /** Release 0.3.0 gives every volume a file limit, which must stay. */
+  private final long filesMax;
+
   private long capacity = MIB;
 
   CsiVolumes(MixedCluster cluster, Release release, Path directory) throws Exception {
     this.cluster = cluster;
     this.client = cluster.client();
     this.directory = directory;
+    this.filesMax = release.version().equals("0.3.0") ? 100_000 : Quotas.UNLIMITED;
     try (CsiPlugin plugin = start(release)) {
       plugin.create(volume("claim", capacity));
       cluster.put(release, CLAIM + "/before");
@@ -69,7 +71,7 @@ final class CsiVolumes {
               .setCapacityRange(CapacityRange.newBuilder().setRequiredBytes(capacity)),
           ControllerExpandVolumeResponse.getDefaultInstance());
       assertThat(new Quotas(client).at(CLAIM))
-          .anyMatch(quota -> quota.bytesMax() == capacity && quota.filesMax() == FILES_MAX);
+          .anyMatch(quota -> quota.bytesMax() == capacity && quota.filesMax() == filesMax);
 
       plugin.call("Controller/DeleteVolume", Reference.newBuilder().setId("copy"), CsiPlugin.EMPTY);
       assertThat(client.readdir(VOLUMES))

@@ -70,7 +70,7 @@ class RollingUpgradeTest {
 
   /** The file has too many extents for a directory lease to include its layout. */
   @ParameterizedTest
-  @ValueSource(strings = {"0.2.0", "0.3.0"})
+  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0"})
   void leasedReadsAreCurrentUnderAnOldAndANewPrimary(String version) throws Exception {
     Release old = Release.of(version);
     try (MixedCluster cluster = MixedCluster.ofThree(directory, "read")) {
@@ -126,7 +126,7 @@ class RollingUpgradeTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0.2.0,raft", "0.2.0,flash", "0.3.0,raft"})
+  @CsvSource({"0.2.0,raft", "0.2.0,flash", "0.3.0,raft", "0.4.0,raft"})
   void tlsClusterKeepsItsDataThroughUpgradeSnapshotAndRollback(String version, String profile)
       throws Exception {
     Release old = Release.of(version);
@@ -174,7 +174,7 @@ class RollingUpgradeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"0.2.0", "0.3.0"})
+  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0"})
   void finalizeRaisesTheLevelOnlyAfterEveryNodeIsUpgraded(String version) throws Exception {
     Release old = Release.of(version);
     try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
@@ -200,9 +200,10 @@ class RollingUpgradeTest {
 
   /** The profile {@code raft} has its metadata on the heap, and {@code large} on disk. */
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "large"})
-  void stateOfRelease030SurvivesUpgradeRollbackAndFinalization(String profile) throws Exception {
-    Release old = Release.of("0.3.0");
+  @CsvSource({"0.3.0,10,raft", "0.3.0,10,large", "0.4.0,11,raft", "0.4.0,11,large"})
+  void stateOfAReleaseSurvivesUpgradeRollbackAndFinalization(
+      String version, int level, String profile) throws Exception {
+    Release old = Release.of(version);
     try (MixedCluster cluster = MixedCluster.ofThree(directory, profile)) {
       cluster.enableTls(old);
       cluster.startAll(old);
@@ -226,7 +227,7 @@ class RollingUpgradeTest {
           }
           assertThat(cluster.statuses().values())
               .extracting(NodeStatus::getFeatureLevel)
-              .containsOnly(stage == Stage.FINALIZED ? knownLevel(cluster) : 10);
+              .containsOnly(stage == Stage.FINALIZED ? knownLevel(cluster) : level);
 
           verifyOnEveryNode(cluster, data, true);
           verifyRightsOfUser(cluster, old);
