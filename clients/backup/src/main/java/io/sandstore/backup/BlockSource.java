@@ -52,7 +52,8 @@ final class BlockSource {
 
   /**
    * @param verify compare reused bytes with the cluster's, instead of their checksums
-   * @param salvage use the repository's copy of a range that the cluster cannot read
+   * @param salvage read the intact chunks of a damaged block, and use the repository's copy of the
+   *     rest
    */
   BlockSource(
       TreeReader tree,
@@ -67,7 +68,10 @@ final class BlockSource {
     this.salvage = salvage;
   }
 
-  /** Returns one decision for each of the block's ranges, in their order. */
+  /**
+   * Returns one decision for each of the block's ranges, in their order. Those of a damaged block
+   * are merged again first.
+   */
   List<Decision> decide(LiveBlock block) throws IOException {
     return new Reading(block).decide();
   }
@@ -105,13 +109,33 @@ final class BlockSource {
       }
       int start = ranges.get(toRead.firstKey()).start();
       byte @Nullable [] span = readCluster(start, ranges.get(toRead.lastKey()).end());
+      if (span == null) {
+        return salvage ? decideByChunk() : decisions;
+      }
       for (Map.Entry<Integer, List<StoredRange>> open : toRead.entrySet()) {
         LiveBlock.Range range = ranges.get(open.getKey());
         decisions.set(
             open.getKey(),
-            span == null
-                ? findIntact(open.getValue())
-                : compare(range, slice(span, range.start() - start, range), open.getValue()));
+            compare(range, slice(span, range.start() - start, range), open.getValue()));
+      }
+      return decisions;
+    }
+
+    /** Keeps a corrupt chunk from costing the files in the rest of the block. */
+    private List<Decision> decideByChunk() throws IOException {
+      IntactChunks chunks = new IntactChunks(tree.withoutRetries(), block);
+      block.merge(chunks::contains);
+      List<Decision> decisions = new ArrayList<>();
+      for (LiveBlock.Range range : block.ranges()) {
+        List<StoredRange> candidates = reusable.covering(block.sample().getBlock(), range, true);
+        Optional<StoredRange> written = candidates.stream().filter(reusable::isWritten).findFirst();
+        if (written.isPresent()) {
+          decisions.add(new Reuse(written.get(), false));
+        } else if (chunks.contains(range)) {
+          decisions.add(compare(range, chunks.copy(range), candidates));
+        } else {
+          decisions.add(findIntact(candidates));
+        }
       }
       return decisions;
     }
@@ -175,14 +199,14 @@ final class BlockSource {
 
     private Decision findIntact(List<StoredRange> candidates) throws IOException {
       for (StoredRange candidate : candidates) {
-        if (salvage && readRepository(candidate).isPresent()) {
+        if (readRepository(candidate).isPresent()) {
           return new Reuse(candidate, true);
         }
       }
       return new Lost();
     }
 
-    /** Returns null if the cluster cannot read the block. */
+    /** Returns null if the cluster cannot read all of these bytes. */
     private byte @Nullable [] readCluster(int start, int end) throws IOException {
       return lost
           ? null

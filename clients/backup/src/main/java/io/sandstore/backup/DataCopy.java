@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -56,7 +57,7 @@ final class DataCopy {
   private PathSample salvaged = new PathSample(REPORTED_PATHS_MAX);
 
   /** Cluster block IDs have 63 bits, so negative IDs are free for ranges. */
-  private long nextRangeId = Long.MIN_VALUE;
+  private final AtomicLong nextRangeId = new AtomicLong(Long.MIN_VALUE);
 
   private boolean started;
   private long newBytes;
@@ -151,7 +152,7 @@ final class DataCopy {
       for (Extent extent : file.listed.getExtentsList()) {
         LiveBlock block = blocks.get(extent.getBlock());
         if (block == null) {
-          block = new LiveBlock(extent);
+          block = new LiveBlock(extent, nextRangeId::getAndIncrement);
           blocks.put(extent.getBlock(), block);
           last = block;
         }
@@ -161,7 +162,7 @@ final class DataCopy {
         last.completesFile();
       }
     }
-    blocks.values().forEach(block -> block.merge(() -> nextRangeId++));
+    blocks.values().forEach(block -> block.merge(_ -> true));
     return blocks;
   }
 

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 
 /** A block of the cluster, with the ranges of it that some files use. */
 final class LiveBlock {
@@ -22,12 +23,20 @@ final class LiveBlock {
   }
 
   private static final Comparator<Range> BY_START = Comparator.comparingInt(Range::start);
+  private static final Comparator<Range> IN_ORDER = BY_START.thenComparingInt(Range::end);
 
   private final Extent sample;
-  private List<Range> ranges = new ArrayList<>(1);
+  private final LongSupplier ids;
+  private final List<Range> extents = new ArrayList<>(1);
+  private List<Range> ranges = List.of();
+  private List<Range> unreadable = List.of();
   private int lastOfFiles;
 
-  LiveBlock(Extent sample) {
+  /**
+   * @param ids supplies the IDs for ranges that are less than the whole block
+   */
+  LiveBlock(Extent sample, LongSupplier ids) {
+    this.ids = ids;
     this.sample = sample;
   }
 
@@ -37,8 +46,12 @@ final class LiveBlock {
   }
 
   void add(Extent extent) {
+    extents.add(rangeOf(extent));
+  }
+
+  private static Range rangeOf(Extent extent) {
     int start = extent.getBlockOffset();
-    ranges.add(new Range(extent.getBlock(), start, start + extent.getLength()));
+    return new Range(extent.getBlock(), start, start + extent.getLength());
   }
 
   /** Records that this is the last block to be copied for one more file. */
@@ -52,14 +65,18 @@ final class LiveBlock {
 
   /**
    * Merges ranges that overlap. Adjacent ones stay apart: compaction packs many files into one
-   * block, and each needs its own checksum. Call this once, after the last {@link #add}.
+   * block, and each needs its own checksum. Call this after the last {@link #add}.
    *
-   * @param ids supplies the IDs for ranges that are less than the whole block
+   * @param readable selects the extents to merge; each other one is a range by itself
    */
-  void merge(LongSupplier ids) {
-    ranges.sort(BY_START);
+  void merge(Predicate<Range> readable) {
+    extents.sort(IN_ORDER);
     List<Range> merged = new ArrayList<>(1);
-    for (Range range : ranges) {
+    unreadable = extents.stream().filter(readable.negate()).distinct().toList();
+    for (Range range : extents) {
+      if (!readable.test(range)) {
+        continue;
+      }
       if (!merged.isEmpty() && range.start < merged.getLast().end) {
         Range last = merged.removeLast();
         merged.add(new Range(last.id, last.start, Math.max(last.end, range.end)));
@@ -67,17 +84,16 @@ final class LiveBlock {
         merged.add(range);
       }
     }
+    merged.addAll(unreadable);
+    merged.replaceAll(
+        range ->
+            range.length() == sample.getBlockLength()
+                ? range
+                : new Range(ids.getAsLong(), range.start, range.end));
     ranges = merged;
-    if (!isWhole()) {
-      ranges.replaceAll(range -> new Range(ids.getAsLong(), range.start, range.end));
-    }
   }
 
-  private boolean isWhole() {
-    return ranges.getFirst().length() == sample.getBlockLength();
-  }
-
-  /** Returns the merged ranges in order. */
+  /** Returns the merged ranges in order, and then the unreadable ones. */
   List<Range> ranges() {
     return ranges;
   }
@@ -88,8 +104,12 @@ final class LiveBlock {
 
   /** Returns the position in {@link #ranges} of the range that contains an extent. */
   int indexOf(Extent extent) {
-    int found =
-        Collections.binarySearch(ranges, new Range(0, extent.getBlockOffset(), 0), BY_START);
+    int readable = ranges.size() - unreadable.size();
+    int lost = Collections.binarySearch(unreadable, rangeOf(extent), IN_ORDER);
+    if (lost >= 0) {
+      return readable + lost;
+    }
+    int found = Collections.binarySearch(ranges.subList(0, readable), rangeOf(extent), BY_START);
     return found >= 0 ? found : -found - 2;
   }
 }

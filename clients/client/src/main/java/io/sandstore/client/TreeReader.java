@@ -188,7 +188,8 @@ public final class TreeReader {
    * only, so that many lost blocks do not each cost a timeout.
    *
    * @param offset the start of the range in the block
-   * @throws PosixException EIO if the cluster responds but cannot supply the block
+   * @throws PosixException EIO if the cluster responds but cannot supply the range. Its cause is
+   *     ETIMEDOUT if a node that may have the range is unresponsive
    */
   public byte[] read(Extent extent, int offset, int length) throws IOException {
     return retrying(extent, deadline -> fetch(extent, offset, length, deadline));
@@ -222,10 +223,13 @@ public final class TreeReader {
           metadata.readdir(location(root), "", 1);
           if (!retries || lastRetry.passed() || e.errno() == Errno.ETIMEDOUT) {
             blockWasLost = true;
-            throw new PosixException(
-                Errno.EIO,
-                "cannot read block %d from any node: %s"
-                    .formatted(extent.getBlock(), e.getMessage()));
+            PosixException unreadable =
+                new PosixException(
+                    Errno.EIO,
+                    "cannot read block %d from any node: %s"
+                        .formatted(extent.getBlock(), e.getMessage()));
+            unreadable.initCause(e);
+            throw unreadable;
           }
           clock.sleep(RETRY);
         }
