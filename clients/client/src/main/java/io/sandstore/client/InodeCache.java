@@ -8,6 +8,7 @@ import io.sandstore.client.internal.cache.CachedNames;
 import io.sandstore.client.internal.io.ReadPieces;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Clock;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
@@ -128,6 +129,16 @@ public final class InodeCache {
   /** Looks up one name for a caller, without following a symbolic link. */
   public Inode lookup(SandstoreClient caller, long directory, String name) throws IOException {
     Location location = MetadataClient.location(directory, name);
+    Inode found = lookup(caller, location);
+    WriteBackCache writeBack = metadata.writeBack();
+    if (writeBack != null) {
+      writeBack.found(found.stat().inode(), location);
+    }
+    return found;
+  }
+
+  private Inode lookup(SandstoreClient caller, Location location) throws IOException {
+    long directory = location.getBase();
     Query query =
         Query.newBuilder()
             .setLookup(Lookup.newBuilder().setLocation(location).setNoFollow(true))

@@ -26,6 +26,8 @@ import io.sandstore.client.internal.transport.ClusterRecord;
 import io.sandstore.client.internal.transport.ClusterWatch;
 import io.sandstore.client.internal.transport.DoorSign;
 import io.sandstore.client.internal.writeback.Journal;
+import io.sandstore.client.internal.writeback.JournalSender;
+import io.sandstore.client.internal.writeback.JournalStore;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
@@ -44,7 +46,6 @@ import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.StatFs;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -749,7 +750,9 @@ public final class SandstoreClient implements Closeable {
    */
   public List<SandFile> inherited() {
     delegations.returnInherited();
-    return openFiles.reopenFiles(metadata);
+    List<SandFile> files = openFiles.reopenFiles(metadata);
+    Optional.ofNullable(writeBack.get()).ifPresent(changes -> changes.journal().resume());
+    return files;
   }
 
   // --- For the other entry points of this package ---
@@ -758,15 +761,27 @@ public final class SandstoreClient implements Closeable {
     return metadata;
   }
 
-  WriteBackCache enableWriteBack(ByteBuffer memory, Consumer<String> warnings) {
+  WriteBackCache enableWriteBack(WriteBack.Storage storage, Consumer<String> warnings)
+      throws IOException {
     if (!cache.isEnabled() || writeBack.get() != null) {
       throw new IllegalStateException(
           "write-back needs an inode cache, and can be enabled only once");
     }
-    Journal journal = new Journal(host, cluster, config.inlineBytes(), memory, warnings);
-    WriteBackCache changes = new WriteBackCache(host, cluster, session, cache, journal);
+    Journal journal =
+        new Journal(
+            host,
+            new JournalSender(host, cluster, config.inlineBytes()),
+            new JournalStore(storage.disk(), host.random(), warnings),
+            storage.memory(),
+            caller -> metadata.as(caller, 0));
+    journal.load(session.numbers());
+    WriteBackCache changes =
+        new WriteBackCache(host, cluster, level, session, cache, metadata, journal);
     cache.setOwner(changes);
     writeBack.set(changes);
+    if (handover == null) { // A successor must first learn which requests are unanswered.
+      journal.resume();
+    }
     return changes;
   }
 

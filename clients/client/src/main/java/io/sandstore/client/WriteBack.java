@@ -2,8 +2,11 @@ package io.sandstore.client;
 
 import io.sandstore.client.internal.writeback.LossRecord;
 import io.sandstore.client.internal.writeback.WriteBackCache;
+import io.sandstore.host.Disk;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
@@ -15,11 +18,29 @@ import java.util.function.Consumer;
  * inode or by one name in a directory. All others first wait for the pending ones. Do not run a
  * command by path concurrently with others on the same files.
  *
- * <p>If a change cannot be committed, it is lost together with those that depend on it. These then
- * fail: each affected user's next command other than a write, the handles that wrote to an affected
- * file, a rename or link of such a file within a minute, and {@link Descriptor#sync}. Thread-safe.
+ * <p>Changes wait out an outage. With a {@link Storage#disk} they also survive the process
+ * (decision 92). If another client got there first, this client's version becomes {@code
+ * NAME.conflict-ID}. Other changes that the cluster rejects go to the disk's directory {@code
+ * rescued}, or are lost without a disk. In each case these then fail: each affected user's next
+ * command other than a write, the handles that wrote to an affected file, a rename or link of such
+ * a file within a minute, and {@link Descriptor#sync}. Thread-safe.
  */
 public final class WriteBack {
+
+  /**
+   * The places where a client keeps its pending changes.
+   *
+   * @param memory direct, aligned to 8 bytes and {@link #memoryBytes} long; zeros, or what a killed
+   *     process has left
+   * @param disk a private local directory for the journal, which one client at a time may use
+   */
+  public record Storage(ByteBuffer memory, Optional<Disk> disk) {
+
+    /** Returns storage with new memory. */
+    public static Storage of(Optional<Disk> disk) {
+      return new Storage(ByteBuffer.allocateDirect(memoryBytes()), disk);
+    }
+  }
 
   /** An open file or directory, which learns of each loss once. Needs no closing. Thread-safe. */
   public final class Descriptor {
@@ -54,7 +75,7 @@ public final class WriteBack {
   }
 
   /**
-   * Enables write-back for a client and all its identities.
+   * Enables write-back for a client and all its identities, without a journal on disk.
    *
    * @param memory direct and aligned to 8 bytes; zeros, or what a killed process has left, whose
    *     losses are then reported
@@ -63,7 +84,29 @@ public final class WriteBack {
    */
   public static WriteBack enable(
       SandstoreClient client, ByteBuffer memory, Consumer<String> warnings) {
-    return new WriteBack(client.enableWriteBack(memory, warnings));
+    try {
+      return enable(client, new Storage(memory, Optional.empty()), warnings);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // Only a disk can fail.
+    }
+  }
+
+  /**
+   * As above. The changes that an earlier client has left on the disk are committed first.
+   *
+   * @throws IOException if the journal cannot be read
+   */
+  public static WriteBack enable(SandstoreClient client, Storage storage, Consumer<String> warnings)
+      throws IOException {
+    return new WriteBack(client.enableWriteBack(storage, warnings));
+  }
+
+  /**
+   * Makes all completed operations survive a power loss of this machine, by an fsync of the
+   * journal. If there is no disk, or it fails, this waits for the cluster instead.
+   */
+  public void persist() throws IOException {
+    changes.journal().persist();
   }
 
   /**
@@ -84,7 +127,8 @@ public final class WriteBack {
   /**
    * Commits the pending changes and stops writing back.
    *
-   * @throws PosixException as {@link #sync} does for the root
+   * @throws PosixException as {@link #sync} does for the root; ETIMEDOUT if changes stay in the
+   *     journal
    */
   public void close() throws IOException {
     changes.close();

@@ -4,7 +4,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.mount.internal.files.OpenFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -20,11 +19,10 @@ final class Durability {
   private final Map<Long, WriteBack.Descriptor> directories = new ConcurrentHashMap<>();
 
   /**
-   * @param writeBackMemory see {@link WriteBack#enable}; null for a mount without write-back
+   * @param storage null for a mount without write-back
    */
-  Durability(SandstoreClient client, @Nullable ByteBuffer writeBackMemory) {
-    writeBack =
-        writeBackMemory == null ? null : WriteBack.enable(client, writeBackMemory, LOG::warn);
+  Durability(SandstoreClient client, WriteBack.@Nullable Storage storage) throws IOException {
+    writeBack = storage == null ? null : WriteBack.enable(client, storage, LOG::warn);
   }
 
   boolean writesBack() {

@@ -3,6 +3,7 @@ package io.sandstore.mount;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
+import io.sandstore.host.Disk;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,8 +13,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BiFunction;
-import java.util.function.Function;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,6 +54,11 @@ public final class FuseMount implements Closeable {
           | Fuse.DIRECT_IO_ALLOW_MMAP
           | Fuse.AUTO_INVAL_DATA;
 
+  /** Creates the operations for one cluster. */
+  interface OperationsFactory {
+    Operations create(SandstoreClient client, NodeIds ids) throws IOException;
+  }
+
   /** Passes the kernel's requests to the operations of the current cluster. */
   private record Requests(ClusterTracker<Operations> cluster) implements FuseSession.Handler {
 
@@ -65,11 +69,12 @@ public final class FuseMount implements Closeable {
         SandstoreClient client,
         int firstGeneration,
         IntConsumer saveGeneration,
-        BiFunction<SandstoreClient, NodeIds, Operations> factory) {
+        OperationsFactory factory)
+        throws IOException {
       AtomicInteger generation = new AtomicInteger(firstGeneration);
-      Function<SandstoreClient, Operations> start =
+      ClusterTracker.Operation<SandstoreClient, Operations> start =
           connected -> {
-            Operations operations = factory.apply(connected, new NodeIds(generation.get()));
+            Operations operations = factory.create(connected, new NodeIds(generation.get()));
             operations.start();
             return operations;
           };
@@ -77,7 +82,7 @@ public final class FuseMount implements Closeable {
           new ClusterTracker<>(
               client,
               start.apply(client),
-              start::apply,
+              start,
               old -> {
                 saveGeneration.accept(generation.incrementAndGet());
                 old.closeAll();
@@ -156,6 +161,44 @@ public final class FuseMount implements Closeable {
       boolean writeBack,
       boolean hidePrivileges)
       throws IOException {
+    return mountAlone(
+        client,
+        point,
+        options,
+        writeBack ? WriteBack.Storage.of(Optional.empty()) : null,
+        hidePrivileges);
+  }
+
+  /**
+   * As the other methods, with write-back if there is a directory for its journal.
+   *
+   * @param journal see {@link WriteBack.Storage#disk}
+   */
+  public static FuseMount mount(
+      SandstoreClient client,
+      MountPoint point,
+      Options options,
+      Optional<Disk> journal,
+      boolean hidePrivileges,
+      Optional<Kept> kept)
+      throws IOException {
+    WriteBack.Storage writeBack =
+        journal.isEmpty()
+            ? null
+            : kept.map(state -> state.writeBack(journal))
+                .orElseGet(() -> WriteBack.Storage.of(journal));
+    return kept.isPresent()
+        ? mountSupervised(client, point, options, writeBack, hidePrivileges, kept.get())
+        : mountAlone(client, point, options, writeBack, hidePrivileges);
+  }
+
+  private static FuseMount mountAlone(
+      SandstoreClient client,
+      MountPoint point,
+      Options options,
+      WriteBack.@Nullable Storage writeBack,
+      boolean hidePrivileges)
+      throws IOException {
     FuseKernel kernel = FuseKernel.linux();
     check(client, point);
     int fd = kernel.open(DEVICE, FuseKernel.O_RDWR | FuseKernel.O_CLOEXEC);
@@ -176,8 +219,8 @@ public final class FuseMount implements Closeable {
                 options,
                 hidePrivileges,
                 new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
-                writeBack ? ByteBuffer.allocateDirect(WriteBack.memoryBytes()) : null));
-    FuseSession session = new FuseSession(kernel, fd, initFlags(writeBack), operations);
+                writeBack));
+    FuseSession session = new FuseSession(kernel, fd, initFlags(writeBack != null), operations);
     session.start();
     point.raiseReadAhead();
     return new FuseMount(point, operations, session);
@@ -218,6 +261,23 @@ public final class FuseMount implements Closeable {
       boolean hidePrivileges,
       Kept kept)
       throws IOException {
+    return mountSupervised(
+        client,
+        point,
+        options,
+        writeBack ? kept.writeBack(Optional.empty()) : null,
+        hidePrivileges,
+        kept);
+  }
+
+  private static FuseMount mountSupervised(
+      SandstoreClient client,
+      MountPoint point,
+      Options options,
+      WriteBack.@Nullable Storage writeBack,
+      boolean hidePrivileges,
+      Kept kept)
+      throws IOException {
     FuseKernel kernel = FuseKernel.linux();
     boolean goesOn = kept.isMounted();
     if (!goesOn) {
@@ -230,14 +290,9 @@ public final class FuseMount implements Closeable {
             client,
             kept.generation(),
             kept::setGeneration,
-            factory(
-                kernel,
-                Kept.DEVICE,
-                options,
-                hidePrivileges,
-                kept.places(),
-                writeBack ? kept.writeBack() : null));
-    FuseSession session = new FuseSession(kernel, Kept.DEVICE, initFlags(writeBack), operations);
+            factory(kernel, Kept.DEVICE, options, hidePrivileges, kept.places(), writeBack));
+    FuseSession session =
+        new FuseSession(kernel, Kept.DEVICE, initFlags(writeBack != null), operations);
     Optional<List<byte[]>> unanswered = kept.unanswered();
     if (unanswered.isPresent()) {
       session.takeOver(unanswered.get(), kept::forgetUnanswered);
@@ -256,17 +311,17 @@ public final class FuseMount implements Closeable {
     return writeBack ? INIT_FLAGS | Fuse.HAS_SYNCFS : INIT_FLAGS;
   }
 
-  private static BiFunction<SandstoreClient, NodeIds, Operations> factory(
+  static OperationsFactory factory(
       FuseKernel kernel,
       int fd,
       Options options,
       boolean hidePrivileges,
       ShownPlaces places,
-      @Nullable ByteBuffer writeBackMemory) {
+      WriteBack.@Nullable Storage writeBack) {
     KernelNotifier notifier = new DeviceNotifier(kernel, fd);
     Privileges privileges = hidePrivileges ? Privileges.HIDDEN : Privileges.SHOWN;
     return (client, ids) ->
-        new Operations(client, options.cache, privileges, writeBackMemory, ids, notifier, places);
+        new Operations(client, options.cache, privileges, writeBack, ids, notifier, places);
   }
 
   /** No mount of nothing, nor on nothing. */

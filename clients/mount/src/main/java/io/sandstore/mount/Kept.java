@@ -2,6 +2,7 @@ package io.sandstore.mount;
 
 import io.sandstore.client.Handover;
 import io.sandstore.client.WriteBack;
+import io.sandstore.host.Disk;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -222,9 +223,9 @@ public final class Kept {
     header.putInt(4, generation);
   }
 
-  /** See {@link WriteBack#enable}. */
-  ByteBuffer writeBack() {
-    return writeBack;
+  /** Returns the storage for write-back, with memory that outlives this process. */
+  public WriteBack.Storage writeBack(Optional<Disk> journal) {
+    return new WriteBack.Storage(writeBack, journal);
   }
 
   ShownPlaces places() {

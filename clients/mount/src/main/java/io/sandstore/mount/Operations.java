@@ -9,6 +9,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import io.sandstore.mount.DirectoryEntries.Entry;
 import io.sandstore.mount.internal.files.UnflushedWrites;
 import io.sandstore.rpc.PosixException;
@@ -75,17 +76,18 @@ final class Operations implements FuseSession.Handler {
 
   /**
    * @param cachesWriters whether files that are open for writing use the page cache too
-   * @param writeBackMemory null for a mount without write-back
+   * @param writeBack null for a mount without write-back
    * @param places where readers of directories are
    */
   Operations(
       SandstoreClient client,
       boolean cachesWriters,
       Privileges privileges,
-      @Nullable ByteBuffer writeBackMemory,
+      WriteBack.@Nullable Storage writeBack,
       NodeIds ids,
       KernelNotifier notifier,
-      ShownPlaces places) {
+      ShownPlaces places)
+      throws IOException {
     this.client = client;
     this.privileges = privileges;
     this.ids = ids;
@@ -94,7 +96,7 @@ final class Operations implements FuseSession.Handler {
     this.kernel = new KernelCache(client, ids, notifier, privileges);
     this.inodes = kernel.inodes();
     this.entries = new DirectoryEntries(ids, notifier, inodes.clock());
-    this.durability = new Durability(client, writeBackMemory);
+    this.durability = new Durability(client, writeBack);
     this.files = new FileOperations(client, callers, ids, kernel, durability, cachesWriters);
     this.unflushed = files.unflushed();
   }

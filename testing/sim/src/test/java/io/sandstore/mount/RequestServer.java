@@ -1,6 +1,7 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Set;
@@ -35,13 +36,17 @@ public final class RequestServer {
 
   private final Operations operations;
 
-  public RequestServer(SandstoreClient client) {
+  public RequestServer(SandstoreClient client) throws IOException {
+    this(client, null);
+  }
+
+  public RequestServer(SandstoreClient client, WriteBack.Storage writeBack) throws IOException {
     this.operations =
         new Operations(
             client,
             false,
             Privileges.SHOWN,
-            null,
+            writeBack,
             new NodeIds(0),
             new NoKernelCache(),
             new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)));

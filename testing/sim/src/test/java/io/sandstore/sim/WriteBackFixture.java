@@ -5,8 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.Identity;
 import io.sandstore.client.InodeCache;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
@@ -21,6 +24,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
 
 /** A simulated cluster with a client that writes back in /d, and another client. */
 abstract class WriteBackFixture {
@@ -29,7 +35,8 @@ abstract class WriteBackFixture {
   static final Duration ROUND_TRIPS = Duration.ofMillis(100);
   static final Identity ROOT = Identity.of(0, 0).withUmask(0);
 
-  final ByteBuffer memory = ByteBuffer.allocateDirect(WriteBack.memoryBytes());
+  final SimDisk disk = new SimDisk(new Random(1));
+  WriteBack.Storage storage = WriteBack.Storage.of(Optional.of(disk));
   final List<String> warnings = new ArrayList<>();
 
   CalmCluster cluster;
@@ -62,6 +69,7 @@ abstract class WriteBackFixture {
           other.mkdir("/d", 0777);
           start("mount");
           host.clock().sleep(Duration.ofSeconds(1));
+          mount.cache().lookup(mount.caller(), 1, "d");
           mount.list("");
           cluster.observe(
               sent -> {
@@ -95,12 +103,45 @@ abstract class WriteBackFixture {
   void start(Host process) throws IOException {
     client = CalmCluster.client(process);
     InodeCache cache = InodeCache.enable(client, InodeCache.Listener.NONE);
-    writeBack = WriteBack.enable(client, memory, warnings::add);
+    writeBack = WriteBack.enable(client, storage, warnings::add);
     mount = new KernelCalls(cache, client.as(ROOT), other.stat("/d").inode());
   }
 
   void sync() throws IOException {
     writeBack.sync(mount.root(), true);
+  }
+
+  void sleep(int seconds) throws InterruptedException {
+    host.clock().sleep(Duration.ofSeconds(seconds));
+  }
+
+  void overwrite(String path, String text) throws IOException {
+    try (SandFile file = other.open(path, Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+      file.write(ByteBuffer.wrap(text.getBytes(UTF_8)));
+    }
+  }
+
+  /** Runs another client's action before the mount can commit its pending changes. */
+  void overtake(Action action) throws Exception {
+    cluster.cutOff("mount", cluster.names());
+    action.run();
+    cluster.heal();
+    sleep(10);
+  }
+
+  /** Returns the path of the only conflicting version of a name in /d. */
+  String conflictOf(String name) throws IOException {
+    List<String> found =
+        other.readdir("/d").stream()
+            .map(DirectoryPage.Entry::name)
+            .filter(any -> any.startsWith(name) && any.contains(".conflict-"))
+            .toList();
+    assertThat(found).hasSize(1);
+    return "/d/" + found.getFirst();
+  }
+
+  String rescued(String path) {
+    return UTF_8.decode(disk.contentOf("rescued/" + path)).toString();
   }
 
   String text(String path) throws IOException {

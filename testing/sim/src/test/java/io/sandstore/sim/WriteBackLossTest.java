@@ -9,6 +9,7 @@ import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
+import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
 import io.sandstore.mount.MountGenerations;
 import io.sandstore.namespace.CacheFiles;
@@ -22,6 +23,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,22 +43,8 @@ class WriteBackLossTest extends WriteBackFixture {
     cluster.disk(node).capacityBytes = cluster.disk(node).used() + ((long) mebibytes << 20);
   }
 
-  private void sleep(int seconds) throws InterruptedException {
-    host.clock().sleep(Duration.ofSeconds(seconds));
-  }
-
-  private void overwrite(String path, String text) throws IOException {
-    try (SandFile file = other.open(path, Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
-      file.write(ByteBuffer.wrap(text.getBytes(UTF_8)));
-    }
-  }
-
-  /** Runs another client's action before the mount can commit its pending changes. */
-  private void overtake(Action action) throws Exception {
-    cluster.cutOff("mount", cluster.names());
-    action.run();
-    cluster.heal();
-    sleep(10);
+  private void useNoDisk() {
+    storage = WriteBack.Storage.of(Optional.empty());
   }
 
   private KernelCalls as(int uid) {
@@ -159,7 +147,8 @@ class WriteBackLossTest extends WriteBackFixture {
           leaveFree(60);
           assertFails(this::sync, Errno.ENOSPC);
           assertThat(text("/d/small")).isEqualTo("text");
-          assertThat(warnings).singleElement().asString().contains("1 completed", "write of inode");
+          assertThat(warnings).singleElement().asString().contains("1 completed", "write /d/large");
+          assertThat(rescued("files/d/large")).isEqualTo(NEEDS_A_BLOCK);
         });
   }
 
@@ -237,7 +226,8 @@ class WriteBackLossTest extends WriteBackFixture {
   // --- Losses ---
 
   @Test
-  void killedClientLosesOnlyItsLastChangesAndItsSuccessorSaysSo() throws Exception {
+  void killedClientWithoutADiskLosesOnlyItsLastChangesAndItsSuccessorSaysSo() throws Exception {
+    useNoDisk();
     run(
         () -> {
           mount.create("kept", 0644, "kept");
@@ -265,6 +255,7 @@ class WriteBackLossTest extends WriteBackFixture {
 
   @Test
   void mountReportsALossAfterReconnectingButNotForAReusedInode() throws Exception {
+    useNoDisk();
     run(
         () -> {
           mount.create("file", 0644, "old");
@@ -272,7 +263,7 @@ class WriteBackLossTest extends WriteBackFixture {
           mount.write("file", 0, "lost");
           cluster.end("mount");
           Host process = cluster.begin("reconnecting");
-          MountGenerations.run(memory, CalmCluster.client(process), CalmCluster.client(process));
+          MountGenerations.run(storage, CalmCluster.client(process), CalmCluster.client(process));
           cluster.end("reconnecting");
 
           start("successor");
@@ -339,22 +330,23 @@ class WriteBackLossTest extends WriteBackFixture {
           for (String name : List.of("real", "source", "obsolete")) {
             mount.create(name, 0644, name);
           }
+          mount.mkdir("taken", 0755);
           String copied = mount.read("source");
           mount.list("");
-          mount.mkdir("taken", 0755);
           mount.create("taken/copy", 0644, copied);
           mount.create("first", 0644, NEEDS_A_BLOCK);
           mount.rename("taken/copy", "real", false);
           mount.unlink("source");
           mount.unlink("obsolete");
           mount.create("second", 0644, "text");
-          overtake(() -> other.mkdir("/d/taken", 0755));
+          overtake(() -> other.rmdir("/d/taken"));
 
           assertFails(this::sync, Errno.EIO);
-          assertThat(mount.list("")).containsExactly("first", "real", "second", "source", "taken");
+          assertThat(mount.list("")).hasSize(5).contains("first", "real", "second", "source");
           assertThat(mount.read("real")).isEqualTo("real");
           assertThat(text("/d/first")).isEqualTo(NEEDS_A_BLOCK);
-          assertThat(warnings).singleElement().asString().contains("5 completed", "[copy]");
+          assertThat(warnings).singleElement().asString().contains("4 completed", "/d/taken/copy");
+          assertThat(text(conflictOf("real"))).isEqualTo("source");
         });
   }
 
@@ -387,7 +379,11 @@ class WriteBackLossTest extends WriteBackFixture {
           sync();
           mount.rename("file", "private/file", false);
           mount.write("private/file", -1, " secret");
-          overtake(() -> overwrite("/d/private/file", "newer"));
+          overtake(
+              () -> {
+                other.unlink("/d/private/file");
+                other.rmdir("/d/private");
+              });
 
           assertFails(this::sync, Errno.EIO);
           assertThat(text("/d/file")).isEqualTo("public");
@@ -435,7 +431,10 @@ class WriteBackLossTest extends WriteBackFixture {
           assertThat(other.stat("/d/dated").mtime()).isAfter(Instant.EPOCH);
           assertThat(other.stat("/d/private").mode() & 0777).isEqualTo(0600);
           assertThat(text("/d/log")).isEqualTo("newer and late");
-          assertThat(text("/d/draft")).isEqualTo("stale");
+          assertThat(text(conflictOf("replaced"))).isEqualTo("stale");
+          assertThat(text(conflictOf("written"))).isEqualTo("again");
+          assertThat(rescued("files/d/extended.part-at-3")).isEqualTo("stale");
+          assertThat(rescued("files/d/gone.part-at-3")).isEqualTo("stale");
           assertThat(warnings).hasSize(7);
         });
   }
@@ -456,6 +455,7 @@ class WriteBackLossTest extends WriteBackFixture {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void lossIsReportedToEachAffectedUserAndToNoOthersChange(boolean killed) throws Exception {
+    useNoDisk();
     run(
         () -> {
           as(1).create("1", 0644, "old");

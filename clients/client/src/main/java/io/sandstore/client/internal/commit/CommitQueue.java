@@ -107,7 +107,7 @@ public abstract class CommitQueue<S extends CommitQueue.Step> {
         settle(batch, (int) outcome.getValue(), failure, outcome.hasStepFault());
         if (!shouldSend(senders - 1)) {
           senders--;
-          assert senders > 0 || queue.isEmpty() : "queued steps have no sender";
+          assert senders > 0 || !shouldSend(0) : "queued steps have no sender";
           return;
         }
       }

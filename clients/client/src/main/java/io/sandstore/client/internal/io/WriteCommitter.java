@@ -153,10 +153,10 @@ public final class WriteCommitter {
     }
     long losses = writeBack.journal().losses();
     Optional<Outcome> outcome =
-        writeBack.complete(metadata, Command.newBuilder().setWrite(write).build());
+        writeBack.complete(
+            metadata, Command.newBuilder().setWrite(write).build(), handoverRecord, bytes);
     if (outcome.isPresent()) {
       lossesBefore = lossesBefore < 0 ? losses : lossesBefore;
-      recordStored(bytes);
     }
     return outcome;
   }

@@ -2,6 +2,7 @@ package io.sandstore.client.internal.session;
 
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.JournalEntry;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -44,6 +45,9 @@ public final class Numbers {
 
     /** The client before this one had stored what it writes. */
     private volatile boolean written;
+
+    /** The inode whose name the predecessor changed in the write-back journal, or 0. */
+    private long journaled;
 
     private Asked(long name) {
       this.name = name;
@@ -117,7 +121,9 @@ public final class Numbers {
         asked.sequence = request.sequence();
         asked.earlier = request.sequence() != 0;
         left.put(request.name(), asked);
-        if (request.sequence() == 0) {
+        if (request.sequence() == 0 && request.file() == 0) {
+          asked.journaled = request.end();
+        } else if (request.sequence() == 0) {
           leftWrites.put(asked, request);
         }
       }
@@ -252,6 +258,47 @@ public final class Numbers {
       asked.noteAt(handover.begin(asked.name, 0, file.id(), file.taken() + bytes, bytes));
     }
     return true;
+  }
+
+  // --- Changes that write-back completes locally ---
+
+  /** Returns the current request if a successor would carry it out again; otherwise 0. */
+  public long unrecordedRequest() {
+    return asking.isBound() && !asking.get().noted ? asking.get().name : 0;
+  }
+
+  /** Records that a change of the current request, or of an open file, is in the journal. */
+  public void recordLocal(JournalEntry change, HandoverState.@Nullable Open file) {
+    if (file != null) {
+      file.setStored(change.getStored());
+    }
+    if (handover != null && change.getRequest() != 0) {
+      asking.get().noted = true;
+      asking.get().noteAt(handover.begin(change.getRequest(), 0, 0, change.getAffected(0), 0));
+    }
+  }
+
+  /** Completes a {@link #recordLocal} during which the predecessor was killed. */
+  public void recoverLocal(JournalEntry change) {
+    if (handover == null) {
+      return;
+    }
+    handover.files().stream()
+        .filter(file -> file.id() == change.getHandle())
+        .forEach(file -> file.setStored(change.getStored()));
+    if (change.getRequest() != 0
+        && !left.containsKey(change.getRequest())
+        && askedPermits.tryAcquire()) {
+      Asked asked = new Asked(change.getRequest());
+      asked.journaled = change.getAffected(0);
+      asked.noteAt(handover.begin(asked.name, 0, 0, asked.journaled, 0));
+      left.put(asked.name, asked);
+    }
+  }
+
+  /** Returns the inode of the current request if a predecessor has journaled it; otherwise 0. */
+  public long completedLocally() {
+    return asking.isBound() ? asking.get().journaled : 0;
   }
 
   // --- Commands ---

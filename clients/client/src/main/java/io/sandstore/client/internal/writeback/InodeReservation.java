@@ -4,35 +4,66 @@ import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.internal.Moment;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.JournalHeader;
 import io.sandstore.wire.ReserveInodes;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
 
-/** The inode numbers that this client's session has reserved for local creates. Thread-safe. */
+/**
+ * The inode numbers for local creates. From feature level 12 on they belong to a row in the cluster
+ * that also records the journal's progress, so every local change needs a reservation. Below that
+ * level they belong to the session. Thread-safe.
+ */
 final class InodeReservation {
 
   private static final int COUNT = 1024;
 
+  /** The cluster keeps a row for at least a day longer. */
+  private static final Duration ROW_USABLE = Duration.ofHours(1);
+
+  /** Changes are written through for this long if the cluster or the local disk is full. */
+  private static final Duration BACKOFF = Duration.ofSeconds(5);
+
+  private static final Duration RELEASE_LIMIT = Duration.ofSeconds(2);
+
+  private final Clock clock;
   private final ClusterClient cluster;
+  private final ClusterLevel level;
   private final Session clientSession;
   private final Journal journal;
   private final ScopedLock renewing = new ScopedLock();
 
   // Guarded by the journal, so that the numbers are used in the order of the changes.
-  private long session;
+  private BooleanSupplier valid = () -> false;
+  private Deadline renewable;
   private long next;
   private long end;
 
-  InodeReservation(ClusterClient cluster, Session clientSession, Journal journal) {
+  InodeReservation(
+      Clock clock,
+      ClusterClient cluster,
+      ClusterLevel level,
+      Session clientSession,
+      Journal journal) {
+    this.clock = clock;
     this.cluster = cluster;
+    this.level = level;
     this.clientSession = clientSession;
     this.journal = journal;
+    this.renewable = clock.deadline(Duration.ZERO);
   }
 
   /** Returns the next number, or 0 if there is none. The caller holds the journal's monitor. */
   long peek() {
-    return next < end && clientSession.isConfirmed(session) ? next : 0;
+    return next < end && valid.getAsBoolean() && !journal.hasDiskFailed() ? next : 0;
   }
 
   /** The caller holds the journal's monitor. */
@@ -40,26 +71,82 @@ final class InodeReservation {
     next++;
   }
 
+  /** The caller holds the journal's monitor. */
+  boolean mayRenew() {
+    return renewable.passed();
+  }
+
+  /** Ends the reservation and delays the next. */
+  void backOff() {
+    synchronized (journal) {
+      end = 0;
+      renewable = clock.deadline(BACKOFF);
+    }
+  }
+
   /** Reserves new numbers unless some are left. */
   void renew(Requester caller) throws IOException {
     try (var _ = renewing.hold()) {
       synchronized (journal) {
-        if (peek() != 0) {
+        if (peek() != 0 || !mayRenew()) {
           return;
         }
         end = 0;
       }
-      journal.drain(); // A new reservation ends the one that pending creates rely on.
-      Deadline deadline = cluster.deadline();
-      Command.Builder command =
-          Command.newBuilder().setReserveInodes(ReserveInodes.newBuilder().setCount(COUNT));
-      long before = clientSession.id(deadline);
-      long first = caller.commit(command, deadline).getValue();
-      synchronized (journal) {
-        session = before; // If it has expired meanwhile, the numbers stay unused.
-        next = first;
-        end = first + COUNT;
+      journal.drain(); // A new reservation ends the one that pending changes rely on.
+      try {
+        reserve(caller);
+      } catch (PosixException e) {
+        if (e.errno() == Errno.ETIMEDOUT) {
+          throw e;
+        }
+        backOff(); // The change is sent, and gets its own result.
       }
     }
+  }
+
+  private void reserve(Requester caller) throws IOException {
+    Deadline deadline = cluster.deadline();
+    long session = clientSession.id(deadline); // If it expires meanwhile, the numbers stay unused.
+    boolean hasRow = level.isKnownToInclude(ClusterLevel.RELEASE_0_5);
+    Moment requested = Moment.now(clock);
+    long first = caller.commit(command(COUNT, hasRow), deadline).getValue();
+    synchronized (journal) {
+      long losses = journal.losses(); // The cause of a loss may be that the row is gone.
+      valid =
+          hasRow
+              ? () -> requested.isLessAgoThan(ROW_USABLE) && losses == journal.losses()
+              : () -> clientSession.isConfirmed(session);
+      next = first;
+      end = first + COUNT;
+      if (!journal.begin(cluster.clusterId(), hasRow ? first : 0)) {
+        backOff();
+      }
+    }
+  }
+
+  /** Deletes the row of a journal that is empty and accepts no more changes. */
+  void release(Requester caller) {
+    try {
+      if (row() != 0) {
+        caller.commit(command(1, false), clock.deadline(RELEASE_LIMIT));
+      }
+    } catch (IOException e) {
+      // A new row displaces it eventually.
+    }
+  }
+
+  private long row() {
+    JournalHeader header = journal.header();
+    return header.getCluster().equals(cluster.clusterId()) ? header.getRow() : 0;
+  }
+
+  private Command.Builder command(int count, boolean forJournal) {
+    return Command.newBuilder()
+        .setReserveInodes(
+            ReserveInodes.newBuilder()
+                .setCount(count)
+                .setForJournal(forJournal)
+                .setEndsJournal(row()));
   }
 }

@@ -1,43 +1,38 @@
 package io.sandstore.client.internal.writeback;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.commit.CommitQueue;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.Requester;
-import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.session.Numbers;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
+import io.sandstore.host.Logs;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
-import io.sandstore.wire.Command;
-import io.sandstore.wire.Compound;
+import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.JournalEntry;
+import io.sandstore.wire.JournalHeader;
 import io.sandstore.wire.Outcome;
-import io.sandstore.wire.WriteBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.SequencedSet;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Collectors;
-import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The local changes that are not committed yet. A background thread commits them in order, one
- * batch at a time. A rejected change is lost together with those that depend on it. If the outcome
- * of a batch is unknown, all changes are. Thread-safe; its monitor also guards the {@link #overlay}
- * and the {@link #reports}.
+ * The local changes that are not committed yet (decision 92). A background thread commits them in
+ * order, one batch at a time, through any outage. A change leaves only when it is committed or
+ * rescued. Thread-safe; its monitor also guards the {@link #overlay} and the {@link #reports}.
  */
 public final class Journal extends CommitQueue<Journal.Entry> {
 
@@ -51,32 +46,48 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   private static final int BATCH_BYTES = 4 << 20;
 
-  private static final Duration SPACE_RETRY = Duration.ofMillis(500);
+  private static final Duration RETRY = Duration.ofMillis(500);
+
+  /** A change that is pending at two checks is fsynced. Most are committed before that. */
+  private static final Duration SYNC_CHECK = Duration.ofMillis(400);
 
   /** The most changes that one warning lists. */
   private static final int LISTED_MAX = 20;
 
+  /** An uncommitted change. */
+  record Entry(JournalEntry change, CompoundPacker.Item item) implements CommitQueue.Step {
+    Entry(JournalEntry change, Requester caller) {
+      this(change, new CompoundPacker.Item(caller, change.getStep()));
+    }
+
+    long number() {
+      return change.getStep().getNumber();
+    }
+  }
+
   /**
-   * An uncommitted change.
+   * The reason why a batch stopped.
    *
-   * @param removesSource whether it removes a file that was read, and so may have been copied
+   * @param ofFirst whether it concerns only the oldest change
    */
-  record Entry(
-      long number, CompoundPacker.Item item, LocalChange change, int uid, boolean removesSource)
-      implements CommitQueue.Step {}
+  private record Failure(Throwable cause, boolean ofFirst) {
+    Errno errno() {
+      return cause instanceof PosixException e ? e.errno() : Errno.EIO;
+    }
+  }
 
   final Overlay overlay = new Overlay();
   final LossReports reports;
 
-  private final ClusterClient cluster;
-  private final CompoundPacker packer;
-  private final Consumer<String> warnings;
+  private final JournalSender sender;
+  private final JournalStore store;
+  private final Function<Credentials, Requester> callers;
 
   @GuardedBy("this")
   private final LossRecord record;
 
-  @GuardedBy("this")
-  private final SequencedSet<Long> recentlyRead = new LinkedHashSet<>();
+  /** Changes only while the queue is empty. */
+  private volatile JournalHeader header = JournalHeader.getDefaultInstance();
 
   @GuardedBy("this")
   private int bytes;
@@ -90,45 +101,111 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   @GuardedBy("this")
   private CompletableFuture<Boolean> due = new CompletableFuture<>();
 
+  /** Completes when the cluster has responded to a batch, or changes have left the queue. */
   @GuardedBy("this")
   private CompletableFuture<Boolean> progress = new CompletableFuture<>();
 
-  /** True from a rejection until the queue is empty. Nothing is appended meanwhile. */
+  /** True from a failure until the queue is empty. Nothing is appended meanwhile. */
   @GuardedBy("this")
   private boolean recovering;
 
-  /** Until when the queued changes wait for free space; null if they have not lacked any. */
+  /** True while the queue has an earlier process's changes, which the overlay lacks. */
   @GuardedBy("this")
-  private @Nullable Deadline spaceDeadline;
+  private boolean replaying;
+
+  @GuardedBy("this")
+  private boolean syncing;
+
+  @GuardedBy("this")
+  private boolean stopped;
 
   // Used by the only sender, or while there is none.
   private Deadline collectUntil;
-  private @Nullable Batch uploadedAhead;
+  private @Nullable Failure unresolved;
+  private boolean warnedOfDelay;
 
-  /** Restarts at 1 after a rejection, since the rest of a rejected batch is uploaded again. */
+  /** Until when the queued changes wait for free space; null if they have not lacked any. */
+  private @Nullable Deadline spaceDeadline;
+
+  /** Restarts at 1 after a failure, since the rest of the batch is uploaded again. */
   private int stepsMax = CompoundPacker.STEPS_MAX;
 
   public Journal(
       Host host,
-      ClusterClient cluster,
-      int inlineBytes,
+      JournalSender sender,
+      JournalStore store,
       ByteBuffer memory,
-      Consumer<String> warnings) {
+      Function<Credentials, Requester> callers) {
     super(host);
     this.collectUntil = host.clock().deadline(DELAY);
-    this.cluster = cluster;
-    this.packer =
-        new CompoundPacker(
-            cluster, inlineBytes, WriteBlock.newBuilder().setWrittenBack(true).build());
-    this.warnings = warnings;
-    this.record = new LossRecord(memory);
+    this.sender = sender;
+    this.store = store;
+    this.callers = callers;
+    this.record = new LossRecord(memory, host.random());
     this.reports = new LossReports(host.clock(), record);
-    List<Long> left =
-        LongStream.rangeClosed(record.settled() + 1, record.appended()).boxed().toList();
-    if (!left.isEmpty()) {
-      report(left, Errno.EIO, "an earlier process ended before it had committed them", "");
-      record.commit(left.size());
+  }
+
+  // --- Starting ---
+
+  /** Queues the changes that an earlier process has left, and reports those that it has lost. */
+  public synchronized void load(Numbers requests) throws IOException {
+    JournalContents left = store.load();
+    header = left.header();
+    boolean sameMount = header.getMemory() == record.id();
+    long keptThrough = Math.max(record.settled(), left.lastNumber());
+    if (keptThrough < record.appended()) {
+      String reason = "an earlier process ended before it had committed them";
+      reports.add(record.victimsAfter(keptThrough), Errno.EIO, reason);
+      store.warn(
+          "up to %d completed operations were lost: %s"
+              .formatted(record.appended() - keptThrough, reason));
     }
+    for (JournalEntry change : left.pending()) {
+      if (sameMount && change.getStep().getNumber() > record.appended()) {
+        requests.recoverLocal(change);
+      }
+      queue.add(new Entry(change, callers.apply(change.getCaller())));
+    }
+    record.skipTo(left.lastNumber());
+    record.settleThrough(queue.isEmpty() ? record.appended() : queue.getFirst().number() - 1);
+    replaying = !queue.isEmpty();
+    recovering = replaying;
+    if (replaying && header.getRow() == 0) {
+      unresolved =
+          new Failure(
+              new IOException(
+                  "below feature level 12 the cluster cannot tell which of an earlier process's changes it has"),
+              false);
+    }
+  }
+
+  /** Starts to commit the queue, unless that is in progress. */
+  public synchronized void resume() {
+    if (senders() == 0 && !queue.isEmpty()) {
+      collectUntil = host.clock().deadline(DELAY);
+      startSender(List.of());
+    }
+    if (!syncing && !queue.isEmpty() && store.hasDisk()) {
+      syncing = true;
+      host.threads().start("sync journal", this::syncWhilePending);
+    }
+  }
+
+  JournalHeader header() {
+    return header;
+  }
+
+  /** Binds the empty journal to a row in a cluster. Returns false if the local disk fails. */
+  synchronized boolean begin(String cluster, long row) {
+    assert queue.isEmpty() : "the pending changes belong to the previous row";
+    header =
+        JournalHeader.newBuilder().setCluster(cluster).setRow(row).setMemory(record.id()).build();
+    return !stopped && store.begin(header);
+  }
+
+  /** Returns true if {@link #begin} must succeed before the next change. */
+  boolean hasDiskFailed() {
+    return store.hasFailed();
   }
 
   // --- Appending ---
@@ -137,37 +214,45 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     return recovering || reports.isPaused();
   }
 
-  /** Records that a file was opened for reading. */
-  synchronized void recordRead(long inode) {
-    recentlyRead.addLast(inode);
-    if (recentlyRead.size() > LossRecord.CHANGES_MAX) {
-      recentlyRead.removeFirst();
-    }
+  synchronized boolean isReplaying() {
+    return replaying;
   }
 
   synchronized boolean isFull() {
     return queue.size() >= LossRecord.CHANGES_MAX
         || bytes >= BYTES_MAX
-        || callerChanges >= CALLER_CHANGES_MAX;
+        || callerChanges >= CALLER_CHANGES_MAX
+        || store.isFull();
   }
 
-  /** The journal must be neither full nor paused. */
-  synchronized void append(Requester caller, LocalChange change) {
+  /**
+   * Adds a change. The journal must be neither full nor paused.
+   *
+   * @param stored records the change in the handover state
+   * @return false if the local disk is full or fails
+   */
+  synchronized boolean append(
+      Requester caller,
+      LocalChange change,
+      JournalEntry.Builder details,
+      Consumer<JournalEntry> stored) {
     assert !isFull() && !recovering : "the journal accepts no change now";
-    int uid = caller.credentials().orElseThrow().getUid();
-    long number = record.append(change.affected(), uid);
-    overlay.apply(change, number);
-    CompoundPacker.Item item = new CompoundPacker.Item(caller, change.step());
-    callerChanges += queue.isEmpty() || queue.getLast().item.hasCallerOf(item) ? 0 : 1;
-    queue.addLast(new Entry(number, item, change, uid, recentlyRead.contains(change.removed())));
-    bytes += change.step().getSerializedSize();
-    if (senders() == 0) {
-      collectUntil = host.clock().deadline(DELAY);
-      startSender(List.of());
+    details.setStep(change.step().toBuilder().setNumber(record.appended() + 1));
+    Entry entry = new Entry(details.build(), caller);
+    if (!store.append(entry.change)) {
+      return false;
     }
+    stored.accept(entry.change);
+    record.append(entry.change.getAffectedList(), entry.change.getCaller().getUid());
+    overlay.apply(change, entry.number());
+    callerChanges += queue.isEmpty() || queue.getLast().item.hasCallerOf(entry.item) ? 0 : 1;
+    queue.addLast(entry);
+    bytes += entry.item.step().getSerializedSize();
+    resume();
     if (isDue()) {
       due.complete(true);
     }
+    return true;
   }
 
   @GuardedBy("this")
@@ -183,108 +268,108 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     return record.settled();
   }
 
-  // --- Waiting. Each batch has a deadline, and missing it empties the journal. ---
+  // --- Waiting ---
 
-  /** Waits until all earlier changes are committed or lost. */
+  /**
+   * Waits until all earlier changes are committed or rescued.
+   *
+   * @throws PosixException ETIMEDOUT after the client's timeout without progress; the changes stay
+   */
   void drain() throws IOException {
     awaitOldest(Long.MAX_VALUE);
   }
 
-  /** Waits until the oldest change is committed or lost. */
+  /** As {@link #drain}, for the oldest change. */
   void awaitRoom() throws IOException {
-    awaitOldest(1);
+    awaitOldest(store.isFull() ? Long.MAX_VALUE : 1);
   }
 
   private void awaitOldest(long count) throws IOException {
     long through;
     synchronized (this) {
+      if (queue.isEmpty()) {
+        return;
+      }
       through = record.settled() + Math.min(count, record.appended() - record.settled());
     }
-    while (true) {
+    // Counts short waits, so that the time during which this process sleeps is not included.
+    for (Duration waited = Duration.ZERO; ; ) {
       CompletableFuture<Boolean> next;
       synchronized (this) {
         if (record.settled() >= through) {
           return;
         }
+        if (stopped || waited.compareTo(sender.timeout().plus(RETRY)) >= 0) {
+          recovering = true;
+          throw new PosixException(
+              Errno.ETIMEDOUT,
+              "%d written-back changes are still pending: the cluster has not accepted them"
+                  .formatted(queue.size()));
+        }
         awaitedThrough = Math.max(awaitedThrough, through);
+        resume();
         due.complete(true);
         next = progress;
       }
-      await(next, cluster.timeout());
+      waited = await(next, RETRY) ? Duration.ZERO : waited.plus(RETRY);
     }
   }
 
-  private void await(CompletableFuture<Boolean> event, Duration limit) throws IOException {
-    // The caller checks the state again.
-    Waits.interruptibly(() -> Waits.succeeds(host.clock(), event, limit));
+  private boolean await(CompletableFuture<Boolean> event, Duration limit) throws IOException {
+    return Waits.interruptibly(() -> Waits.succeeds(host.clock(), event, limit));
+  }
+
+  /** Waits until all earlier changes survive a power loss, on the local disk or in the cluster. */
+  public void persist() throws IOException {
+    if (!isEmpty() && !store.force()) {
+      drain();
+    }
+  }
+
+  private void syncWhilePending() {
+    try {
+      while (true) {
+        long seen;
+        synchronized (this) {
+          syncing = !queue.isEmpty() && !stopped;
+          if (!syncing) {
+            return;
+          }
+          seen = record.appended();
+        }
+        host.clock().sleep(SYNC_CHECK);
+        if (settled() < seen && !store.hasFailed()) {
+          var _ = store.force();
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Stops committing. Pending changes stay on the disk for a successor. */
+  void stop() {
+    if (!isEmpty()) {
+      var _ = store.force();
+    }
+    synchronized (this) {
+      stopped = true;
+      store.close();
+    }
   }
 
   // --- Committing ---
 
-  /** Changes whose data is being uploaded. */
-  private record Batch(List<Entry> entries, CompletableFuture<Compound.Builder> uploaded) {}
-
   @Override
   protected List<Entry> collect() throws IOException {
-    if (uploadedAhead != null) {
-      return take(uploadedAhead.entries.size());
+    if (unresolved != null) {
+      resolve(unresolved);
+      return List.of();
     }
-    await(whenDue(), collectUntil.left());
-    return take(stepsMax);
-  }
-
-  @Override
-  protected Outcome commit(List<Entry> entries) throws IOException {
-    Batch batch = uploadedAhead == null ? upload(entries) : uploadedAhead;
-    assert batch.entries.equals(entries) : "the uploaded data belongs to other changes";
-    List<Entry> behind = peek(0, stepsMax);
-    collectUntil = behind.isEmpty() ? host.clock().deadline(DELAY) : collectUntil;
-    // With a backlog, the next upload overlaps this one.
-    boolean isFull = !behind.isEmpty() && !peek(behind.size(), 1).isEmpty();
-    uploadedAhead = isFull && !isPaused() ? upload(behind) : null;
-    return commitWhenSpace(batch);
-  }
-
-  /**
-   * Commits a batch. Without space, a single change waits for some until the client's timeout, and
-   * a longer batch returns with nothing applied, to be split.
-   */
-  private Outcome commitWhenSpace(Batch batch) throws IOException {
-    Batch attempt = batch;
-    while (true) {
-      try {
-        Command.Builder command =
-            Command.newBuilder().setCompound(attempt.uploaded.join().setReserved(true));
-        return batch.entries.getFirst().item.caller().commit(command, cluster.deadline());
-      } catch (PosixException | CompletionException e) {
-        if (!(cause(e) instanceof PosixException full && full.errno() == Errno.ENOSPC)) {
-          throw e;
-        }
-        Deadline deadline = lackSpace();
-        if (batch.entries.size() > 1) {
-          return Outcome.getDefaultInstance();
-        }
-        if (deadline.passed()) {
-          return Outcome.newBuilder().setStepFault(full.fault()).build();
-        }
-      }
-      Waits.sleep(host.clock(), SPACE_RETRY);
-      attempt = attempt.uploaded.isCompletedExceptionally() ? upload(batch.entries) : attempt;
+    if (sender.stepsAhead().isEmpty()) {
+      var _ = await(whenDue(), collectUntil.left());
     }
-  }
-
-  /** Stops further local changes, and returns how long the queued ones may wait for space. */
-  private synchronized Deadline lackSpace() {
-    recovering = true;
-    if (spaceDeadline == null) {
-      spaceDeadline = cluster.deadline();
-    }
-    return spaceDeadline;
-  }
-
-  private Batch upload(List<Entry> entries) {
-    return new Batch(
-        entries, Uninterrupted.start(host, "upload", () -> packer.upload(items(entries))));
+    return take(sender.stepsAhead().orElse(stepsMax));
   }
 
   private synchronized CompletableFuture<Boolean> whenDue() {
@@ -293,91 +378,180 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   }
 
   @Override
+  protected Outcome commit(List<Entry> entries) throws IOException {
+    List<Entry> behind = peek(0, stepsMax);
+    collectUntil = behind.isEmpty() ? host.clock().deadline(DELAY) : collectUntil;
+    // With a backlog, the next upload overlaps this one.
+    boolean overlaps = !behind.isEmpty() && !peek(behind.size(), 1).isEmpty() && !isPaused();
+    return sender.commit(header, items(entries), overlaps ? items(behind) : List.of());
+  }
+
+  @Override
+  protected synchronized boolean shouldSend(int others) {
+    return !stopped && super.shouldSend(others);
+  }
+
+  @Override
   protected synchronized void settle(
       List<Entry> batch, int committed, @Nullable Throwable failure, boolean rejected) {
     assert senders() == 1 : "batches must be committed one at a time";
-    uploadedAhead = failure == null && committed == batch.size() ? uploadedAhead : null;
+    if (stopped) {
+      return;
+    }
     for (int i = 0; i < committed; i++) {
-      CompoundPacker.Item item = queue.removeFirst().item;
-      bytes -= item.step().getSerializedSize();
-      callerChanges -= queue.isEmpty() || queue.getFirst().item.hasCallerOf(item) ? 0 : 1;
+      Entry entry = queue.removeFirst();
+      bytes -= entry.item.step().getSerializedSize();
+      callerChanges -= queue.isEmpty() || queue.getFirst().item.hasCallerOf(entry.item) ? 0 : 1;
+      if (entry.change.getRenamed()) {
+        report(
+            List.of(entry.change),
+            Errno.EIO,
+            "a name was changed by another client first; this client's version is "
+                + entry.change.getPath());
+      }
     }
     if (failure != null) {
-      drop(rejected ? firstWithDependents() : List.copyOf(queue), failure);
+      recovering = true;
+      unresolved = new Failure(failure, rejected);
+      if (unresolved.errno() == Errno.ENOSPC && !rejected) {
+        unresolved = lackSpace(failure, batch.size());
+      }
     }
     stepsMax =
         failure != null || committed == 0 ? 1 : Math.min(2 * stepsMax, CompoundPacker.STEPS_MAX);
-    boolean committing = !queue.isEmpty();
-    if (!committing) {
+    publishProgress();
+  }
+
+  /**
+   * Splits a batch. A single change waits for the client's timeout, and then counts as rejected.
+   */
+  @GuardedBy("this")
+  private @Nullable Failure lackSpace(Throwable full, int steps) {
+    if (spaceDeadline == null) {
+      spaceDeadline = host.clock().deadline(sender.timeout());
+    }
+    wakeWaiters();
+    return steps > 1 ? null : new Failure(full, spaceDeadline.passed());
+  }
+
+  @GuardedBy("this")
+  private void publishProgress() {
+    long through = queue.isEmpty() ? record.appended() : queue.getFirst().number() - 1;
+    if (through == record.settled()) {
+      return;
+    }
+    if (queue.isEmpty()) {
       bytes = 0;
       callerChanges = 0;
       recovering = false;
+      replaying = false;
+      warnedOfDelay = false;
       stepsMax = CompoundPacker.STEPS_MAX;
       spaceDeadline = null;
     }
-    record.commit(
-        (committing ? queue.getFirst().number - 1 : record.appended()) - record.settled());
-    overlay.removeThrough(record.settled());
+    record.settleThrough(through);
+    store.settle(through, queue.isEmpty());
+    overlay.removeThrough(through);
+    wakeWaiters();
+  }
+
+  @GuardedBy("this")
+  private void wakeWaiters() {
     progress.complete(true);
     progress = new CompletableFuture<>();
   }
 
-  // --- Losses ---
+  // --- Failures. Only the sender changes the queue meanwhile. ---
 
-  /**
-   * Returns the oldest change and those that must not be committed without it: changes of or in a
-   * file that it leaves missing, incomplete or unprotected, and the removal of what may be that
-   * file's source. The cluster checks the dependencies between names, since each step states the
-   * inodes it expects.
-   */
-  @GuardedBy("this")
-  private List<Entry> firstWithDependents() {
-    List<Entry> dependents = new ArrayList<>();
-    Set<Long> incomplete = new HashSet<>();
-    Set<Integer> writers = new HashSet<>();
-    for (Entry entry : queue) {
-      if (dependents.isEmpty()
-          || !Collections.disjoint(incomplete, entry.change.affected())
-          || (entry.removesSource && writers.contains(entry.uid))) {
-        dependents.add(entry);
-        if (entry.change.addsContent() || entry.change.changesAccess()) {
-          incomplete.add(entry.change.subject());
-        }
-        if (entry.change.step().hasWrite()) {
-          writers.add(entry.uid);
-        }
+  private void resolve(Failure failure) throws IOException {
+    List<JournalEntry> pending = pending();
+    boolean resendable = header.getRow() != 0;
+    try {
+      if (failure.ofFirst
+          && resendable
+          && Conflicts.lostItsName(pending.getFirst(), failure.errno())) {
+        store.recordRename(pending.getFirst());
+        replace(Conflicts.renameFirst(pending, header));
+      } else if (failure.ofFirst) {
+        rescue(Conflicts.firstWithDependents(pending), failure);
+      } else if (failure.errno() == Errno.ENOSPC) {
+        Waits.sleep(host.clock(), RETRY);
+      } else if (resendable && sender.isTemporary(failure.cause)) {
+        delay(failure.cause);
+      } else {
+        rescue(pending, failure);
+      }
+      unresolved = null;
+    } catch (IOException localDisk) {
+      delay(localDisk);
+    }
+  }
+
+  private void delay(Throwable cause) throws IOException {
+    if (!warnedOfDelay) {
+      warnedOfDelay = true;
+      Logs.of(Journal.class)
+          .warn(
+              "{} changes stay in the write-back journal until they can be committed: {}",
+              pending().size(),
+              Failures.describe(cause));
+    }
+    Waits.sleep(host.clock(), RETRY);
+  }
+
+  private void rescue(List<JournalEntry> changes, Failure failure) throws IOException {
+    StringBuilder reason = new StringBuilder(Failures.describe(failure.cause));
+    List<RescuedFile> local = new ArrayList<>();
+    for (RescuedFile file : RescuedFile.of(changes)) {
+      // Any other file may depend on a rejected change of its directory.
+      boolean overtaken =
+          failure.ofFirst
+              && failure.errno() == Errno.ESTALE
+              && file.last().getAffected(0) == changes.getFirst().getAffected(0);
+      Optional<String> copy =
+          overtaken
+              ? sender.storeConflictCopy(callers.apply(file.last().getCaller()), header, file)
+              : Optional.empty();
+      copy.ifPresentOrElse(
+          path -> reason.append("; this client's version is ").append(path), () -> local.add(file));
+    }
+    reason.append(
+        store.rescue(Conflicts.id(header, changes.getFirst()), local, changes, reason.toString()));
+    Set<Long> numbers =
+        changes.stream().map(change -> change.getStep().getNumber()).collect(Collectors.toSet());
+    synchronized (this) {
+      if (!stopped) {
+        report(changes, failure.errno(), reason.toString());
+        queue.removeIf(entry -> numbers.contains(entry.number()));
+        publishProgress();
       }
     }
-    return dependents;
+  }
+
+  private synchronized List<JournalEntry> pending() {
+    return queue.stream().map(Entry::change).toList();
+  }
+
+  private synchronized boolean isEmpty() {
+    return queue.isEmpty();
+  }
+
+  private synchronized void replace(List<JournalEntry> changes) {
+    queue.clear();
+    changes.forEach(change -> queue.add(new Entry(change, callers.apply(change.getCaller()))));
   }
 
   @GuardedBy("this")
-  private void drop(List<Entry> lost, Throwable failure) {
-    recovering = true;
-    List<Long> numbers = lost.stream().map(Entry::number).toList();
-    Set<Long> dropped = new HashSet<>(numbers);
-    queue.removeIf(entry -> dropped.contains(entry.number));
-    report(
-        numbers,
-        failure instanceof PosixException e ? e.errno() : Errno.EIO,
-        Failures.describe(failure),
-        lost.stream()
+  private void report(List<JournalEntry> changes, Errno errno, String reason) {
+    reports.add(LossRecord.victimsOf(changes), errno, reason);
+    String listed =
+        changes.stream()
             .limit(LISTED_MAX)
-            .map(
-                entry ->
-                    "; "
-                        + entry.change.describe()
-                        + " by uid "
-                        + Integer.toUnsignedString(entry.uid))
-            .collect(Collectors.joining()));
-  }
-
-  private void report(List<Long> changes, Errno errno, String reason, String details) {
-    reports.add(changes, errno, reason);
-    warnings.accept(
-        "up to %d completed operations were lost: %s%s"
-            .formatted(changes.size(), reason, details)
-            .replaceAll("\\p{Cntrl}", "?"));
+            .map(RescueDirectory::describe)
+            .collect(Collectors.joining("; "));
+    store.warn(
+        "%d completed operations were not committed as made: %s (%s)"
+            .formatted(changes.size(), reason, listed));
   }
 
   /** See {@link LossReports#count}. */

@@ -4,10 +4,8 @@ import io.sandstore.client.internal.cache.CachedInode;
 import io.sandstore.client.internal.cache.CachedNames;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Location;
-import io.sandstore.wire.SetAttributes;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
@@ -36,32 +34,13 @@ record LocalChange(
     return affected;
   }
 
-  /** Returns true if the subject is missing or incomplete without this change. */
-  boolean addsContent() {
+  /** Returns true if a step's subject is missing or incomplete without it. */
+  static boolean addsContent(Compound.Step step) {
     return step.hasCreate() || step.hasMkdir() || step.hasSymlink() || step.hasWrite();
-  }
-
-  /** Returns true if this change sets the subject's mode, owner, group or directory. */
-  boolean changesAccess() {
-    SetAttributes op = step.getSetAttributes();
-    boolean moves = step.getRename().getFrom().getBase() != step.getRename().getTo().getBase();
-    return op.hasMode() || op.hasUid() || op.hasGid() || moves;
   }
 
   /** Returns the file that this change unlinks or replaces, or 0. */
   long removed() {
     return step.hasUnlink() ? step.getInode() : step.getReplaced();
-  }
-
-  /** Describes the change for the log. */
-  String describe() {
-    return "%s of inode %d in directory %d%s"
-        .formatted(
-            step.getOpCase().name().toLowerCase(Locale.ROOT),
-            subject(),
-            inodes.getFirst().scope,
-            names.isEmpty()
-                ? ""
-                : " " + names.keySet().stream().map(Location::getPath).sorted().toList());
   }
 }

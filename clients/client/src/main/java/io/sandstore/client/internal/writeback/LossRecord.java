@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.writeback;
 
+import io.sandstore.wire.JournalEntry;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -9,7 +10,7 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.random.RandomGenerator;
 
 /**
  * Records which inodes have uncommitted local changes, and which have lost some. The memory may
@@ -26,10 +27,11 @@ public final class LossRecord {
 
   static final int LOST_MAX = CHANGES_MAX * LocalChange.INODES_MAX;
 
-  // The layout, in longs: three counters, two rings of inodes, and a ring of uids for each.
+  // The layout, in longs: three counters, an ID, two rings of inodes, and a ring of uids for each.
   private static final int APPENDED = 0;
   private static final int SETTLED = 1;
   private static final int LOST_COUNT = 2;
+  private static final int ID = 3;
   private static final int PENDING = 8;
   private static final int LOST = PENDING + CHANGES_MAX * LocalChange.INODES_MAX;
   private static final int PENDING_UIDS = LOST + LOST_MAX;
@@ -48,12 +50,15 @@ public final class LossRecord {
   /** The slots of the unreported losses, by inode and uid. */
   private final Map<Long, Map<Integer, Integer>> slots = new HashMap<>();
 
-  LossRecord(ByteBuffer memory) {
+  LossRecord(ByteBuffer memory, RandomGenerator random) {
     if (!memory.isDirect() || memory.capacity() < BYTES) {
       throw new IllegalArgumentException(
           "write-back needs a direct buffer of at least " + BYTES + " bytes");
     }
     this.memory = memory;
+    if (id() == 0) {
+      store(ID, random.nextLong() | 1);
+    }
     for (int slot = 0; slot < Math.min(load(LOST_COUNT), LOST_MAX); slot++) {
       if (load(LOST + slot) != 0) {
         index(slot);
@@ -69,6 +74,11 @@ public final class LossRecord {
     LONGS.setRelease(memory, Long.BYTES * (int) index, value);
   }
 
+  /** Identifies the memory, and so the mount whose processes share it. */
+  long id() {
+    return load(ID);
+  }
+
   /** Returns the number of the last change. */
   long appended() {
     return load(APPENDED);
@@ -79,8 +89,8 @@ public final class LossRecord {
     return load(SETTLED);
   }
 
-  /** Records a change and returns its number. */
-  long append(Set<Long> inodes, int uid) {
+  /** Records the next change. */
+  void append(List<Long> inodes, int uid) {
     Iterator<Long> each = inodes.iterator();
     long number = appended() + 1;
     for (int i = 0; i < LocalChange.INODES_MAX; i++) {
@@ -88,23 +98,42 @@ public final class LossRecord {
     }
     store(PENDING_UIDS + number % CHANGES_MAX, uid);
     store(APPENDED, number);
-    return number;
   }
 
   private static long pending(long change, int slot) {
     return PENDING + change % CHANGES_MAX * LocalChange.INODES_MAX + slot;
   }
 
-  void commit(long changes) {
-    store(SETTLED, settled() + changes);
+  /** Continues the numbers of a journal that is ahead of this record. */
+  void skipTo(long number) {
+    if (appended() == 0) {
+      store(SETTLED, number);
+    }
+    store(APPENDED, Math.max(appended(), number));
   }
 
-  /** Returns who loses what if an uncommitted change is dropped. */
-  List<Victim> victims(long change) {
+  void settleThrough(long number) {
+    store(SETTLED, number);
+  }
+
+  /** Returns the users and inodes of the uncommitted changes after this number. */
+  List<Victim> victimsAfter(long number) {
     List<Victim> victims = new ArrayList<>();
-    for (int i = 0; i < LocalChange.INODES_MAX && load(pending(change, i)) != 0; i++) {
-      victims.add(
-          new Victim(load(pending(change, i)), (int) load(PENDING_UIDS + change % CHANGES_MAX)));
+    for (long change = number + 1; change <= appended(); change++) {
+      for (int i = 0; i < LocalChange.INODES_MAX && load(pending(change, i)) != 0; i++) {
+        victims.add(
+            new Victim(load(pending(change, i)), (int) load(PENDING_UIDS + change % CHANGES_MAX)));
+      }
+    }
+    return victims;
+  }
+
+  static List<Victim> victimsOf(List<JournalEntry> changes) {
+    List<Victim> victims = new ArrayList<>();
+    for (JournalEntry change : changes) {
+      change
+          .getAffectedList()
+          .forEach(inode -> victims.add(new Victim(inode, change.getCaller().getUid())));
     }
     return victims;
   }

@@ -46,15 +46,14 @@ final class LossReports {
     this.record = record;
   }
 
-  /** Records the loss of uncommitted changes, given by their numbers. */
-  void add(List<Long> changes, Errno cause, String why) {
+  /** Records that completed changes were not committed as they were made. */
+  void add(List<Victim> affected, Errno cause, String why) {
     countBeforePause = isPaused() ? countBeforePause : count;
     count++;
     pausedUntil = clock.deadline(PAUSE);
     errno = cause == Errno.ENOSPC || cause == Errno.EDQUOT ? cause : Errno.EIO;
     reason = why;
-    SequencedSet<Victim> victims = new LinkedHashSet<>();
-    changes.forEach(change -> victims.addAll(record.victims(change)));
+    SequencedSet<Victim> victims = new LinkedHashSet<>(affected);
     for (int uid : victims.stream().map(Victim::uid).distinct().toList()) {
       for (long report : List.of(ROOT, NEXT_CHANGE, NEXT_DIRECTORY_SYNC)) {
         victims.addLast(new Victim(report, uid));
@@ -126,6 +125,6 @@ final class LossReports {
   }
 
   private PosixException error() {
-    return new PosixException(errno, "earlier operations were lost: " + reason);
+    return new PosixException(errno, "earlier operations were not committed: " + reason);
   }
 }

@@ -1,16 +1,20 @@
 package io.sandstore.client.internal.writeback;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CacheView;
 import io.sandstore.client.internal.cache.CachedInode;
 import io.sandstore.client.internal.commit.Requester;
+import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
@@ -18,8 +22,11 @@ import io.sandstore.wire.Ask;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.JournalEntry;
+import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
@@ -27,8 +34,10 @@ import io.sandstore.wire.WriteBackTerms;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedSet;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -73,14 +82,14 @@ public final class WriteBackCache implements CacheSession.Owner {
   /** What became of the attempt to complete a command locally. */
   private sealed interface Attempt {}
 
-  private record Done(Outcome outcome) implements Attempt {}
+  private record Ready(Writer writer, LocalChange change) implements Attempt {}
 
   private record NeedsLease(long directory) implements Attempt {}
 
   private record NeedsCredit(QuotaCredits.Need need) implements Attempt {}
 
   private enum Obstacle implements Attempt {
-    NO_INODE_NUMBER,
+    NO_RESERVATION,
     NO_ROOM,
     TOO_MANY_LEASES,
     NEEDS_CLUSTER
@@ -96,9 +105,13 @@ public final class WriteBackCache implements CacheSession.Owner {
   private final Journal journal;
   private final InodeReservation numbers;
   private final QuotaCredits credits;
+  private final Requester client;
+  private final ScopedLock closing = new ScopedLock();
+  private final RecentPaths paths = new RecentPaths();
 
   // Guarded by the journal.
   private final ExclusiveLeases leases;
+  private final SequencedSet<Long> recentlyRead = new LinkedHashSet<>();
 
   /** The inodes that commands in flight change, with their count. The cache is stale for these. */
   private final Map<Long, Integer> changing = new HashMap<>();
@@ -109,13 +122,20 @@ public final class WriteBackCache implements CacheSession.Owner {
   private boolean closed;
 
   public WriteBackCache(
-      Host host, ClusterClient cluster, Session session, CacheSession cache, Journal journal) {
+      Host host,
+      ClusterClient cluster,
+      ClusterLevel level,
+      Session session,
+      CacheSession cache,
+      Requester client,
+      Journal journal) {
+    this.client = client;
     this.host = host;
     this.cluster = cluster;
     this.session = session;
     this.cache = cache;
     this.journal = journal;
-    this.numbers = new InodeReservation(cluster, session, journal);
+    this.numbers = new InodeReservation(host.clock(), cluster, level, session, journal);
     this.credits = new QuotaCredits(host.clock(), cluster, journal);
     this.leases = new ExclusiveLeases(host.clock());
   }
@@ -141,17 +161,37 @@ public final class WriteBackCache implements CacheSession.Owner {
 
   public Descriptor open(Requester caller, FileStat file, boolean readable) {
     if (readable) {
-      journal.recordRead(file.inode());
+      synchronized (journal) {
+        recentlyRead.addLast(file.inode());
+        if (recentlyRead.size() > LossRecord.CHANGES_MAX) {
+          recentlyRead.removeFirst();
+        }
+      }
     }
     return new Descriptor(caller.credentials().orElse(null), file.inode(), file.isDirectory());
   }
 
+  /** Records the name under which a caller has found or created an inode. */
+  public void found(long inode, Location name) {
+    paths.put(inode, name);
+  }
+
   public void close() throws IOException {
-    synchronized (journal) {
-      closed = true;
+    try (var _ = closing.hold()) {
+      synchronized (journal) {
+        if (closed) {
+          return;
+        }
+        closed = true;
+      }
+      try {
+        journal.drain();
+        credits.release();
+        numbers.release(client);
+      } finally {
+        journal.stop();
+      }
     }
-    journal.drain();
-    credits.release();
     synchronized (journal) {
       journal.reports.reportToClose();
     }
@@ -162,6 +202,9 @@ public final class WriteBackCache implements CacheSession.Owner {
   /** As {@link CacheSession#read}, with the local changes applied. */
   public <T> Optional<T> read(Duration margin, Function<CacheView, @Nullable T> reader) {
     synchronized (journal) {
+      if (journal.isReplaying()) {
+        return Optional.empty();
+      }
       return journal.overlay.isEmpty()
           ? cache.read(margin, reader::apply)
           : cache.readUnder(
@@ -179,7 +222,7 @@ public final class WriteBackCache implements CacheSession.Owner {
       synchronized (journal) {
         clean = journal.overlay.isEmpty();
         settled = journal.settled();
-        if (!clean && journal.overlay.affects(query)) {
+        if (journal.isReplaying() || (!clean && journal.overlay.affects(query))) {
           break;
         }
       }
@@ -204,7 +247,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   /** Commits the pending changes if any of them is about this inode. */
   public void settle(long inode) throws IOException {
     synchronized (journal) {
-      if (!journal.overlay.has(inode)) {
+      if (!journal.overlay.has(inode) && !journal.isReplaying()) {
         return;
       }
     }
@@ -237,7 +280,15 @@ public final class WriteBackCache implements CacheSession.Owner {
           }
         }
       }
-      return remote.run();
+      Outcome outcome = remote.run();
+      if (command.hasCreate() || command.hasMkdir()) {
+        found(
+            outcome.getAttributes().getInode(),
+            command.hasCreate()
+                ? command.getCreate().getLocation()
+                : command.getMkdir().getLocation());
+      }
+      return outcome;
     } finally {
       synchronized (journal) {
         barriers -= isBarrier ? 1 : 0;
@@ -272,6 +323,34 @@ public final class WriteBackCache implements CacheSession.Owner {
 
   /** Completes a command locally. Returns empty if it must be sent to the cluster instead. */
   public Optional<Outcome> complete(Requester caller, Command command) throws IOException {
+    long earlier = LocalCommands.mayHandle(command) ? session.numbers().completedLocally() : 0;
+    return earlier != 0
+        ? Optional.of(repeatOutcome(caller, command, earlier))
+        : complete(caller, command, null, 0);
+  }
+
+  /** Returns the outcome of a request that a predecessor process completed but did not answer. */
+  private Outcome repeatOutcome(Requester caller, Command command, long inode) throws IOException {
+    journal.drain();
+    reportLoss(caller, command);
+    if (!command.hasCreate() && !command.hasMkdir() && !command.hasSymlink()) {
+      return Outcome.getDefaultInstance();
+    }
+    Query.Builder stat = Query.newBuilder().setLookup(Lookup.newBuilder().setInode(inode));
+    Header response = cluster.call(Header.newBuilder().setAsk(Ask.newBuilder().setQuery(stat)));
+    return Outcome.newBuilder()
+        .setAttributes(Responses.check(response.getAnswer()).getAttributes())
+        .build();
+  }
+
+  /**
+   * As {@link #complete(Requester, Command)}, for a write.
+   *
+   * @param file the handover record in which to count {@code bytes} as stored, or null
+   */
+  public Optional<Outcome> complete(
+      Requester caller, Command command, HandoverState.@Nullable Open file, long bytes)
+      throws IOException {
     if (caller.credentials().isEmpty()
         || !LocalCommands.mayHandle(command)
         || session.numbers().isRepeating()) {
@@ -284,19 +363,19 @@ public final class WriteBackCache implements CacheSession.Owner {
         reportLoss(caller, command);
         tenure = leases.tenure();
         attempt = attempt(caller, command);
+        if (attempt instanceof Ready(Writer writer, LocalChange change)) {
+          return append(caller, writer, change, file, bytes);
+        }
       }
       switch (attempt) {
-        case Done(Outcome outcome) -> {
-          return Optional.of(outcome);
-        }
         case NeedsLease(long directory) -> acquire(caller, directory, tenure);
         case NeedsCredit(QuotaCredits.Need need) ->
             credits.renew(
                 caller, need, () -> !closed && leases.tenure() == tenure && !leases.isReturning());
-        case Obstacle.NO_INODE_NUMBER -> numbers.renew(caller);
+        case Obstacle.NO_RESERVATION -> numbers.renew(caller);
         case Obstacle.NO_ROOM -> journal.awaitRoom();
         case Obstacle.TOO_MANY_LEASES -> end(tenure);
-        case Obstacle.NEEDS_CLUSTER -> {
+        default -> {
           return Optional.empty();
         }
       }
@@ -342,9 +421,8 @@ public final class WriteBackCache implements CacheSession.Owner {
     if (writer == null || change == null) {
       return Obstacle.NEEDS_CLUSTER;
     }
-    Attributes subject = change.inodes().getFirst().attributes();
-    if (subject.getInode() == 0) {
-      return Obstacle.NO_INODE_NUMBER;
+    if (number == 0) {
+      return numbers.mayRenew() ? Obstacle.NO_RESERVATION : Obstacle.NEEDS_CLUSTER;
     }
     if (journal.isFull()) {
       return Obstacle.NO_ROOM;
@@ -353,26 +431,54 @@ public final class WriteBackCache implements CacheSession.Owner {
     if (need != null && !credits.spend(need)) {
       return credits.mayRenew(need) ? new NeedsCredit(need) : Obstacle.NEEDS_CLUSTER;
     }
-    if (subject.getInode() == number) {
+    return new Ready(writer, change);
+  }
+
+  /** Returns empty if the local disk cannot take the change. */
+  private Optional<Outcome> append(
+      Requester caller,
+      Writer writer,
+      LocalChange change,
+      HandoverState.@Nullable Open file,
+      long bytes) {
+    Compound.Step step = change.step();
+    change.names().forEach((name, target) -> paths.put(target.inode(), name));
+    JournalEntry.Builder entry =
+        JournalEntry.newBuilder()
+            .setCaller(caller.credentials().orElseThrow())
+            .addAllAffected(change.affected())
+            .setDirectory(change.inodes().getFirst().scope)
+            .setPath(paths.of(change.subject()))
+            .setRemovesSource(recentlyRead.contains(change.removed()))
+            .setRequest(change.names().isEmpty() ? 0 : session.numbers().unrecordedRequest());
+    if (file != null) {
+      entry.setHandle(file.id()).setStored(file.stored() + bytes);
+    }
+    if (!journal.append(
+        caller, change, entry, stored -> session.numbers().recordLocal(stored, file))) {
+      numbers.backOff();
+      return Optional.empty();
+    }
+    if (step.hasCreate() || step.hasMkdir() || step.hasSymlink()) {
       numbers.advance();
     }
-    if (command.hasMkdir()) {
-      WriteBackTerms inherited = writer.terms(command.getMkdir().getLocation().getBase());
-      writer.directories.put(number, inherited.toBuilder().clearHasSnapshots().build());
+    if (step.hasMkdir()) {
+      WriteBackTerms inherited = writer.terms(step.getMkdir().getLocation().getBase());
+      writer.directories.put(change.subject(), inherited.toBuilder().clearHasSnapshots().build());
     }
-    journal.append(caller, change);
-    long appendedAt = subject.getSize() - command.getWrite().getInlineData().size();
-    return new Done(
+    Attributes subject = change.inodes().getFirst().attributes();
+    long appendedAt = subject.getSize() - step.getWrite().getInlineData().size();
+    return Optional.of(
         Outcome.newBuilder()
             .setAttributes(subject)
-            .setValue(command.getWrite().getAppend() ? appendedAt : 0)
+            .setValue(step.getWrite().getAppend() ? appendedAt : 0)
             .build());
   }
 
   /** Returns what a change adds to quotas, or null if it adds nothing. */
   private static QuotaCredits.@Nullable Need need(
       Writer writer, Overlay.View view, LocalChange change) {
-    if (!change.addsContent()) {
+    if (!LocalChange.addsContent(change.step())) {
       return null;
     }
     CachedInode subject = change.inodes().getFirst();
@@ -456,9 +562,12 @@ public final class WriteBackCache implements CacheSession.Owner {
       }
     }
     credits.release();
-    journal.drain();
-    synchronized (journal) {
-      cache.setTenure(leases.endReturn());
+    try {
+      journal.drain();
+    } finally { // After a timeout the leases are lost, and the journal accepts no changes.
+      synchronized (journal) {
+        cache.setTenure(leases.endReturn());
+      }
     }
     cache.announceTenure();
   }

@@ -173,6 +173,9 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
             namespace.schedules.records,
             (_, schedule) -> SnapshotRecord.newBuilder().setSchedule(schedule).build()),
         records(
+            namespace.journals.rows,
+            (_, row) -> SnapshotRecord.newBuilder().setJournal(row).build()),
+        records(
             namespace.blocks.spent,
             (block, spent) -> SnapshotRecord.newBuilder().setSpentBlock(block).build()),
         records(

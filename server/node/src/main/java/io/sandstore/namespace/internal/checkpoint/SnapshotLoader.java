@@ -116,6 +116,7 @@ public final class SnapshotLoader {
     namespace.copies.clear();
     namespace.quotas.clear();
     namespace.schedules.records.clear();
+    namespace.journals.rows.clear();
   }
 
   /** Loads one frame of records. */
@@ -350,6 +351,7 @@ public final class SnapshotLoader {
         namespace.linked.names.put(new LinkedFiles.In(r.getFile(), r.getDirectory()), r.getNames());
       }
       case TREE -> namespace.copies.put(record.getTree().getRoot(), record.getTree());
+      case JOURNAL -> namespace.journals.put(record.getJournal());
       case SCHEDULE -> namespace.schedules.put(record.getSchedule());
       case QUOTA -> namespace.quotas.records.put(record.getQuota().getId(), record.getQuota());
       case MOMENT -> namespace.history.moments.add(SavedFormat.moment(record.getMoment()));

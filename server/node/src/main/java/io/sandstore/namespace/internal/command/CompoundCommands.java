@@ -17,13 +17,17 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.JournalRow;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Publish;
+import io.sandstore.wire.ReserveInodes;
+import io.sandstore.wire.SetAttributes;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -33,6 +37,7 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies compound commands, and reserves the inode numbers that they give to new files.
@@ -49,14 +54,36 @@ public record CompoundCommands(
   private static final long NO_BLOCK = -1;
 
   Outcome reserveInodes(Command command) {
+    ReserveInodes op = command.getReserveInodes();
     long first = state.tree.nextInode;
-    state.tree.nextInode += command.getReserveInodes().getCount();
-    state.sessions.setReserved(command.getSession(), first, state.tree.nextInode);
+    long end = first + op.getCount();
+    int owner = Callers.sessionOwner(state, command);
+    state.journals.end(op.getEndsJournal(), owner);
+    if (op.getForJournal() && state.level.includes(FeatureLevel.RELEASE_0_5)) {
+      state.journals.add(
+          JournalRow.newBuilder()
+              .setId(first)
+              .setOwner(owner)
+              .setCreatedAgeMs(state.time.ageMs())
+              .setReservedFrom(first)
+              .setReservedEnd(end)
+              .build());
+    } else {
+      state.sessions.setReserved(command.getSession(), first, end);
+    }
+    state.tree.nextInode = end;
     return Outcomes.value(first);
   }
 
   public Outcome apply(Command command) {
     Compound op = command.getCompound();
+    JournalRow.Builder journal =
+        op.getJournal() != 0 && state.level.includes(FeatureLevel.RELEASE_0_5)
+            ? state
+                .journals
+                .require(op.getJournal(), Callers.sessionOwner(state, command))
+                .toBuilder()
+            : null;
     Optional<Outcome> refusal = op.getAtomic() ? firstRefusal(op) : Optional.empty();
     if (refusal.isPresent()) {
       if (op.hasBlock() && refusal.get().getStepFault().getErrno() == Errno.EDQUOT) {
@@ -66,7 +93,8 @@ public record CompoundCommands(
     }
     long block = addSharedBlock(op);
     Supplier<Outcome> steps =
-        () -> Steps.publishes(op) ? applyEach(command, block) : applyInOrder(command, block);
+        () ->
+            Steps.publishes(op) ? applyEach(command, block) : applyInOrder(command, block, journal);
     Outcome outcome = op.getAtomic() ? state.quotas.unenforced(steps) : steps.get();
     if (block != NO_BLOCK) {
       state.blocks.release(block); // Each step has taken its own reference.
@@ -131,17 +159,31 @@ public record CompoundCommands(
     return outcome.build();
   }
 
-  private Outcome applyInOrder(Command command, long block) {
+  private Outcome applyInOrder(Command command, long block, JournalRow.@Nullable Builder journal) {
     ClusterTime now = state.time;
     Outcome.Builder outcome = Outcome.newBuilder();
     try {
       for (Compound.Step step : command.getCompound().getStepsList()) {
+        if (journal != null && step.getNumber() <= journal.getApplied()) {
+          outcome.setValue(outcome.getValue() + 1);
+          continue;
+        }
         boolean current = checkPrecondition(command, step);
         state.time = step.getTimeMs() == 0 || !current ? now : backdated(now, step.getTimeMs());
+        boolean prepaid = isPrepaid(command, step);
+        if (creates(step)) {
+          claimInode(command.getSession(), journal, step.getInode());
+        }
         Outcome applied =
-            isPrepaid(command, step)
+            prepaid
                 ? state.quotas.unenforced(() -> apply(command, step, block))
                 : apply(command, step, block);
+        if (journal != null) {
+          advance(journal, step);
+          if (current) {
+            keepMtime(command, step, applied.getAttributes());
+          }
+        }
         outcome.setValue(outcome.getValue() + 1).setAttributes(applied.getAttributes());
       }
     } catch (Refused refused) {
@@ -149,7 +191,46 @@ public record CompoundCommands(
     } finally {
       state.time = now;
     }
+    if (journal != null) {
+      state.journals.put(journal.build());
+    }
     return outcome.build();
+  }
+
+  /** A journal keeps the number of a rejected create, so that it can try another name. */
+  private void claimInode(long session, JournalRow.@Nullable Builder journal, long inode) {
+    Keys.Reserved reserved =
+        journal == null
+            ? state.sessions.reserved(session)
+            : Keys.Reserved.of(journal.getReservedFrom(), journal.getReservedEnd());
+    if (inode < reserved.from() || inode >= reserved.end()) {
+      throw new Refused(Errno.ESTALE, Reason.INODE_NOT_RESERVED, inode);
+    }
+    if (journal == null) {
+      state.sessions.setReserved(session, inode + 1, reserved.end());
+    }
+  }
+
+  private static void advance(JournalRow.Builder journal, Compound.Step step) {
+    journal.setApplied(step.getNumber());
+    if (creates(step)) {
+      journal.setReservedFrom(step.getInode() + 1);
+    }
+  }
+
+  /** Gives a file the mtime that a late step has shown. Backups rely on a recent ctime. */
+  private void keepMtime(Command compound, Compound.Step step, Attributes file) {
+    boolean dates = creates(step) || step.hasWrite() || step.getSetAttributes().getNowMtime();
+    if (!dates || step.getTimeMs() <= 0 || step.getTimeMs() >= state.time.dateMs()) {
+      return;
+    }
+    SetAttributes.Builder op =
+        SetAttributes.newBuilder().setInode(file.getInode()).setMtimeMs(step.getTimeMs());
+    try {
+      apply(compound, Compound.Step.newBuilder().setSetAttributes(op).build(), NO_BLOCK);
+    } catch (Refused notOwner) {
+      // The step itself is applied.
+    }
   }
 
   /** Takes what a step adds to the quotas from the session's reservation, if it may use one. */
@@ -202,7 +283,7 @@ public record CompoundCommands(
       command.setCredentials(compound.getCredentials());
     }
     if (creates(step)) {
-      return create(command.build(), compound.getSession(), step.getInode());
+      return create(command.build(), step.getInode());
     }
     if (step.hasPublish() || step.getBlockLength() > 0) {
       if (state.caller instanceof Confined user) {
@@ -240,12 +321,7 @@ public record CompoundCommands(
     return file;
   }
 
-  private Outcome create(Command command, long session, long inode) {
-    Keys.Reserved reserved = state.sessions.reserved(session);
-    if (inode < reserved.from() || inode >= reserved.end()) {
-      throw new Refused(Errno.ESTALE, Reason.INODE_NOT_RESERVED, inode);
-    }
-    state.sessions.setReserved(session, inode + 1, reserved.end());
+  private Outcome create(Command command, long inode) {
     long next = state.tree.nextInode;
     state.tree.nextInode = inode;
     try {

@@ -74,6 +74,8 @@ public enum Reason {
   HAS_SNAPSHOTS(44, "{} has snapshots: delete them first"),
   INODE_CHANGED(45, "inode {} was changed by another client"),
   INODE_NOT_RESERVED(46, "inode {} is not reserved for this session"),
+  JOURNAL_GONE(260, "the cluster has no write-back journal {} for this identity"),
+  JOURNAL_LIMIT(261, "cannot write back: the limit of {} journals is reached"),
   IS_DIRECTORY(47, "{} is a directory"),
   IS_SPECIAL_FILE(48, "cannot open {}: it is a special file of type {}"),
   IS_SYMLINK(49, "{} is a symbolic link"),

@@ -28,6 +28,7 @@ public final class NamespaceState {
   public final Blocks blocks;
   public final Extents extents;
   public final Tree tree;
+  public final JournalTable journals = new JournalTable();
   public final Locks locks = new Locks();
   public final Sessions sessions = new Sessions(locks::endSession);
 
@@ -188,6 +189,7 @@ public final class NamespaceState {
         + size.applyAsLong(tree.unnamed.copiedFiles)
         + size.applyAsLong(quotas.records)
         + size.applyAsLong(schedules.records)
+        + size.applyAsLong(journals.rows)
         + size.applyAsLong(accounts.all)
         + size.applyAsLong(linked.names)
         + size.applyAsLong(blocks.spent)

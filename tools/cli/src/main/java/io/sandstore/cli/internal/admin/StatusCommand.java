@@ -5,6 +5,7 @@ import io.sandstore.cli.internal.output.EscapingPrintStream;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.cli.internal.serve.BrokenMounts;
+import io.sandstore.cli.internal.serve.MountJournals;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
 import io.sandstore.control.StatusJson;
@@ -66,6 +67,7 @@ public final class StatusCommand extends FileCommand {
       } else {
         print(status);
       }
+      MountJournals.describeAll().forEach(json ? System.err::println : System.out::println);
       if (!watch) {
         exitCode = exitCode(status);
         return;

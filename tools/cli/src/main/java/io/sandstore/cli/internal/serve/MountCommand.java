@@ -6,6 +6,7 @@ import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.mount.FuseMount;
@@ -110,7 +111,8 @@ public final class MountCommand implements Callable<Integer> {
       names = "--writeback",
       description =
           "complete creates, small writes, attribute changes, renames and removals locally and "
-              + "commit them in batches; they are durable after fsync, or within a second")
+              + "commit them in batches; a journal in $XDG_STATE_HOME/sandstore keeps them "
+              + "through outages and crashes")
   boolean writeBack;
 
   @Option(
@@ -146,6 +148,15 @@ public final class MountCommand implements Callable<Integer> {
       description = "internal: started by the mount's supervisor")
   boolean kept;
 
+  @Option(
+      names = "--journal",
+      hidden = true,
+      description = "internal: with --kept, the directory of the write-back journal")
+  Optional<Path> inheritedJournal = Optional.empty();
+
+  /** Present if the mount writes back. */
+  private Optional<JournalDirectory> journal = Optional.empty();
+
   @Override
   public Integer call() throws IOException, InterruptedException {
     nfs |= nfsTcp || SystemMounts.current() == SystemMounts.MACOS;
@@ -161,16 +172,43 @@ public final class MountCommand implements Callable<Integer> {
       }
       diskCache.requireOutside(point.directory());
     }
+    openJournal(point.directory());
     if (handover.isPresent() && !kept) {
       relay(handover.get(), point);
     } else if (!foreground && !kept) {
       startInBackground(point);
-    } else if (nfs) {
-      serveNfs(point.directory());
     } else {
-      serve(point);
+      if (nfs) {
+        serveNfs(point.directory());
+      } else {
+        serve(point);
+      }
+      if (journal.isPresent()) {
+        journal.get().deleteIfEmpty();
+      }
     }
     return 0;
+  }
+
+  /** The journal stays locked until this process exits. */
+  private void openJournal(Path point) throws IOException, InterruptedException {
+    if (inheritedJournal.isPresent()) {
+      journal = inheritedJournal.map(JournalDirectory::new);
+      journal.get().lockInBackground();
+    } else if (!kept) {
+      try {
+        if (!readOnly) {
+          MountJournals.recover(point, () -> client(seeds.host(16), Optional.empty()));
+        }
+      } finally {
+        MountJournals.warnAbout(point);
+      }
+      journal = writeBack ? MountJournals.create(point) : Optional.empty();
+    }
+  }
+
+  private Optional<Disk> journalDisk() throws IOException {
+    return journal.isPresent() ? Optional.of(journal.get().disk()) : Optional.empty();
   }
 
   private void checkHandoverOptions() {
@@ -271,10 +309,7 @@ public final class MountCommand implements Callable<Integer> {
       Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted, keeps, disk), "end"));
       FuseMount mount;
       try {
-        mount =
-            keeps.isPresent()
-                ? FuseMount.mount(client, point, options, writeBack, hidePrivileges, keeps.get())
-                : FuseMount.mount(client, point, options, writeBack, hidePrivileges);
+        mount = FuseMount.mount(client, point, options, journalDisk(), hidePrivileges, keeps);
         mounted.complete(mount);
       } finally {
         mounted.cancel(false);
@@ -322,6 +357,9 @@ public final class MountCommand implements Callable<Integer> {
     seeds.watch(); // The notice of the background process goes to its log.
     process.getOutputStream().close();
     try {
+      if (journal.isPresent()) {
+        journal.get().supervisor().write(process.toHandle());
+      }
       awaitMounted(point, before, process, output);
     } catch (IOException | InterruptedException e) {
       process.destroy();
@@ -372,9 +410,7 @@ public final class MountCommand implements Callable<Integer> {
     if (cache) {
       command.add("--cache");
     }
-    if (writeBack) {
-      command.add("--writeback");
-    }
+    journal.ifPresent(own -> command.addAll(List.of("--writeback", "--journal=" + own.path)));
     if (hidePrivileges) {
       command.add("--hide-privileges");
     }

@@ -39,6 +39,14 @@ public final class UmountCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException {
     MountPoint point = MountPoint.of(Path.of(directory));
+    try {
+      return unmount(point);
+    } finally {
+      MountJournals.warnAbout(point.directory());
+    }
+  }
+
+  private int unmount(MountPoint point) throws IOException {
     SystemMounts system = SystemMounts.current();
     if (system.isMounted(point.directory())) {
       system.unmount(point.directory(), lazy, force);
@@ -81,7 +89,8 @@ public final class UmountCommand implements Callable<Integer> {
               + " changes, and logs any loss. To be sure, first sync a directory that you may read");
       return false;
     } catch (IOException e) {
-      Output.error("recent changes may be lost; see the mount's log: " + ErrorText.of(e));
+      Output.error(
+          "some recent changes are not in the cluster; see the mount's log: " + ErrorText.of(e));
       return false;
     }
   }

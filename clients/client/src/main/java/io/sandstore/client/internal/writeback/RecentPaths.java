@@ -1,0 +1,44 @@
+package io.sandstore.client.internal.writeback;
+
+import io.sandstore.client.internal.cache.CachedQueries;
+import io.sandstore.wire.Location;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
+
+/**
+ * Remembers the names under which inodes were last used, so that pending and rescued changes can be
+ * shown by path. No step depends on them. Thread-safe.
+ */
+final class RecentPaths {
+
+  private static final int INODES_MAX = 32_768;
+  private static final int PATH_CHARS_MAX = 1024;
+  private static final long ROOT = 1;
+
+  /** In the order of their use. */
+  private final SequencedMap<Long, Location> names = new LinkedHashMap<>(16, 0.75f, true);
+
+  synchronized void put(long inode, Location name) {
+    if (inode != 0 && CachedQueries.isOneName(name.getPath())) {
+      var _ = names.get(name.getBase()); // A directory outlasts its files.
+      names.put(inode, name);
+      if (names.size() > INODES_MAX) {
+        names.pollFirstEntry();
+      }
+    }
+  }
+
+  /** Returns a path. It starts with {@code inode-N} instead of the root if a name is unknown. */
+  synchronized String of(long inode) {
+    StringBuilder path = new StringBuilder();
+    for (long at = inode; at != ROOT; ) {
+      Location name = names.get(at);
+      if (name == null || path.length() > PATH_CHARS_MAX) {
+        return "inode-" + at + path;
+      }
+      path.insert(0, name.getPath()).insert(0, '/');
+      at = name.getBase();
+    }
+    return path.isEmpty() ? "/" : path.toString();
+  }
+}

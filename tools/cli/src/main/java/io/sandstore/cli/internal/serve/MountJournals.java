@@ -1,0 +1,139 @@
+package io.sandstore.cli.internal.serve;
+
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.client.InodeCache;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
+import io.sandstore.client.internal.writeback.JournalContents;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.testkit.ErrorText;
+import io.sandstore.wire.JournalEntry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Shows and commits what this user's write-back mounts hold on the local disk. */
+public final class MountJournals {
+
+  private static final int PATHS_SHOWN = 10;
+
+  /** Longer than an unmounted process needs to give up on its journal and exit. */
+  private static final Duration EXIT_LIMIT = Duration.ofSeconds(10);
+
+  private MountJournals() {}
+
+  /** Connects to the cluster that is being mounted. */
+  interface Connector {
+    SandstoreClient connect() throws IOException;
+  }
+
+  /** Describes the pending and rescued changes of all mounts. Needs no cluster. */
+  public static List<String> describeAll() {
+    return JournalDirectory.all(JournalDirectory.root()).stream()
+        .flatMap(journal -> describe(journal).stream())
+        .toList();
+  }
+
+  /** Prints the pending and rescued changes of one mount point. */
+  static void warnAbout(Path mountPoint) {
+    of(mountPoint).forEach(journal -> describe(journal).forEach(System.err::println));
+  }
+
+  static List<JournalDirectory> of(Path mountPoint) {
+    return JournalDirectory.all(JournalDirectory.root()).stream()
+        .filter(journal -> journal.mountPoint().equals(mountPoint.toString()))
+        .toList();
+  }
+
+  private static List<String> describe(JournalDirectory journal) {
+    List<String> lines = new ArrayList<>();
+    String subject = "write-back on " + journal.mountPoint() + ": ";
+    try {
+      List<JournalEntry> pending = journal.contents().pending();
+      if (!pending.isEmpty()) {
+        long bytes =
+            pending.stream()
+                .mapToLong(change -> change.getStep().getWrite().getInlineData().size())
+                .sum();
+        lines.add(
+            "%s%d changes with %s are pending in %s"
+                .formatted(subject, pending.size(), Text.bytes(bytes), journal.path));
+        List<String> paths = pending.stream().map(JournalEntry::getPath).distinct().toList();
+        paths.stream().limit(PATHS_SHOWN).forEach(path -> lines.add("  " + path));
+        if (paths.size() > PATHS_SHOWN) {
+          lines.add("  and %d more files".formatted(paths.size() - PATHS_SHOWN));
+        }
+        lines.add("  They are committed once that directory is mounted and the cluster responds.");
+      }
+    } catch (IOException e) {
+      lines.add(subject + "cannot read " + journal.path + ": " + ErrorText.of(e));
+    }
+    if (Files.exists(journal.rescued())) {
+      lines.add(subject + "changes that could not be committed are in " + journal.rescued());
+      lines.add("  Copy what you need, and then delete that directory.");
+    }
+    return lines.stream().map(line -> line.replaceAll("\\p{Cc}", "?")).toList();
+  }
+
+  /** Commits what earlier mounts on a directory have left, whatever the new mount's options are. */
+  static void recover(Path mountPoint, Connector cluster) throws IOException, InterruptedException {
+    for (JournalDirectory journal : of(mountPoint)) {
+      try (journal) {
+        if (takeOver(journal)) {
+          replay(journal, cluster);
+          journal.deleteIfEmpty();
+        }
+      } catch (NoSuchFileException deleted) {
+        // Its own process has finished it.
+      }
+    }
+  }
+
+  private static boolean takeOver(JournalDirectory journal)
+      throws IOException, InterruptedException {
+    long start = System.nanoTime();
+    while (!journal.tryLock()) {
+      if (journal.contents().pending().isEmpty()
+          || System.nanoTime() - start > EXIT_LIMIT.toNanos()) {
+        return false;
+      }
+      Thread.sleep(100);
+    }
+    return true;
+  }
+
+  private static void replay(JournalDirectory journal, Connector cluster) throws IOException {
+    JournalContents left = journal.contents();
+    if (left.pending().isEmpty() && !left.corrupt()) {
+      return;
+    }
+    System.err.printf("committing %d pending changes of an earlier mount%n", left.pending().size());
+    try (SandstoreClient client = cluster.connect()) {
+      InodeCache.enable(client, InodeCache.Listener.NONE);
+      WriteBack.enable(client, WriteBack.Storage.of(Optional.of(journal.disk())), Output::warn)
+          .close();
+    } catch (PosixException e) {
+      if (!journal.contents().pending().isEmpty()) { // Otherwise it repeats a warning.
+        throw e;
+      }
+    }
+  }
+
+  /** Returns empty, after a warning, if the mount must do without write-back. */
+  static Optional<JournalDirectory> create(Path mountPoint) {
+    try {
+      return Optional.of(JournalDirectory.create(JournalDirectory.root(), mountPoint));
+    } catch (IOException e) {
+      Output.warn(
+          "mounting without --writeback: cannot create its journal in %s: %s; set XDG_STATE_HOME to a writable local directory"
+              .formatted(JournalDirectory.root(), ErrorText.of(e)));
+      return Optional.empty();
+    }
+  }
+}
