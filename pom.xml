@@ -231,9 +231,10 @@
           <trimStackTrace>false</trimStackTrace>
           <groups>${test.groups}</groups>
           <excludedGroups>${test.excluded}</excludedGroups>
-          <!-- No test may read or write the user's named clusters. -->
+          <!-- No test may read or write the user's named clusters or journals. -->
           <environmentVariables>
             <SANDSTORECONFIG>off</SANDSTORECONFIG>
+            <XDG_STATE_HOME>${project.build.directory}/state</XDG_STATE_HOME>
           </environmentVariables>
         </configuration>
       </plugin>

@@ -110,6 +110,28 @@ class CompoundCommandsTest {
     assertThat(outcome.getFault().getErrno()).isEqualTo(errno);
   }
 
+  private Outcome openJournal(long ended) throws IOException {
+    return send("reserve_inodes { count: 5 for_journal: true ends_journal: %d }".formatted(ended));
+  }
+
+  private static String numbered(int number, String step) {
+    return step.replace("steps {", "steps { number: " + number);
+  }
+
+  @Test
+  void journalAppliesEachStepOnceInAnySessionUntilItEnds() throws IOException {
+    long row = openJournal(0).getValue();
+    String created = "journal: " + row + " " + numbered(1, create("a", row));
+    assertApplied(compound(created, numbered(2, create("a", row + 1))), 1, Errno.EEXIST);
+    openSession(2);
+    assertApplied(compound(created, numbered(2, create("b", row + 1))), 2, Errno.OK);
+    assertApplied(compound(created, numbered(3, create("c", row + 1))), 1, Errno.ESTALE);
+    assertThat(names()).containsExactly("a", "b");
+
+    openJournal(row);
+    assertRejected(compound(created), Errno.ENOENT);
+  }
+
   @Test
   void stepsStopAtTheFirstRefusalAndARetryHasTheSameOutcome() throws IOException {
     String[] steps = {create("a", first), create("a", first + 1), create("b", first + 2)};
@@ -177,6 +199,9 @@ class CompoundCommandsTest {
   @Test
   void reservationSurvivesASnapshot() throws IOException {
     compound(create("a", first));
+    long row = openJournal(0).getValue();
+    String journaled = "journal: " + row + " " + numbered(1, create("journaled", row));
+    compound(journaled);
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     try (var frozen = test.namespace.freeze()) {
       frozen.writeTo(snapshot);
@@ -188,7 +213,8 @@ class CompoundCommandsTest {
     assertThat(test.namespace.digest()).isEqualTo(digest);
     assertApplied(compound(create("b", first)), 0, Errno.ESTALE);
     assertApplied(compound(create("b", first + 9)), 1, Errno.OK);
-    assertThat(reserve(1).getValue()).isEqualTo(first + 10);
+    assertApplied(compound(journaled), 1, Errno.OK);
+    assertThat(reserve(1).getValue()).isEqualTo(first + 15);
   }
 
   @Test

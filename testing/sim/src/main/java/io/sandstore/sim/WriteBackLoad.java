@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.EnumSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.SortedMap;
@@ -80,16 +81,16 @@ final class WriteBackLoad extends Load {
     super(simulation, process, process.name);
     this.client = simulation.client(process);
     this.random = random;
-    this.mount = new WriteBackMount(simulation, PREFIX + 0, newMemory());
+    this.mount = new WriteBackMount(simulation, PREFIX + 0, newStorage());
   }
 
-  private static ByteBuffer newMemory() {
-    return ByteBuffer.allocateDirect(WriteBack.memoryBytes());
+  private WriteBack.Storage newStorage() {
+    return WriteBack.Storage.of(Optional.of(new SimDisk(random)));
   }
 
-  private void replaceMount(ByteBuffer memory) {
+  private void replaceMount(WriteBack.Storage storage) {
     mount.kill();
-    mount = new WriteBackMount(simulation, PREFIX + ++names, memory);
+    mount = new WriteBackMount(simulation, PREFIX + ++names, storage);
   }
 
   void observe(SimNetwork.Sent sent) {
@@ -112,7 +113,7 @@ final class WriteBackLoad extends Load {
       }
       if (mount.hasLost()) {
         simulation.fault("write-back loss");
-        replaceMount(newMemory()); // It would write through for a minute.
+        replaceMount(newStorage()); // It would write through for a minute.
       }
       process.park(1 + random.nextLong(200 * MILLI));
     }
@@ -179,7 +180,7 @@ final class WriteBackLoad extends Load {
       throws IOException {
     if (disturbance == Disturbance.KILL) {
       simulation.fault("killed write-back client");
-      replaceMount(mount.memory);
+      replaceMount(mount.storage);
     } else if (disturbance == Disturbance.QUERY) {
       tries(() -> check(directory, history));
     } else {

@@ -15,6 +15,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.WriteBackHistory.File;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -35,8 +36,8 @@ final class WriteBackMount {
   final SimProcess process;
   final LeaseWitness witness;
 
-  /** Outlives the process, as the memory of a mount's supervisor does. */
-  final ByteBuffer memory;
+  /** Outlives the process, as a mount's local disk and the memory of its supervisor do. */
+  final WriteBack.Storage storage;
 
   private final Simulation simulation;
   private final SandstoreClient caller;
@@ -45,14 +46,18 @@ final class WriteBackMount {
   private boolean hasLost;
   private long grantOfLastOperation;
 
-  WriteBackMount(Simulation simulation, String name, ByteBuffer memory) {
+  WriteBackMount(Simulation simulation, String name, WriteBack.Storage storage) {
     this.simulation = simulation;
-    this.memory = memory;
+    this.storage = storage;
     this.process = simulation.keeper(name);
     this.witness = new LeaseWitness(simulation, process);
     SandstoreClient client = simulation.client(process);
     this.cache = InodeCache.enable(client, InodeCache.Listener.NONE);
-    this.writeBack = WriteBack.enable(client, memory, _ -> hasLost = true);
+    try {
+      this.writeBack = WriteBack.enable(client, storage, _ -> hasLost = true);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
     this.caller = client.as(Identity.of(0, 0).withUmask(0));
   }
 

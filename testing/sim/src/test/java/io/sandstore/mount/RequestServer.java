@@ -36,10 +36,6 @@ public final class RequestServer {
 
   private final Operations operations;
 
-  public RequestServer(SandstoreClient client) throws IOException {
-    this(client, null);
-  }
-
   public RequestServer(SandstoreClient client, WriteBack.Storage writeBack) throws IOException {
     this.operations =
         new Operations(

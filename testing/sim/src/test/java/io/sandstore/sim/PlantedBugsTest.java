@@ -219,15 +219,15 @@ class PlantedBugsTest {
         edit(
             "client",
             "client/internal/writeback/WriteBackCache",
-            "    journal.drain();\n    synchronized (journal) {\n      cache.setTenure(",
-            "    synchronized (journal) {\n      cache.setTenure(")),
-    LOSS_OF_A_KILLED_CLIENT_IS_NOT_REPORTED(
+            "journal.drain();\n    } finally { // After",
+            "} finally { // After")),
+    JOURNAL_OF_A_KILLED_CLIENT_IS_NOT_REPLAYED(
         Guests.WRITING_BACK,
         edit(
             "client",
             "client/internal/writeback/Journal",
-            "this.record = new LossRecord(memory);",
-            "this.record = new LossRecord(memory); record.commit(record.appended() - record.settled());")),
+            "change : left.pending())",
+            "change : left.pending().subList(0, 0))")),
     A_LIST_RESTS_ON_THE_DIRECTORY_ALONE(
         "read",
         Guests.KEEPING,

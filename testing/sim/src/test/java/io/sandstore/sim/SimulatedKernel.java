@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.Handover;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
 import io.sandstore.mount.RequestServer;
 import io.sandstore.testkit.FileExerciser;
@@ -72,6 +73,10 @@ final class SimulatedKernel {
   private final Random random;
   private final ByteBuffer memory = ByteBuffer.allocateDirect(Handover.BYTES);
   private final Map<Long, Request> unanswered = new TreeMap<>();
+
+  /** Null for a mount without write-back. */
+  WriteBack.Storage writeBack;
+
   private long last;
   private boolean mounted;
   private @Nullable RequestServer server;
@@ -104,14 +109,16 @@ final class SimulatedKernel {
   private void main(Host begun, boolean takesOver) {
     ClientConfig config =
         ClientConfig.of(CalmCluster.seeds()).withBlockBytes(64 << 10).withInlineBytes(4 << 10);
-    RequestServer next =
-        new RequestServer(SandstoreClient.continued(begun, config, new Handover(memory)));
+    RequestServer next;
     Set<Long> again =
         unanswered.values().stream()
             .filter(request -> request.sent)
             .map(request -> request.unique)
             .collect(Collectors.toSet());
     try {
+      next =
+          new RequestServer(
+              SandstoreClient.continued(begun, config, new Handover(memory)), writeBack);
       if (takesOver) {
         next.takeOver(again);
       }
@@ -190,6 +197,28 @@ final class SimulatedKernel {
       throw new IOException("operation %d: error %d".formatted(opcode, answer.error));
     }
     return answer.payload;
+  }
+
+  /** Sends LOOKUP for a name in the root, and returns whether it exists. */
+  boolean exists(String name) throws IOException {
+    return ask(1, ROOT, name.length() + 1, to -> to.put(ascii(name))).error == 0;
+  }
+
+  void mkdir(String name) throws IOException {
+    done(9, ROOT, name.length() + 9, to -> to.putInt(0755).putInt(0).put(ascii(name)));
+  }
+
+  void rmdir(String name) throws IOException {
+    done(11, ROOT, name.length() + 1, to -> to.put(ascii(name)));
+  }
+
+  void rename(String from, String to) throws IOException {
+    byte[] names = ascii(from + '\0' + to + '\0');
+    done(12, ROOT, names.length + 8, body -> body.putLong(ROOT).put(names));
+  }
+
+  private static byte[] ascii(String text) {
+    return text.getBytes(StandardCharsets.US_ASCII);
   }
 
   /** Makes a file and opens it. */

@@ -529,7 +529,28 @@ class MountCacheTest {
   }
 
   @Test
-  void killedWriteBackMountKeepsWhatWasSyncedAndReportsTheRest() throws Exception {
+  void mountWithOtherOptionsCommitsTheJournalOfOneThatWasKilledWithItsSupervisor()
+      throws Exception {
+    Path mount = mounted.mount("abandoned", "--writeback");
+    Path in = Files.createDirectory(mount.resolve("abandoned"));
+    ProcessHandle server = mounted.server(mount);
+    mounted.keeper(mount).destroyForcibly();
+    for (int i = 0; i < 20; i++) {
+      Files.writeString(in.resolve("file" + i), "text");
+    }
+    server.destroyForcibly();
+    MountedCluster.unmount(mount, "--force");
+
+    mounted.mount("abandoned");
+    for (int i = 0; i < 20; i++) {
+      assertThat(in.resolve("file" + i)).hasContent("text");
+    }
+    assertThat(mounted.nodes.run("status").out()).doesNotContain("write-back on " + mount);
+    MountedCluster.unmount(mount);
+  }
+
+  @Test
+  void killedWriteBackMountKeepsEveryClosedFile() throws Exception {
     Path mount = mounted.mount("killed", "--writeback");
     Path in = Files.createDirectory(mount.resolve("killed"));
     shell(in, "echo synced >synced; sync synced");
@@ -542,18 +563,10 @@ class MountCacheTest {
     server.onExit().get();
 
     assertThat(in.resolve("synced")).hasContent("synced");
-    int kept = 0;
-    while (Files.exists(in.resolve("file" + kept)) && Files.size(in.resolve("file" + kept)) == 4) {
-      kept++;
+    for (int i = 0; i < files; i++) {
+      assertThat(in.resolve("file" + i)).hasContent("text");
     }
-    for (int i = kept + 1; i < files; i++) {
-      assertThat(in.resolve("file" + i)).doesNotExist();
-    }
-    int status = MountedCluster.umount(mount);
-    if (kept < files) {
-      assertThat(status).isNotZero();
-      assertThat(mounted.log("killed")).content().contains("completed operations were lost");
-    }
+    assertThat(MountedCluster.umount(mount)).isZero();
   }
 
   @Test

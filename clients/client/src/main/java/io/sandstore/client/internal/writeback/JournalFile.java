@@ -27,9 +27,9 @@ public final class JournalFile {
   /** At this size no change is added until the journal is empty. */
   static final int BYTES_MAX = 64 << 20;
 
-  private static final int MAGIC = 0x53574a4c; // SWJL
+  private static final long MAGIC = 0x53414e444a524e4cL; // SANDJRNL
   private static final int VERSION = 1;
-  private static final int PREFIX_BYTES = 12;
+  private static final int PREFIX_BYTES = 16;
   private static final int FRAME_BYTES = 12;
   private static final int RECORD_BYTES_MAX = 2 << 20;
 
@@ -62,7 +62,7 @@ public final class JournalFile {
     JournalContents.Builder contents = new JournalContents.Builder();
     try (DiskFile in = disk.open(NAME, false)) {
       ByteBuffer prefix = read(in, 0, PREFIX_BYTES);
-      if (prefix.getInt() != MAGIC) {
+      if (prefix.getLong() != MAGIC) {
         return contents.build(true);
       }
       int version = prefix.getInt();
@@ -119,7 +119,7 @@ public final class JournalFile {
     end = 0;
     headerEnd = 0;
     change(out -> out.truncate(0));
-    write(ByteBuffer.allocate(PREFIX_BYTES).putInt(MAGIC).putInt(VERSION).putInt(salt).flip());
+    write(ByteBuffer.allocate(PREFIX_BYTES).putLong(MAGIC).putInt(VERSION).putInt(salt).flip());
     append(JournalRecord.newBuilder().setHeader(header).build());
     headerEnd = end;
     failed = false;

@@ -106,11 +106,6 @@ public final class BrokenMounts {
   }
 
   private static Path directory() {
-    String state = System.getenv().getOrDefault("XDG_STATE_HOME", "");
-    Path base =
-        state.startsWith("/")
-            ? Path.of(state)
-            : Path.of(System.getProperty("user.home"), ".local", "state");
-    return base.resolve("sandstore", "broken-mounts");
+    return StateDirectory.resolve("broken-mounts");
   }
 }

@@ -39,11 +39,7 @@ final class JournalDirectory implements Closeable {
 
   /** Returns the parent of this user's journal directories. */
   static Path root() {
-    Path state = Path.of(System.getenv().getOrDefault("XDG_STATE_HOME", ""));
-    Path home = Path.of(System.getenv().getOrDefault("HOME", ""));
-    home = home.isAbsolute() ? home : Path.of(System.getProperty("user.home")).toAbsolutePath();
-    return (state.isAbsolute() ? state : home.resolve(".local/state"))
-        .resolve("sandstore/writeback");
+    return StateDirectory.resolve("writeback");
   }
 
   /** Returns the directories below a root, oldest first. */

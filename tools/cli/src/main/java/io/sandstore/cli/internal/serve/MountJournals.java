@@ -23,8 +23,8 @@ public final class MountJournals {
 
   private static final int PATHS_SHOWN = 10;
 
-  /** Longer than an unmounted process needs to give up on its journal and exit. */
-  private static final Duration EXIT_LIMIT = Duration.ofSeconds(10);
+  /** Longer than an unmounted process needs by default to give up on its journal and exit. */
+  private static final Duration EXIT_LIMIT = Duration.ofMinutes(3);
 
   private MountJournals() {}
 
@@ -98,10 +98,13 @@ public final class MountJournals {
   private static boolean takeOver(JournalDirectory journal)
       throws IOException, InterruptedException {
     long start = System.nanoTime();
-    while (!journal.tryLock()) {
+    for (int attempt = 1; !journal.tryLock(); attempt++) {
       if (journal.contents().pending().isEmpty()
           || System.nanoTime() - start > EXIT_LIMIT.toNanos()) {
         return false;
+      }
+      if (attempt == 10) {
+        System.err.println("waiting for an earlier mount's process, which has pending changes");
       }
       Thread.sleep(100);
     }
