@@ -150,6 +150,10 @@ chaos: build ## inject faults into three nodes under load and check linearizabil
 mixed: build ## check random combinations of features, clients, users and faults against a model: MINUTES=2, SEED=42 (first seed), SEEDS=1 (count); needs root
 	@bin/mixed --minutes $(or $(MINUTES),2) $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS))
 
+.PHONY: desk
+desk: build ## run SQLite, LMDB, git, rsync and h5py on mounts through sleep, outages and kills: MINUTES=1, PROFILE=raft, SEED=42; needs root
+	@bin/mixed --desk --profile '$(PROFILE)' --minutes $(or $(MINUTES),1) $(if $(SEED),--seed $(SEED))
+
 soak: build ## run a steady load on three 512 MiB nodes and check for resource leaks: MINUTES=100, PROFILE=raft
 	@bin/soak --profile '$(PROFILE)' --minutes $(or $(MINUTES),100) $(if $(SEED),--seed $(SEED))
 

@@ -3,7 +3,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/../clients/python"
 python=$(../../.ci/python-env gate)
-"$python" -m ruff format --config pyproject.toml --check . ../../examples ../../testing/kubernetes
-"$python" -m ruff check --config pyproject.toml . ../../examples ../../testing/kubernetes
+sources=(. ../../examples ../../testing/kubernetes ../../testing/chaos/src)
+"$python" -m ruff format --config pyproject.toml --check "${sources[@]}"
+"$python" -m ruff check --config pyproject.toml "${sources[@]}"
 "$python" -m mypy
 "$python" -m pytest --ignore tests/pytorch -m 'not long' "$@"

@@ -4,6 +4,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.replication.Profile;
+import io.sandstore.testkit.faults.Shell;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -34,6 +35,8 @@ enum Fault {
   POWER_LOSS_ONE(true),
   POWER_LOSS_ALL(true),
   FSYNC_ERROR(true),
+  DISK_SLOW(true),
+  DISK_STALL(true),
   DISK_FULL(true),
   INODES_FULL(true),
   TORN_LOG(true),
@@ -190,6 +193,16 @@ enum Fault {
         return lab.machines;
       }
       case FSYNC_ERROR -> failForce(scene, any);
+      case DISK_SLOW -> {
+        lab.disks.delay(any.name, Duration.ofMillis(scene.random.nextInt(20, 300)));
+        scene.hold(2000, 5000);
+        lab.disks.delay(any.name, Duration.ZERO);
+      }
+      case DISK_STALL -> {
+        lab.disks.stall(any.name);
+        scene.hold(1000, 6000);
+        lab.disks.delay(any.name, Duration.ZERO);
+      }
       case DISK_FULL -> {
         Path filler = any.mount.resolve("filler");
         long free = Files.getFileStore(any.mount).getUsableSpace();

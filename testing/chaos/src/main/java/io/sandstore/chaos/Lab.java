@@ -11,6 +11,9 @@ import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.LocalEtcd;
+import io.sandstore.testkit.faults.MovableClock;
+import io.sandstore.testkit.faults.Shell;
+import io.sandstore.testkit.faults.SlowDisks;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
@@ -128,6 +131,7 @@ final class Lab implements AutoCloseable {
       }
       environment.putAll(settings);
       environment.putAll(MovableClock.environment(clockLibrary, clock()));
+      disks.addTo(environment);
       builder.redirectErrorStream(true);
       builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log().toFile()));
       process = Optional.of(builder.start());
@@ -254,6 +258,8 @@ final class Lab implements AutoCloseable {
   /** Of all clients; empty: links are open. */
   private final Optional<Certificates> client;
 
+  final SlowDisks disks;
+
   final List<LabNode> machines;
 
   /** Machines that are members only during a {@link Resize}. */
@@ -281,6 +287,8 @@ final class Lab implements AutoCloseable {
     Files.createDirectories(root);
     this.client = insecure ? Optional.empty() : Optional.of(certify());
     this.clockLibrary = MovableClock.compile(root);
+    this.disks =
+        new SlowDisks(root.resolve("slow-disks"), all().stream().map(m -> m.name).toList());
     Shell.run("ip link add " + BRIDGE + " type bridge");
     Shell.run("ip address add " + NET + "254/24 dev " + BRIDGE);
     Shell.run("ip link set " + BRIDGE + " up");

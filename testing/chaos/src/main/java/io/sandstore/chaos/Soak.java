@@ -7,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.faults.Shell;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;

@@ -6,9 +6,11 @@ import java.util.List;
 enum Actor {
   ADMIN("client", 0),
   ANN("ann", 2001),
-  BOB("bob", 2002);
+  BOB("bob", 2002),
+  /** Has the role {@code reader}, and exists only on a {@link Desk}. */
+  READER("rita", 2003);
 
-  static final List<Actor> ALL = List.of(values());
+  static final List<Actor> ALL = List.of(ADMIN, ANN, BOB);
   static final List<Actor> USERS = List.of(ANN, BOB);
 
   final String account;

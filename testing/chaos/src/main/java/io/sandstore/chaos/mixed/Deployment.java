@@ -1,6 +1,5 @@
 package io.sandstore.chaos.mixed;
 
-import io.sandstore.chaos.Shell;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
@@ -13,6 +12,8 @@ import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.faults.Shell;
+import io.sandstore.testkit.faults.SlowDisks;
 import io.sandstore.wire.Account;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -30,7 +31,8 @@ import java.util.concurrent.FutureTask;
 import java.util.stream.Collectors;
 
 /**
- * One seed's nodes, each on a small tmpfs. Closing it ends all processes and mounts of the seed.
+ * One seed's nodes, each on a small tmpfs unless the seed runs a {@link Desk}. Closing it ends all
+ * processes and mounts of the seed.
  */
 final class Deployment implements AutoCloseable {
 
@@ -67,6 +69,9 @@ final class Deployment implements AutoCloseable {
   final Journal journal;
   final boolean durable;
 
+  /** In effect only for a {@link Desk}. */
+  final SlowDisks disks;
+
   /** Starts nodes with the current profile. */
   volatile LocalCluster cluster;
 
@@ -77,6 +82,7 @@ final class Deployment implements AutoCloseable {
   final List<String> serverOptions = new ArrayList<>();
 
   private final Path checkout;
+  private final boolean desk;
   private final Map<String, String> featureEnvironment = new TreeMap<>();
   private volatile String profile;
   private final List<Process> processes = new ArrayList<>();
@@ -93,12 +99,20 @@ final class Deployment implements AutoCloseable {
       serverOptions.addAll(feature.serverOptions(directory));
       featureEnvironment.putAll(feature.nodeEnvironment(directory));
     }
+    desk = plan.desk();
+    disks =
+        new SlowDisks(
+            directory.resolve("slow-disks"), LocalCluster.standard(directory, Map.of()).names());
+    if (desk) {
+      disks.addTo(featureEnvironment);
+    }
     profile = plan.profile();
     cluster = clusterWith(profile);
   }
 
   private LocalCluster clusterWith(String name) {
-    Map<String, String> environment = new TreeMap<>(Profile.environment(name, SETTINGS));
+    Map<String, String> environment =
+        new TreeMap<>(Profile.environment(name, desk ? Map.of() : SETTINGS));
     environment.putAll(featureEnvironment);
     return new LocalCluster(directory, 9070, environment)
         .withOptions(NO_C2)
@@ -142,7 +156,7 @@ final class Deployment implements AutoCloseable {
     return LocalCluster.certificates(directory).resolve(name);
   }
 
-  private void certify(Subject.Role role, String name) throws IOException {
+  void certify(Subject.Role role, String name) throws IOException {
     if (!Files.exists(certificate(name).resolve("cert.pem"))) {
       journal.log("issue a certificate for " + name);
       Authority.in(directory.resolveSibling("certs"))
@@ -152,15 +166,17 @@ final class Deployment implements AutoCloseable {
 
   void addNode(String name) throws IOException {
     certify(Subject.Role.NODE, name);
-    Shell.run(
-        List.of(
-            "mount",
-            "-t",
-            "tmpfs",
-            "-o",
-            "size=" + DISK_BYTES,
-            "none",
-            mountPoint(cluster.data(name)).toString()));
+    if (!desk) {
+      Shell.run(
+          List.of(
+              "mount",
+              "-t",
+              "tmpfs",
+              "-o",
+              "size=" + DISK_BYTES,
+              "none",
+              mountPoint(cluster.data(name)).toString()));
+    }
     startNode(name);
     nodes.add(name);
   }
@@ -235,6 +251,7 @@ final class Deployment implements AutoCloseable {
     environment.put(
         "SANDSTORE_SEEDS", nodes.stream().map(cluster::address).collect(Collectors.joining(",")));
     environment.put(Certificates.VARIABLE, certificate(actor.account).toString());
+    environment.put("XDG_STATE_HOME", directory.resolve("state").toString());
     environment.put("JDK_JAVA_OPTIONS", NO_C2);
     return builder;
   }
@@ -286,6 +303,11 @@ final class Deployment implements AutoCloseable {
         cluster.kill(name);
       }
       cluster.stopAll();
+      if (desk && journal.findings() == 0) {
+        for (String name : nodes) {
+          cluster.wipe(name);
+        }
+      }
       for (Process process : processes) {
         process.waitFor(TIMEOUT);
       }

@@ -1,9 +1,9 @@
 package io.sandstore.chaos.mixed;
 
-import io.sandstore.chaos.Shell;
 import io.sandstore.health.internal.Code;
 import io.sandstore.health.internal.Health;
 import io.sandstore.replication.Profile;
+import io.sandstore.testkit.faults.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;

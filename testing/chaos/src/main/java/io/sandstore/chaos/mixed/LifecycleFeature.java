@@ -1,8 +1,8 @@
 package io.sandstore.chaos.mixed;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.chaos.MovableClock;
 import io.sandstore.client.AttributeChange;
+import io.sandstore.testkit.faults.MovableClock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -52,6 +52,24 @@ public final class Mixed implements Callable<Integer> {
       description = "use these features instead of the seed's")
   List<String> features = List.of();
 
+  @Option(
+      names = "--desk",
+      description =
+          "run real programs on a laptop's mounts instead of the model; one seed by default")
+  boolean desk;
+
+  @Option(
+      names = "--faults",
+      split = ",",
+      description = "with --desk, the faults of every round: ${COMPLETION-CANDIDATES}")
+  List<DeskFault> faults = List.of();
+
+  @Option(
+      names = "--jobs",
+      description =
+          "with --desk, run only the jobs that match this regular expression, such as git|wal.alone")
+  String jobs = "";
+
   @Option(names = "--keep-going", description = "continue after a finding")
   boolean keepGoing;
 
@@ -68,9 +86,13 @@ public final class Mixed implements Callable<Integer> {
   @Option(names = "--checkout", hidden = true, required = true)
   Path checkout = Path.of("");
 
+  @Option(names = "--programs", hidden = true, required = true)
+  Path programs = Path.of("");
+
   public static void main(String[] args) {
     ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(Level.OFF);
-    System.exit(new CommandLine(new Mixed()).execute(args));
+    System.exit(
+        new CommandLine(new Mixed()).setCaseInsensitiveEnumValuesAllowed(true).execute(args));
   }
 
   @Override
@@ -84,12 +106,17 @@ public final class Mixed implements Callable<Integer> {
       System.err.println("mixed: --minutes, --seeds and --hang-seconds must be positive");
       return 2;
     }
-    int count = seeds > 0 ? seeds : (int) Math.ceil(minutes / 2);
+    if (desk ? !features.isEmpty() : !(faults.isEmpty() && jobs.isEmpty())) {
+      System.err.println(
+          "mixed: use --faults and --jobs only with --desk, and --features only without it");
+      return 2;
+    }
+    int count = seeds > 0 ? seeds : desk ? 1 : (int) Math.ceil(minutes / 2);
     int findings = 0;
     for (int i = 0; i < count && (findings == 0 || keepGoing); i++) {
       findings +=
           run(
-              Plan.draw(seed + i, profile, features),
+              desk ? Plan.forDesk(seed + i, profile) : Plan.draw(seed + i, profile, features),
               Duration.ofMillis((long) (minutes * 60_000 / count)));
     }
     System.out.printf("%d findings; operations and logs are in %s%n", findings, out);
@@ -120,10 +147,16 @@ public final class Mixed implements Callable<Integer> {
     return journal.findings();
   }
 
-  private static void drive(Deployment deployment, Plan plan, Duration duration) {
+  private void drive(Deployment deployment, Plan plan, Duration duration) {
     try {
       deployment.bootstrap();
-      new World(deployment, plan, duration).run();
+      if (plan.desk()) {
+        Desk.Options options =
+            new Desk.Options(programs, jobs, faults, Duration.ofSeconds(hangSeconds));
+        new Desk(deployment, plan.seed(), options).run(duration);
+      } else {
+        new World(deployment, plan, duration).run();
+      }
     } catch (Throwable thrown) {
       Throwable failure = thrown;
       while (failure instanceof ExecutionException && failure.getCause() != null) {

@@ -5,8 +5,12 @@ import java.util.SplittableRandom;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** The profile and the features of one seed. */
-record Plan(long seed, String profile, List<Feature> features) {
+/**
+ * The profile and the features of one seed.
+ *
+ * @param desk whether it runs a {@link Desk}, whose nodes have default settings and real disks
+ */
+record Plan(long seed, String profile, List<Feature> features, boolean desk) {
 
   /** Consecutive seeds rotate through these. Only {@code large} has its metadata in RocksDB. */
   private static final List<String> PROFILES =
@@ -58,11 +62,21 @@ record Plan(long seed, String profile, List<Feature> features) {
         chosen,
         allFeatures().stream()
             .filter(feature -> wanted.test(feature.name()) && feature.supports(chosen))
-            .toList());
+            .toList(),
+        false);
+  }
+
+  /** Alternates between the metadata engines, unless a profile is given. */
+  static Plan forDesk(long seed, String profile) {
+    String drawn = seed % 2 == 0 ? "raft" : "large";
+    return new Plan(seed, profile.isEmpty() ? drawn : profile, List.of(), true);
   }
 
   @Override
   public String toString() {
+    if (desk) {
+      return "seed %d, profile %s, real programs".formatted(seed, profile);
+    }
     return "seed %d, profile %s, features %s"
         .formatted(
             seed, profile, features.stream().map(Feature::name).collect(Collectors.joining(",")));

@@ -1,4 +1,4 @@
-package io.sandstore.chaos;
+package io.sandstore.testkit.faults;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -10,7 +10,7 @@ public final class Shell {
   private Shell() {}
 
   /** Runs a program; its words are separated by single spaces. */
-  static String run(String command) throws IOException {
+  public static String run(String command) throws IOException {
     return run(List.of(command.split(" ", -1)));
   }
 
@@ -30,7 +30,7 @@ public final class Shell {
   }
 
   /** Runs what may fail, such as taking away what may not be there. */
-  static void attempt(String command) {
+  public static void attempt(String command) {
     try {
       run(command);
     } catch (IOException expected) {

@@ -1,11 +1,8 @@
-package io.sandstore.chaos;
+package io.sandstore.testkit.faults;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 
 /** A preloaded library that shifts a process's wall clock by the seconds in a file. Needs gcc. */
 public final class MovableClock {
@@ -14,15 +11,7 @@ public final class MovableClock {
 
   /** Builds the library in a directory, and returns its path. */
   public static Path compile(Path directory) throws IOException {
-    Path source = directory.resolve("clock.c");
-    Path library = directory.resolve("clock.so");
-    try (var in = MovableClock.class.getResourceAsStream("/clock.c")) {
-      Files.write(source, Objects.requireNonNull(in).readAllBytes());
-    }
-    Shell.run(
-        List.of(
-            "gcc", "-shared", "-fPIC", "-O1", "-o", library.toString(), source.toString(), "-ldl"));
-    return library;
+    return NativeCode.library("clock", directory);
   }
 
   /** Returns the variables that make a process follow the offset file. */
