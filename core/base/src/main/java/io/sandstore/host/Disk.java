@@ -57,6 +57,9 @@ public interface Disk {
   /** Makes the names in a directory durable. */
   void forceDirectory(String directory) throws IOException;
 
+  /** Lets parents be created again after another program may have removed them. */
+  default void forgetDirectories() {}
+
   /** Makes everything written to this disk so far durable. */
   void forceAll() throws IOException;
 

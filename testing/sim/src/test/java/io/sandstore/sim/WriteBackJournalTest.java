@@ -104,7 +104,7 @@ class WriteBackJournalTest extends WriteBackFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"persist", "second", "close"})
+  @ValueSource(strings = {"persist", "second", "full disk", "close"})
   void changesSurviveAPowerLoss(String after) throws Exception {
     run(
         () -> {
@@ -112,6 +112,12 @@ class WriteBackJournalTest extends WriteBackFixture {
           cluster.cutOff("mount", cluster.names());
           switch (after) {
             case "persist" -> writeBack.persist();
+            case "full disk" -> {
+              disk.capacityBytes = disk.used();
+              assertFails(() -> mount.write("notes/draft", -1, LARGE), Errno.ETIMEDOUT);
+              disk.capacityBytes = Long.MAX_VALUE;
+              warnings.clear();
+            }
             case "second" -> sleep(1);
             default -> assertFails(writeBack::close, Errno.ETIMEDOUT);
           }
@@ -203,6 +209,40 @@ class WriteBackJournalTest extends WriteBackFixture {
           disk.loseUnforced();
           assertThat(rescued("files/d/notes/draft")).isEqualTo(LARGE + "end");
           assertThat(rescued("changes.txt")).contains("mkdir /d/notes");
+        });
+  }
+
+  @Test
+  void failedRenameDoesNotDivertALaterFileOfTheSameName() throws Exception {
+    run(
+        () -> {
+          mount.create("a", 0644, "old");
+          sync();
+          mount.rename("a", "b", false);
+          mount.rename("b", "c", false);
+          mount.create("b", 0644, "new");
+          overtake(() -> other.unlink("/d/a"));
+          assertThat(mount.list("")).containsExactly("b");
+        });
+  }
+
+  @Test
+  void rescueIsReportedBeforeItsChangesLeaveTheJournal() throws Exception {
+    run(
+        () -> {
+          save();
+          List<Integer> reports = new ArrayList<>();
+          overtake(
+              () -> {
+                other.rmdir("/d");
+                disk.observer =
+                    (change, path) -> {
+                      if (change == SimDisk.Change.WRITE && path.equals(JournalFile.NAME)) {
+                        reports.add(warnings.size());
+                      }
+                    };
+              });
+          assertThat(reports).containsOnly(1);
         });
   }
 

@@ -151,6 +151,11 @@ public final class FileDisk implements Disk {
   }
 
   @Override
+  public void forgetDirectories() {
+    madeDirectories.clear();
+  }
+
+  @Override
   public void allocate(String path, int bytes) throws IOException {
     channel(path, true).close();
     boolean allocated = false;

@@ -43,7 +43,7 @@ final class Conflicts {
     return "%08x".formatted((int) (journal.getMemory() + rejected.getStep().getNumber()));
   }
 
-  /** Moves the name that the oldest change adds to a conflict name, in all pending changes. */
+  /** Moves the name that the oldest change adds to a conflict name, until a change frees it. */
   static List<JournalEntry> renameFirst(List<JournalEntry> pending, JournalHeader journal) {
     JournalEntry.Builder first = pending.getFirst().toBuilder().setRenamed(true);
     List<Location.Builder> names =
@@ -62,8 +62,20 @@ final class Conflicts {
         entry.setPath(newPath + entry.getPath().substring(oldPath.length()));
       }
       renamed.add(entry.build());
+      if (frees(original.getStep(), lost)) {
+        break;
+      }
     }
+    renamed.addAll(pending.subList(renamed.size(), pending.size()));
     return renamed;
+  }
+
+  private static boolean frees(Compound.Step step, Location name) {
+    return List.of(
+            step.getUnlink().getLocation(),
+            step.getRmdir().getLocation(),
+            step.getRename().getFrom())
+        .contains(name);
   }
 
   /** Returns the names in a step. A rename has its target last. */

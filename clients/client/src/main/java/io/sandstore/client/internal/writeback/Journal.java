@@ -170,12 +170,10 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     record.settleThrough(queue.isEmpty() ? record.appended() : queue.getFirst().number() - 1);
     replaying = !queue.isEmpty();
     recovering = replaying;
+    stepsMax = replaying ? 1 : stepsMax; // Small batches make progress on a slow link too.
     if (replaying && header.getRow() == 0) {
       unresolved =
-          new Failure(
-              new IOException(
-                  "below feature level 12 the cluster cannot tell which of an earlier process's changes it has"),
-              false);
+          new Failure(new IOException("replaying a journal needs feature level 12"), false);
     }
   }
 
@@ -328,6 +326,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   private void syncWhilePending() {
     try {
+      long attempted = 0;
       while (true) {
         long seen;
         synchronized (this) {
@@ -338,7 +337,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
           seen = record.appended();
         }
         host.clock().sleep(SYNC_CHECK);
-        if (settled() < seen && !store.hasFailed()) {
+        if (settled() < seen && attempted < seen) {
+          attempted = seen;
           var _ = store.force();
         }
       }
@@ -501,6 +501,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   private void rescue(List<JournalEntry> changes, Failure failure) throws IOException {
     StringBuilder reason = new StringBuilder(Failures.describe(failure.cause));
+    reason.append(
+        failure.ofFirst ? "" : "; the cluster may already have the oldest of these changes");
     List<RescuedFile> local = new ArrayList<>();
     for (RescuedFile file : RescuedFile.of(changes)) {
       // Any other file may depend on a rejected change of its directory.
@@ -522,6 +524,11 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     synchronized (this) {
       if (!stopped) {
         report(changes, failure.errno(), reason.toString());
+      }
+    }
+    store.recordRescue(changes); // After the report, which a successor would not repeat.
+    synchronized (this) {
+      if (!stopped) {
         queue.removeIf(entry -> numbers.contains(entry.number()));
         publishProgress();
       }

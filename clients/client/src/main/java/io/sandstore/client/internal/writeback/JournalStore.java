@@ -128,8 +128,7 @@ public final class JournalStore {
   }
 
   /**
-   * Takes changes out of the journal, after storing those of their files that are not safe
-   * elsewhere.
+   * Stores the files of rejected changes that are not safe elsewhere.
    *
    * @return a clause that tells the user where the files are
    */
@@ -141,10 +140,14 @@ public final class JournalStore {
       rescued.store(id, files, changes, reason);
       where = "; their data is in " + rescued.location();
     }
+    return where;
+  }
+
+  /** Records durably that changes will not be committed. */
+  void recordRescue(List<JournalEntry> changes) throws IOException {
     JournalRecord.Builder record = JournalRecord.newBuilder();
     changes.forEach(change -> record.getRescuedBuilder().addNumbers(change.getStep().getNumber()));
     decide(record);
-    return where;
   }
 
   private static boolean addsName(JournalEntry change) {

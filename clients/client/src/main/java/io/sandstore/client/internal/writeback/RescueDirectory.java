@@ -46,8 +46,9 @@ public final class RescueDirectory {
    */
   void store(String id, List<RescuedFile> files, List<JournalEntry> changes, String reason)
       throws IOException {
-    StringBuilder list = new StringBuilder(line("Not committed: " + reason));
+    StringBuilder list = new StringBuilder(line("Rescued: " + reason));
     changes.forEach(change -> list.append(line("  " + describe(change))));
+    disk.forgetDirectories(); // The user deletes what has been copied.
     List<String> written = new ArrayList<>();
     try {
       for (RescuedFile file : files) {

@@ -185,12 +185,12 @@ public final class MountCommand implements Callable<Integer> {
       }
       if (journal.isPresent()) {
         journal.get().deleteIfEmpty();
+        journal.get().close();
       }
     }
     return 0;
   }
 
-  /** The journal stays locked until this process exits. */
   private void openJournal(Path point) throws IOException, InterruptedException {
     if (inheritedJournal.isPresent()) {
       journal = inheritedJournal.map(JournalDirectory::new);
@@ -359,6 +359,7 @@ public final class MountCommand implements Callable<Integer> {
     try {
       if (journal.isPresent()) {
         journal.get().supervisor().write(process.toHandle());
+        journal.get().close(); // The serving process takes the lock.
       }
       awaitMounted(point, before, process, output);
     } catch (IOException | InterruptedException e) {

@@ -10,8 +10,8 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.wire.JournalEntry;
 import java.io.IOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -89,8 +89,11 @@ public final class MountJournals {
           replay(journal, cluster);
           journal.deleteIfEmpty();
         }
-      } catch (NoSuchFileException deleted) {
-        // Its own process has finished it.
+      } catch (FileSystemException e) {
+        // Its own process has just deleted it, or the disk is read-only.
+        if (!journal.contents().pending().isEmpty()) {
+          throw e;
+        }
       }
     }
   }
@@ -99,9 +102,13 @@ public final class MountJournals {
       throws IOException, InterruptedException {
     long start = System.nanoTime();
     for (int attempt = 1; !journal.tryLock(); attempt++) {
-      if (journal.contents().pending().isEmpty()
-          || System.nanoTime() - start > EXIT_LIMIT.toNanos()) {
+      if (journal.contents().pending().isEmpty()) {
         return false;
+      }
+      if (System.nanoTime() - start > EXIT_LIMIT.toNanos()) {
+        throw new IOException(
+            "cannot mount: the process of an earlier mount still holds pending changes in %s; stop it, and mount again"
+                .formatted(journal.path));
       }
       if (attempt == 10) {
         System.err.println("waiting for an earlier mount's process, which has pending changes");
