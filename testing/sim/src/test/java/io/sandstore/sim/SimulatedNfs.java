@@ -10,6 +10,8 @@ import io.sandstore.client.Handover;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
+import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
@@ -26,6 +28,7 @@ import java.time.Duration;
 import java.util.EnumSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 
 /** An NFS server in a simulated process, and a client that has mounted it. */
@@ -77,6 +80,7 @@ final class SimulatedNfs {
   private Optional<String> user = Optional.empty();
   private ByteBuffer memory = ByteBuffer.allocateDirect(Handover.BYTES);
   private ByteBuffer clusterMemory = ByteBuffer.allocate(Handover.clusterBytes());
+  private Optional<Disk> journal = Optional.empty();
   private int starts;
 
   private SimulatedNfs(CalmCluster cluster, Host host) {
@@ -134,7 +138,9 @@ final class SimulatedNfs {
             .orElseGet(() -> cluster.begin(process()));
     SandstoreClient connected =
         SandstoreClient.continued(server, ClientConfig.of(CalmCluster.seeds()), handover());
-    service = new NfsService(server, connected, secret, options);
+    service =
+        new NfsService(
+            server, connected, secret, options, journal.map(_ -> WriteBack.Storage.of(journal)));
   }
 
   /** Returns a copy, because threads of the test may still use the client of a killed server. */
@@ -154,6 +160,14 @@ final class SimulatedNfs {
   void restartWith(NfsOptions other) {
     options = other;
     restart();
+  }
+
+  /** Continues with write-back, and returns the disk of its journal. */
+  SimDisk restartWithJournal() {
+    SimDisk disk = new SimDisk(new Random(1));
+    journal = Optional.of(disk);
+    restart();
+    return disk;
   }
 
   /** Continues with the certificate of a new user, who may write to the root. */

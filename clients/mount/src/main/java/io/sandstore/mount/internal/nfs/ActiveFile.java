@@ -32,6 +32,7 @@ final class ActiveFile {
   }
 
   private final Opener opener;
+  private final boolean writesBack;
   private final WriteGroups writes = new WriteGroups(this::store);
   private final ScopedLock lock = new ScopedLock();
 
@@ -43,8 +44,9 @@ final class ActiveFile {
   /** By access mode. Changed under the lock. */
   private final Map<OpenFlag, SandFile> handles = new ConcurrentHashMap<>();
 
-  ActiveFile(Opener opener) {
+  ActiveFile(Opener opener, boolean writesBack) {
     this.opener = opener;
+    this.writesBack = writesBack;
   }
 
   // --- For FileTable ---
@@ -138,7 +140,10 @@ final class ActiveFile {
       step.run(handle);
     } catch (PosixException e) {
       Status status = Status.of(e);
-      if (status != Status.IO && status != Status.STALE) {
+      // With write-back it may report earlier writes that were rescued, which the program must
+      // learn.
+      boolean mayReport = writesBack && access == OpenFlag.O_WRONLY;
+      if (mayReport || (status != Status.IO && status != Status.STALE)) {
         throw e;
       }
       discard(access, handle);
@@ -165,7 +170,7 @@ final class ActiveFile {
     }
   }
 
-  private static void closeQuietly(@Nullable SandFile handle) {
+  static void closeQuietly(@Nullable SandFile handle) {
     if (handle == null) {
       return;
     }

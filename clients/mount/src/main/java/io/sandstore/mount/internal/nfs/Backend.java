@@ -1,8 +1,9 @@
 package io.sandstore.mount.internal.nfs;
 
 import io.sandstore.client.Identity;
-import io.sandstore.client.SandFile;
+import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.host.Host;
@@ -30,6 +31,7 @@ final class Backend implements Closeable {
   private final Host host;
   private final FileHandles handles;
   private final NfsOptions options;
+  private final Optional<WriteBack.Storage> journal;
   private final LogLimit warnings;
   private final ClusterTracker<Connection> cluster;
   private volatile boolean closed;
@@ -38,10 +40,12 @@ final class Backend implements Closeable {
   private final class Connection {
     private final SandstoreClient client;
     private final ScopedLock creating = new ScopedLock();
+    private final InodeCache inodes;
     private volatile @Nullable Procedures procedures;
 
     Connection(SandstoreClient client) {
       this.client = client;
+      this.inodes = InodeCache.enable(client, InodeCache.Listener.NONE);
     }
 
     Procedures procedures() throws IOException {
@@ -54,34 +58,38 @@ final class Backend implements Closeable {
       try (var _ = creating.hold()) {
         Procedures known = procedures;
         if (known == null) {
-          for (SandFile file : client.inherited()) {
-            file.close(); // The kernel sends again what a predecessor did not acknowledge.
-          }
           Owners owners = new Owners(identity, options.uid(), options.gid());
-          known = new Procedures(new Export(client, owners, handles), options);
+          known = new Procedures(new Export(client, inodes, owners, handles, journal), options);
+          // Also starts to commit a predecessor's journal. The kernel resends unanswered calls.
+          client.inherited().forEach(ActiveFile::closeQuietly);
           procedures = known;
         }
         return known;
       }
     }
 
-    Optional<FileTable> table() {
-      return Optional.ofNullable(procedures).map(Procedures::table);
+    Optional<Export> export() {
+      return Optional.ofNullable(procedures).map(Procedures::export);
     }
 
-    void closeFiles() {
-      table().ifPresent(FileTable::closeAll);
+    void close() {
+      export().ifPresent(Export::close);
     }
   }
 
-  Backend(Host host, SandstoreClient client, FileHandles handles, NfsOptions options) {
+  Backend(
+      Host host,
+      SandstoreClient client,
+      FileHandles handles,
+      NfsOptions options,
+      Optional<WriteBack.Storage> journal) {
     this.host = host;
     this.handles = handles;
     this.options = options;
+    this.journal = journal;
     this.warnings = new LogLimit(Duration.ofSeconds(10), host.clock()::nanos);
     this.cluster =
-        new ClusterTracker<>(
-            client, new Connection(client), Connection::new, Connection::closeFiles);
+        new ClusterTracker<>(client, new Connection(client), Connection::new, Connection::close);
     host.threads().start("sweep NFS files", this::sweep);
   }
 
@@ -111,7 +119,10 @@ final class Backend implements Closeable {
   private void sweep() {
     try {
       while (!closed) {
-        cluster.latest().table().ifPresent(FileTable::sweep);
+        if (journal.isPresent()) {
+          connect();
+        }
+        cluster.latest().export().map(Export::table).ifPresent(FileTable::sweep);
         host.clock().sleep(FileTable.SWEEP_INTERVAL);
       }
     } catch (InterruptedException e) {
@@ -119,11 +130,20 @@ final class Backend implements Closeable {
     }
   }
 
-  /** Closes the files in use. */
+  /** Starts to commit a predecessor's journal without waiting for a call. */
+  private void connect() {
+    try {
+      cluster.call(Connection::procedures);
+    } catch (IOException e) {
+      warnings.say(more -> LOG.warn("cannot start write-back: {}{}", e.getMessage(), more));
+    }
+  }
+
+  /** Closes the files in use, and commits the journal. */
   @Override
   public void close() throws IOException {
     closed = true;
-    cluster.latest().closeFiles();
+    cluster.latest().close();
     cluster.close();
   }
 }

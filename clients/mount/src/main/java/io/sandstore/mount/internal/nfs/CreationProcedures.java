@@ -158,7 +158,8 @@ final class CreationProcedures {
   }
 
   private FileStat createWithMtime(Names.Entry entry, Instant mtime) throws IOException {
-    if (!export.caller().supportsBatches()) { // Below feature level 10 it takes two commands.
+    // Two steps, which write-back completes locally. Batches need feature level 10.
+    if (export.writesBack() || !export.caller().supportsBatches()) {
       long inode = openNew(entry, FILE_MODE).inode();
       return export.caller().inode(inode).setattr(AttributeChange.NONE.withMtime(mtime));
     }

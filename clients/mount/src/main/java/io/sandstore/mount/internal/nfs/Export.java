@@ -5,6 +5,7 @@ import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import io.sandstore.mount.internal.files.RedundantChanges;
 import io.sandstore.mount.internal.rpc.XdrReader;
 import io.sandstore.mount.internal.rpc.XdrWriter;
@@ -15,9 +16,14 @@ import java.time.Instant;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** One cluster as the NFS client sees it: handles, attributes and the files in use. Thread-safe. */
 final class Export {
+
+  private static final Logger LOG = LoggerFactory.getLogger(Export.class);
 
   private final SandstoreClient caller;
   private final Owners owners;
@@ -26,20 +32,29 @@ final class Export {
   private final InodeCache inodes;
   private final RedundantChanges redundant;
   private final FileTable table;
+  private final @Nullable WriteBack writeBack;
 
   /**
-   * Enables the client's {@link InodeCache}. Sends no request.
+   * Enables write-back if there is a journal. Waits for no request.
    *
    * @param client a client that knows its cluster's ID
    */
-  Export(SandstoreClient client, Owners owners, FileHandles handles) {
+  Export(
+      SandstoreClient client,
+      InodeCache inodes,
+      Owners owners,
+      FileHandles handles,
+      Optional<WriteBack.Storage> journal)
+      throws IOException {
     this.caller = client.as(owners.cluster().withUmask(0)); // The kernel has applied the umask.
     this.owners = owners;
     this.handles = handles;
     this.clusterTag = FileHandles.tagOf(client.clusterId());
-    this.inodes = InodeCache.enable(client, InodeCache.Listener.NONE);
+    this.inodes = inodes;
+    this.writeBack =
+        journal.isPresent() ? WriteBack.enable(client, journal.get(), LOG::warn) : null;
     this.redundant = new RedundantChanges(inodes);
-    this.table = new FileTable(caller, owners, inodes);
+    this.table = new FileTable(caller, owners, inodes, journal.isPresent());
   }
 
   SandstoreClient caller() {
@@ -60,6 +75,33 @@ final class Export {
 
   Instant now() {
     return Instant.ofEpochMilli(inodes.clock().millis());
+  }
+
+  // --- Durability ---
+
+  boolean writesBack() {
+    return writeBack != null;
+  }
+
+  /**
+   * Makes the completed changes durable on this machine. Without write-back the cluster has them.
+   */
+  void persist() throws IOException {
+    if (writeBack != null) {
+      writeBack.persist();
+    }
+  }
+
+  /** Closes the files in use, and commits the journal. */
+  void close() {
+    table.closeAll();
+    try {
+      if (writeBack != null) {
+        writeBack.close();
+      }
+    } catch (IOException e) {
+      LOG.warn("cannot complete write-back: {}", e.getMessage());
+    }
   }
 
   // --- Files ---

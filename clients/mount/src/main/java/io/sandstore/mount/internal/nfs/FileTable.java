@@ -34,14 +34,16 @@ final class FileTable {
   private final SandstoreClient caller;
   private final Owners owners;
   private final InodeCache inodes;
+  private final boolean writesBack;
 
   /** The least recently used is first. Guarded by this. */
   private final SequencedMap<Long, ActiveFile> active = new LinkedHashMap<>();
 
-  FileTable(SandstoreClient caller, Owners owners, InodeCache inodes) {
+  FileTable(SandstoreClient caller, Owners owners, InodeCache inodes, boolean writesBack) {
     this.caller = caller;
     this.owners = owners;
     this.inodes = inodes;
+    this.writesBack = writesBack;
   }
 
   /** Runs a call on a file, which stays in the table meanwhile. */
@@ -87,7 +89,7 @@ final class FileTable {
   private synchronized ActiveFile pin(long inode) {
     ActiveFile file = active.get(inode);
     if (file == null) {
-      file = new ActiveFile(access -> open(inode, access));
+      file = new ActiveFile(access -> open(inode, access), writesBack);
     }
     active.putLast(inode, file);
     file.touch(inodes.clock().nanos());

@@ -1,6 +1,7 @@
 package io.sandstore.mount.internal.nfs;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
 import io.sandstore.mount.internal.rpc.RpcListener;
 import java.io.Closeable;
@@ -59,6 +60,7 @@ public final class NfsMount implements Closeable {
    *     use while the kernel is not connected
    * @param state private memory with zeros, or what a predecessor left in it; empty if no process
    *     will follow this one
+   * @param journal present if the mount writes back
    */
   public static NfsMount start(
       Host host,
@@ -66,12 +68,13 @@ public final class NfsMount implements Closeable {
       Path directory,
       boolean readOnly,
       boolean openPort,
-      Optional<ByteBuffer> state)
+      Optional<ByteBuffer> state,
+      Optional<WriteBack.Storage> journal)
       throws IOException {
     NfsOptions options = new NfsOptions(id("-u"), id("-g"), readOnly, SYSTEM == SystemMounts.MACOS);
     Optional<SavedMount> saved = state.flatMap(SavedMount::readFrom);
     MountSecret secret = saved.map(SavedMount::secret).orElseGet(MountSecret::random);
-    NfsService service = new NfsService(host, client, secret, options);
+    NfsService service = new NfsService(host, client, secret, options, journal);
     if (saved.isPresent()) {
       return resume(saved.get(), service, options.uid(), openPort);
     }

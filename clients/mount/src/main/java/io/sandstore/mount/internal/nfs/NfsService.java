@@ -2,6 +2,7 @@ package io.sandstore.mount.internal.nfs;
 
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
 import io.sandstore.mount.internal.rpc.ReplyCache;
 import io.sandstore.mount.internal.rpc.RpcCall;
@@ -12,6 +13,7 @@ import io.sandstore.mount.internal.rpc.XdrReader;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
@@ -53,10 +55,20 @@ public final class NfsService implements RpcService, Closeable {
    *     command of that one is applied after a later one. The caller closes it after this service
    */
   public NfsService(Host host, SandstoreClient client, MountSecret secret, NfsOptions options) {
+    this(host, client, secret, options, Optional.empty());
+  }
+
+  /** As above. With a journal, a change may be durable only there when it is acknowledged. */
+  public NfsService(
+      Host host,
+      SandstoreClient client,
+      MountSecret secret,
+      NfsOptions options,
+      Optional<WriteBack.Storage> journal) {
     this.options = options;
     this.handles = new FileHandles(secret);
     this.mountProgram = new MountProgram(secret, handles);
-    this.backend = new Backend(host, client, handles, options);
+    this.backend = new Backend(host, client, handles, options, journal);
   }
 
   /** States that the kernel has the root's handle, from this process or from a predecessor. */
@@ -147,7 +159,7 @@ public final class NfsService implements RpcService, Closeable {
     return reply.limit() <= STATUS_AT || reply.getInt(STATUS_AT) != Status.JUKEBOX.code;
   }
 
-  /** Closes the files in use. */
+  /** Closes the files in use, and commits the journal. */
   @Override
   public void close() throws IOException {
     mountProgram.close();

@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
 /** Dispatches the NFS calls for one cluster. Thread-safe. */
 final class Procedures {
 
-  private final FileTable table;
+  private final Export export;
   private final AttributeProcedures attributes;
   private final EntryProcedures entries;
   private final CreationProcedures creations;
@@ -23,7 +23,7 @@ final class Procedures {
     SidecarStore store = new SidecarStore(export);
     Sidecars sidecars = new Sidecars(export, names, store, options.macOs());
     FileContents contents = new FileContents(export, sidecars, store);
-    table = export.table();
+    this.export = export;
     attributes = new AttributeProcedures(export, contents, options.readOnly());
     entries = new EntryProcedures(export, names, parents, sidecars, contents);
     creations = new CreationProcedures(export, names, parents, sidecars, contents);
@@ -59,10 +59,13 @@ final class Procedures {
       case PATHCONF -> attributes.pathLimits(in, out);
       case COMMIT -> data.commit(in, out);
     }
+    if (procedure.writes() && procedure != Procedure.COMMIT) {
+      export.persist();
+    }
     return out.toBuffer();
   }
 
-  FileTable table() {
-    return table;
+  Export export() {
+    return export;
   }
 }

@@ -97,7 +97,7 @@ final class SidecarStore {
   FileStat stat(Sidecar sidecar, Contents contents) throws IOException {
     FileStat described = export.stat(sidecar.inode());
     long millis = contents.mtime().toEpochMilli();
-    int nanos = contents.mtime().getNano() % 1_000_000;
+    int nanos = (int) Duration.between(Instant.ofEpochMilli(millis), contents.mtime()).toNanos();
     return new FileStat(
         sidecar.number(),
         FileStat.Type.FILE,

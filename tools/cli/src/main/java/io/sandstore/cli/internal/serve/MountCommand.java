@@ -6,6 +6,7 @@ import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.Certificates;
@@ -160,9 +161,9 @@ public final class MountCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     nfs |= nfsTcp || SystemMounts.current() == SystemMounts.MACOS;
-    if (nfs && (allowOther || cache || writeBack)) {
+    if (nfs && (allowOther || cache)) {
       throw new IllegalArgumentException(
-          "--allow-other, --cache and --writeback need FUSE on Linux: omit them for an NFS mount");
+          "--allow-other and --cache need FUSE on Linux: omit them for an NFS mount");
     }
     checkHandoverOptions();
     MountPoint point = mountPoint();
@@ -273,7 +274,8 @@ public final class MountCommand implements Callable<Integer> {
       CompletableFuture<NfsMount> mounted = new CompletableFuture<>();
       Runtime.getRuntime().addShutdownHook(new Thread(() -> endNfs(mounted, disk), "end"));
       try (NfsMount mount =
-          NfsMount.start(host, client, point, readOnly, nfsTcp, keeps.map(Kept::nfs))) {
+          NfsMount.start(
+              host, client, point, readOnly, nfsTcp, keeps.map(Kept::nfs), nfsJournal(keeps))) {
         mounted.complete(mount);
         Doors.show(client, "mount", point, () -> 1);
         mount.awaitUnmount();
@@ -281,6 +283,12 @@ public final class MountCommand implements Callable<Integer> {
         mounted.cancel(false);
       }
     }
+  }
+
+  private Optional<WriteBack.Storage> nfsJournal(Optional<Kept> keeps) throws IOException {
+    Optional<Disk> disk = journalDisk();
+    return disk.map(
+        _ -> keeps.isPresent() ? keeps.get().writeBack(disk) : WriteBack.Storage.of(disk));
   }
 
   /** Unmounts before the process exits, because the kernel would wait for its server forever. */

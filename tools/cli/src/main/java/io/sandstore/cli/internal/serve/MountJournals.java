@@ -26,6 +26,9 @@ public final class MountJournals {
   /** Longer than an unmounted process needs by default to give up on its journal and exit. */
   private static final Duration EXIT_LIMIT = Duration.ofMinutes(3);
 
+  /** How long umount waits for a journal that does not shrink. */
+  private static final Duration STALL_LIMIT = Duration.ofSeconds(30);
+
   private MountJournals() {}
 
   /** Connects to the cluster that is being mounted. */
@@ -79,6 +82,42 @@ public final class MountJournals {
       lines.add("  Copy what you need, and then delete that directory.");
     }
     return lines.stream().map(line -> line.replaceAll("\\p{Cc}", "?")).toList();
+  }
+
+  /** Returns the journal of the process that serves a mount point, if that writes back. */
+  static Optional<JournalDirectory> inUse(Path mountPoint) throws IOException {
+    for (JournalDirectory journal : of(mountPoint).reversed()) {
+      try (journal) {
+        if (!journal.tryLock()) {
+          return Optional.of(journal);
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Waits while another process commits a journal. Returns true if the cluster has all of it. */
+  static boolean awaitCommitted(JournalDirectory journal) throws IOException, InterruptedException {
+    int fewest = Integer.MAX_VALUE;
+    long progress = System.nanoTime();
+    while (fewest > 0 && System.nanoTime() - progress < STALL_LIMIT.toNanos()) {
+      int pending = countPending(journal);
+      if (pending < fewest) {
+        fewest = pending;
+        progress = System.nanoTime();
+      } else {
+        Thread.sleep(100);
+      }
+    }
+    return fewest == 0 && !Files.exists(journal.rescued());
+  }
+
+  private static int countPending(JournalDirectory journal) throws IOException {
+    try {
+      return journal.contents().pending().size();
+    } catch (NoSuchFileException deleted) {
+      return 0;
+    }
   }
 
   /** Commits what earlier mounts on a directory have left, whatever the new mount's options are. */

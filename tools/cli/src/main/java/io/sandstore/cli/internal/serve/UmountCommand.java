@@ -11,6 +11,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -37,7 +38,7 @@ public final class UmountCommand implements Callable<Integer> {
   boolean force;
 
   @Override
-  public Integer call() throws IOException {
+  public Integer call() throws IOException, InterruptedException {
     MountPoint point = MountPoint.of(Path.of(directory));
     try {
       return unmount(point);
@@ -46,11 +47,14 @@ public final class UmountCommand implements Callable<Integer> {
     }
   }
 
-  private int unmount(MountPoint point) throws IOException {
+  private int unmount(MountPoint point) throws IOException, InterruptedException {
     SystemMounts system = SystemMounts.current();
     if (system.isMounted(point.directory())) {
+      // NFS has no call that commits the journal, so this watches its file.
+      Optional<JournalDirectory> journal =
+          lazy || force ? Optional.empty() : MountJournals.inUse(point.directory());
       system.unmount(point.directory(), lazy, force);
-      return 0;
+      return journal.isEmpty() || MountJournals.awaitCommitted(journal.get()) ? 0 : 1;
     }
     if (system == SystemMounts.MACOS) {
       throw new IOException("no cluster is mounted on " + point.directory());
