@@ -362,6 +362,24 @@ class SnapshotFormatTest {
   }
 
   @Test
+  void storedCloneOfLevel12KeepsItsOriginalOwners() throws IOException {
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_5);
+    Path file = Path.of("src/test/resources/formats/namespace-level12-owners");
+    if (Boolean.getBoolean("formats.write") && Files.notExists(file)) {
+      trees.ok(
+          TestTrees.mkdir("/t"),
+          TestTrees.put("/t/key", ""),
+          TestTrees.set("/t/key", "uid: 7 gid: 8 mode: 0600"),
+          TestTrees.command("clone_tree { source { path: '/t' } target { path: '/w' } uid: 9 }"));
+      Files.write(file, written(trees.namespace));
+    }
+    trees.namespace.restore(new ByteArrayInputStream(Files.readAllBytes(file)));
+    trees.ok(TestTrees.rename("/w/key", "/w/moved"), TestTrees.promote("/w", "/t", false));
+    assertThat(trees.inode("/t/moved").uid()).isEqualTo(7);
+    assertThat(trees.inode("/t/moved").gid()).isEqualTo(8);
+  }
+
+  @Test
   void schedulesReservationsAndUnfinishedStepsAreReadAndWritten() throws IOException {
     TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_4);
     trees.ok(

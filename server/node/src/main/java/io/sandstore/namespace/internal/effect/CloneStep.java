@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -36,7 +37,10 @@ final class CloneStep {
   /** It also ends after this much heap. */
   private static final long BYTES_MAX = 512 << 10;
 
-  /** Adds the last file's extended attributes (1.3 MB at most) and extents, and all bindings. */
+  /**
+   * Adds the last file's extended attributes (1.3 MB at most) and extents, and all bindings and
+   * owners.
+   */
   static final long HEAP_BYTES_MAX = 3 << 20;
 
   /**
@@ -52,6 +56,10 @@ final class CloneStep {
   private final CloneProgress.Builder progress;
   private final TreeRecord.Builder record;
   private final CopyRules rules;
+  private final OwnerRuns originalOwners;
+
+  /** Decides the owners in a {@link PreparedCopy}, from feature level 12. */
+  private final @Nullable PromotedOwners promotion;
 
   /** The originals of the new directories, by the inode number of their copy. */
   private final Map<Long, Inode> subdirectories = new LinkedHashMap<>();
@@ -75,6 +83,20 @@ final class CloneStep {
     this.record = progress.getRecord().toBuilder();
     this.rules = CopyRules.ofClone(progress.getRequest(), state.caller);
     this.target = tree.inode(clone.getDirectory());
+    this.originalOwners = new OwnerRuns(record.getOwners());
+    this.promotion =
+        progress.getSince() != 0 && state.level.includes(FeatureLevel.RELEASE_0_5)
+            ? promotionOf(state, progress.getTop())
+            : null;
+  }
+
+  private static PromotedOwners promotionOf(NamespaceState state, long top) {
+    TreeRecord clone = state.copies.get(state.history.original(top));
+    if (clone == null) {
+      throw new Refused(Errno.ESTALE, Reason.PROMOTE_COPY_OUTDATED);
+    }
+    return new PromotedOwners(
+        state, clone, CopyRules.ofPromotion(state.level, state.caller, clone));
   }
 
   /**
@@ -97,6 +119,7 @@ final class CloneStep {
       var _ = tree.unnamed.forgetCopiedFiles(root, ROWS_MAX);
     }
     recordBindings();
+    record.setOwners(originalOwners.toBytes());
     return UnnamedTree.newBuilder()
         .setRoot(root)
         .setDirectory(target.id())
@@ -222,12 +245,14 @@ final class CloneStep {
     Inode result =
         Arrivals.record(
             state,
-            rules
-                .owned(source, target, null, state.time.dateMs())
+            owned(source, name)
                 .copied(tree.nextInode, source.isDirectory() ? source.links() : 1, target.id())
                 .tagged(Inode.CLONED, target.project()));
     state.requireQuota(null, result);
     tree.add(result);
+    if (progress.getSince() == 0 && !record.getOwners().isEmpty()) {
+      originalOwners.add(result.id(), source, true);
+    }
     heapBytes += Weights.inode(0L, result);
     state
         .xattrs
@@ -242,6 +267,20 @@ final class CloneStep {
               }
             });
     return result;
+  }
+
+  private Inode owned(Inode source, String name) {
+    Inode copy = rules.owned(source, target, null, state.time.dateMs());
+    if (promotion == null) {
+      return copy;
+    }
+    long directory = progress.getDirectory();
+    TreeWalk.Entry entry = new TreeWalk.Entry(new Keys.Dentry(directory, name), source);
+    if (!insideNew.computeIfAbsent(directory, this::isInsideNew)) {
+      return promotion.owned(entry, target, null, copy); // The promotion itself checks these.
+    }
+    promotion.markMoved(directory);
+    return promotion.copy(entry, target, null, copy);
   }
 
   private void addHardLink(Keys.Dentry name, Inode file) {

@@ -34,7 +34,10 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
     RESTORER,
     /** As RESTORER, with the group of the replaced file. */
     PROMOTER,
-    /** A copy gets the owner of the file that it replaces, or else of its directory. */
+    /**
+     * A copy gets the owner of the file that it replaces, or else of its directory. From feature
+     * level 12, {@link PromotedOwners} overrides that.
+     */
     DESTINATION
   }
 
@@ -117,7 +120,7 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
     return owner == Owner.RESTORER ? inGroupOf(source, result) : result;
   }
 
-  private Inode inGroupOf(Inode model, Inode copy) {
+  Inode inGroupOf(Inode model, Inode copy) {
     return copy.gid() == model.gid() || mayUseGroupOf(model)
         ? copy.withOwner(copy.mode(), copy.uid(), model.gid(), copy.ctimeMs())
         : copy.withMode(forAnyGroup(copy.mode()));
@@ -127,7 +130,7 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
     return user.isIn(model.gid()) || user.owns(model);
   }
 
-  private int mode(Inode inode) {
+  int mode(Inode inode) {
     return preserves() || inode.isDirectory()
         ? inode.mode()
         : inode.mode() & ~(Access.SET_UID | Access.SET_GID);

@@ -1,5 +1,7 @@
 package io.sandstore.namespace.internal.effect;
 
+import com.google.protobuf.ByteString;
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -77,6 +79,11 @@ public record SteppedClones(NamespaceState state, Names names) {
                 state.xattrs.keep(new Keys.Xattr(top.id(), name), value);
               }
             });
+    if (!rules.preserves() && state.level.includes(FeatureLevel.RELEASE_0_5)) {
+      OwnerRuns owners = new OwnerRuns(ByteString.EMPTY);
+      owners.add(top.id(), source, true);
+      record.setOwners(owners.toBytes());
+    }
     long original = snapshot == 0 ? source.id() : snapshot;
     CloneProgress.Builder progress =
         CloneProgress.newBuilder()

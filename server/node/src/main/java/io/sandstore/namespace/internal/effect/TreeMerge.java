@@ -46,6 +46,7 @@ final class TreeMerge {
   private final Tree tree;
   private final TreeSync sync;
   private final TreeRecord clone;
+  private final OwnerRuns owners;
   private final long copiedMs;
   private final boolean sourceIsUnchanged;
   private final TreeWalk ourWalk;
@@ -63,6 +64,7 @@ final class TreeMerge {
     this.tree = state.tree;
     this.sync = sync;
     this.clone = clone;
+    this.owners = new OwnerRuns(clone.getOwners());
     this.copiedMs = clone.getSourceMs() == 0 ? clone.getCreatedMs() : clone.getSourceMs();
     this.sourceIsUnchanged = sourceIsUnchanged;
     this.ourWalk = new TreeWalk(tree, state.caller);
@@ -167,7 +169,7 @@ final class TreeMerge {
       pending.add(new Versions(path, base, ours, null));
       return true;
     }
-    if (!sync.matches(ours, theirs)) {
+    if (!sync.matches(new TreeWalk.Entry(new Keys.Dentry(ours.parent(), name), ours), theirs)) {
       return false;
     }
     if (changed
@@ -221,7 +223,9 @@ final class TreeMerge {
   /** Any change or rename of a file sets its ctime. The rest tells apart those within 1 ms. */
   private boolean wasCopiedFrom(Inode base, Inode theirs) {
 
+    OwnerRuns.Owner owner = owners.find(state.history, clone, base.id());
     return base.type() == theirs.type()
+        && (owner == null || owner.equals(OwnerRuns.Owner.of(theirs)))
         && haveSameAttributes(base, theirs, false)
         && (base.isDirectory()
             ? theirs.arrivedMs() <= copiedMs

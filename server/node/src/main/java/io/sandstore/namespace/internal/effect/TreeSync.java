@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
@@ -24,6 +25,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
@@ -87,6 +89,7 @@ public final class TreeSync {
   private final List<Wanted> postponed = new ArrayList<>();
 
   private @Nullable PreparedCopy prepared;
+  private OwnerTracking owners = OwnerTracking.NONE;
   private long heapBytes;
   private long fileBytes;
 
@@ -116,7 +119,7 @@ public final class TreeSync {
    * read-only.
    */
   TreeRecord.Builder planCopy(Inode source, Inode directory, String name) {
-    copy(source, directory, name, null);
+    copy(new TreeWalk.Entry(new Keys.Dentry(source.parent(), name), source), directory, null);
     reserve(saving.ofEntry(directory.id(), name));
     TreeVersion version = new TreeVersion(state, source);
     planPending(version::add);
@@ -127,8 +130,17 @@ public final class TreeSync {
         .setCreatedMs(state.time.dateMs())
         .setCreator(Callers.ids(state.caller).uid())
         .addAllBindings(bindings(source))
+        .setOwners(originalOwners())
         .setBytes(fileBytes)
         .setFiles((long) copies.size() + hardLinks.size());
+  }
+
+  private ByteString originalOwners() {
+    OwnerRuns runs = new OwnerRuns(ByteString.EMPTY);
+    if (!rules.preserves() && state.level.includes(FeatureLevel.RELEASE_0_5)) {
+      copies.forEach(copy -> runs.add(copy.result.id(), copy.source, true));
+    }
+    return runs.toBytes();
   }
 
   private List<Binding> bindings(Inode top) {
@@ -153,8 +165,15 @@ public final class TreeSync {
   /** Plans changes from a snapshot or clone that the caller selects through the methods below. */
   void planChanges(TreeRecord applied, Runnable selection) {
     rebinding.load(applied);
+    if (state.level.includes(FeatureLevel.RELEASE_0_5)) {
+      owners =
+          applied.getName().isEmpty()
+              ? new PromotedOwners(state, applied, rules)
+              : new RestoredOwners(state);
+    }
     selection.run();
     planPending(_ -> {});
+    owners.changedRecords().forEach(record -> reserve(Weights.message(0L, record)));
     if (state.level.includes(FeatureLevel.RELEASE_0_4)) {
       rebinding.finish(deletion.directories(), this::reserve);
       reserve(deletion.savedBytes());
@@ -227,8 +246,8 @@ public final class TreeSync {
   }
 
   /** Returns true if a directory can stay in place for one that has its path in the source. */
-  boolean matches(Inode source, Inode present) {
-    return rebinding.matches(source, present);
+  boolean matches(TreeWalk.Entry wanted, Inode present) {
+    return rebinding.matches(wanted.inode(), present) && owners.matches(wanted, present);
   }
 
   /** Plans that a name in a directory gets a file or tree. */
@@ -237,7 +256,7 @@ public final class TreeSync {
     if (present != null
         && source.isDirectory()
         && present.inode().isDirectory()
-        && rebinding.matches(source, present.inode())) {
+        && matches(wanted, present.inode())) {
       planUpdate(rules, source, present.inode(), present.name());
       pending.add(new Pending(present.name(), source, present.inode()));
       return;
@@ -254,7 +273,7 @@ public final class TreeSync {
     }
     Inode counterpart = source.links() > 1 ? counterparts.get(linked(source, directory)) : null;
     if (counterpart == null) {
-      copy(source, directory, wanted.name(), present == null ? null : present.inode());
+      copy(wanted, directory, present == null ? null : present.inode());
     } else {
       Keys.Dentry name = new Keys.Dentry(directory.id(), wanted.name());
       reserve(Weights.dentry(name, 0L) + 2 * Weights.linked());
@@ -310,7 +329,9 @@ public final class TreeSync {
     return same;
   }
 
-  private void copy(Inode source, Inode directory, String name, @Nullable Inode replaced) {
+  private void copy(TreeWalk.Entry wanted, Inode directory, @Nullable Inode replaced) {
+    Inode source = wanted.inode();
+    String name = wanted.name();
     TreeWalk.requireRead(state.caller, source, name);
     boolean frozen = directory.has(Inode.READ_ONLY);
     if (source.isDevice() && !frozen && !state.caller.isRoot()) {
@@ -326,7 +347,7 @@ public final class TreeSync {
             .tagged(
                 frozen ? Inode.SNAPSHOT : Inode.CLONED,
                 frozen ? directory.project() : new ProjectWalk(state).projectOf(directory));
-    result = Arrivals.record(state, result);
+    result = Arrivals.record(state, owners.copy(wanted, directory, replaced, result));
     if (source.isDirectory()) {
       result = rebinding.bind(source, result, name);
     }
@@ -361,6 +382,7 @@ public final class TreeSync {
   void apply() {
     tree.nextInode = firstInode + copies.size();
     rebinding.apply();
+    owners.changedRecords().forEach(this::storeOwners);
     updates.forEach(this::update);
     copies.forEach(this::create);
     deletion.apply();
@@ -370,6 +392,12 @@ public final class TreeSync {
       prepared.apply(this::link);
       prepared.release();
     }
+  }
+
+  /** The rest of the record may have changed with its bindings. */
+  private void storeOwners(TreeRecord clone) {
+    TreeRecord stored = Objects.requireNonNull(state.copies.get(clone.getRoot()));
+    state.copies.put(clone.getRoot(), stored.toBuilder().setOwners(clone.getOwners()).build());
   }
 
   private void update(Update update) {

@@ -132,6 +132,14 @@ public enum Reason {
   PROMOTE_COPY_OUTDATED(
       235, "cannot promote: the clone changed, or its client paused, during the copy; try again"),
   PROMOTE_SNAPSHOT_FAILED(93, "cannot take the snapshot before a forced promotion"),
+  PROMOTE_OWNER_UNKNOWN(
+      240,
+      "cannot promote: {} is private and was moved, and the clone has no record of its owner;"
+          + " move it back, or clone again"),
+  PROMOTE_OWNER_NESTED(
+      241,
+      "cannot promote into a clone: {} is private and was moved, and would lose its owner;"
+          + " move it in the outer clone instead"),
   PROMOTE_SOURCE_CHANGED(
       94,
       "cannot promote: {} has changed since it was cloned",

@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.CopyRules;
+import io.sandstore.namespace.internal.effect.PromotedOwners;
+import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.LinkedFiles;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -39,6 +41,9 @@ final class AttributeDiff {
   /** The rules of a promotion by an admin and by the caller. Empty if there can be none. */
   private final List<CopyRules> promotions = new ArrayList<>();
 
+  /** For each of those, from feature level 12. */
+  private final Map<CopyRules, PromotedOwners> owners = new HashMap<>();
+
   private final Map<LinkedFiles.In, Integer> namesBelow = new HashMap<>();
   private int work;
 
@@ -53,6 +58,9 @@ final class AttributeDiff {
       promotions.add(CopyRules.ofPromotion(state.level, Callers.ROOT, clone));
       if (!caller.isRoot() && (caller.owns(oldTop) || caller.may(oldTop, Access.WRITE))) {
         promotions.add(CopyRules.ofPromotion(state.level, caller, clone));
+      }
+      if (state.level.includes(FeatureLevel.RELEASE_0_5)) {
+        promotions.forEach(rules -> owners.put(rules, new PromotedOwners(state, clone, rules)));
       }
     }
   }
@@ -92,7 +100,8 @@ final class AttributeDiff {
    * @param directory holds the older one
    * @param sameBlocks whether they have the same shape and extents
    */
-  Set<String> of(Inode directory, Inode before, Inode now, boolean sameBlocks) {
+  Set<String> of(Inode directory, Inode before, TreeWalk.Entry entry, boolean sameBlocks) {
+    Inode now = entry.inode();
     Set<String> found = new TreeSet<>();
     if (promotions.isEmpty()) {
       addPermissions(found, before, history ? now : before.withMode(now.mode()));
@@ -101,14 +110,24 @@ final class AttributeDiff {
     for (CopyRules rules : promotions) {
       if (before.isDirectory() && now.isDirectory()) {
         addUpdate(found, rules, before, now);
+        if (rules.owner() == CopyRules.Owner.DESTINATION) {
+          addPermissions(found, before, promoted(rules, directory, before, entry));
+        }
       } else {
-        addReplacement(found, rules, directory, before, now, sameBlocks);
+        addReplacement(
+            found, rules, promoted(rules, directory, before, entry), before, now, sameBlocks);
       }
     }
     if (!mayRead(before) || !mayRead(now)) {
       found.removeIf(name -> name.startsWith("xattr:")); // They would confirm a guessed value.
     }
     return found;
+  }
+
+  private Inode promoted(CopyRules rules, Inode directory, Inode before, TreeWalk.Entry entry) {
+    Inode copy = rules.owned(entry.inode(), directory, before, 0);
+    PromotedOwners tracked = owners.get(rules);
+    return tracked == null ? copy : tracked.owned(entry, directory, before, copy);
   }
 
   private void addUpdate(Set<String> found, CopyRules rules, Inode before, Inode now) {
@@ -123,7 +142,7 @@ final class AttributeDiff {
   private void addReplacement(
       Set<String> found,
       CopyRules rules,
-      Inode directory,
+      Inode promoted,
       Inode before,
       Inode now,
       boolean sameBlocks) {
@@ -138,7 +157,7 @@ final class AttributeDiff {
         && rules.haveSameAttributes(state.xattrs, now, before)) {
       return;
     }
-    addPermissions(found, before, rules.owned(now, directory, before, 0));
+    addPermissions(found, before, promoted);
     addXattrs(found, xattrs(before), rules.xattrs(state.xattrs, now));
     if (later < 0 || (later > 0 && sameBlocks)) { // Any write moves the time forward.
       found.add("mtime");

@@ -12,6 +12,7 @@ import io.sandstore.wire.DiffTrees;
 import io.sandstore.wire.PathDifference;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -156,7 +157,7 @@ final class DiffQuery {
       Inode now = child(level.now, name);
       Cloned cloned = cloned(level, name);
       boolean same = areSame(before, now, cloned);
-      PathDifference difference = same ? null : compare(path, level.before, before, now);
+      PathDifference difference = same ? null : compare(path, level, before, now);
       if (difference != null) {
         answer.addDifferences(difference);
         bytes += difference.getSerializedSize();
@@ -197,7 +198,8 @@ final class DiffQuery {
   }
 
   private @Nullable PathDifference compare(
-      String path, @Nullable Inode directory, @Nullable Inode before, @Nullable Inode now) {
+      String path, Level level, @Nullable Inode before, @Nullable Inode now) {
+    Inode directory = level.before;
     PathDifference.Builder difference = PathDifference.newBuilder().setPath(path);
     if (directory == null || before == null) {
       return now == null
@@ -211,16 +213,19 @@ final class DiffQuery {
     if (now == null) {
       return difference.setKind(PathDifference.Kind.REMOVED).setBefore(before.attributes()).build();
     }
+    TreeWalk.Entry entry =
+        new TreeWalk.Entry(
+            new Keys.Dentry(Objects.requireNonNull(level.now).id(), level.lastName), now);
     if (!before.hasShapeOf(now)) {
       difference
           .setKind(PathDifference.Kind.CHANGED)
-          .addAllAttributes(attributes.of(directory, before, now, false));
+          .addAllAttributes(attributes.of(directory, before, entry, false));
     } else {
       TreeWalk.requireRead(caller, before, path);
       TreeWalk.requireRead(caller, now, path);
       difference.setCompareBytes(!state.extents.areEqual(before.id(), now.id()));
       difference.addAllAttributes(
-          attributes.of(directory, before, now, !difference.getCompareBytes()));
+          attributes.of(directory, before, entry, !difference.getCompareBytes()));
       if (difference.getAttributesCount() > 0) {
         difference.setKind(PathDifference.Kind.ATTRIBUTES);
       } else if (!difference.getCompareBytes()) {

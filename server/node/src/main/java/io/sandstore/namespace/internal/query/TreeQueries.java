@@ -79,7 +79,8 @@ public final class TreeQueries {
   }
 
   private static TreeRecord.Builder forClients(NamespaceState state, TreeRecord record) {
-    TreeRecord.Builder shown = record.toBuilder().clearBindings().clearBase().clearStart();
+    TreeRecord.Builder shown =
+        record.toBuilder().clearBindings().clearBase().clearStart().clearOwners();
     Moment moment = state.history.moments.of(record.getRoot());
     return moment == null
         ? shown
