@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import io.sandstore.client.internal.io.BufferReclaimer;
 import io.sandstore.client.internal.io.ClosedFileReporter;
+import io.sandstore.client.internal.io.FileFences;
 import io.sandstore.client.internal.io.WriteBuffers;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.AccessMode;
@@ -52,6 +53,7 @@ final class OpenFileTable implements BufferReclaimer {
   private final Semaphore readAheadPermits;
   private final int readAheadLimit;
   private final Factory factory;
+  private final FileFences fences;
   private final @Nullable HandoverState handover;
   private final AtomicLong lastId;
   private final Semaphore permits = new Semaphore(HandoverState.OPEN_MAX);
@@ -73,11 +75,13 @@ final class OpenFileTable implements BufferReclaimer {
       WriteBuffers writeBuffers,
       Semaphore readAheadPermits,
       Factory factory,
+      FileFences fences,
       @Nullable HandoverState handover) {
     this.writeBuffers = writeBuffers;
     this.readAheadPermits = readAheadPermits;
     this.readAheadLimit = readAheadPermits.availablePermits();
     this.factory = factory;
+    this.fences = fences;
     this.handover = handover;
     this.lastId = new AtomicLong(handover == null ? 0 : handover.serial());
     this.closedFiles = new ClosedFileReporter(host, cluster, closing);
@@ -110,6 +114,7 @@ final class OpenFileTable implements BufferReclaimer {
     boolean opened = false;
     try {
       FileStat stat = resolver.resolve();
+      fences.beforeOpen(stat.inode());
       long id = lastId.incrementAndGet();
       boolean readable = !flags.contains(OpenFlag.O_WRONLY);
       boolean writable = !flags.contains(OpenFlag.O_RDONLY);

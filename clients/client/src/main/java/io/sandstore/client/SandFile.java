@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.io.BufferSharing;
+import io.sandstore.client.internal.io.FileFences;
 import io.sandstore.client.internal.io.HandleBuffers;
 import io.sandstore.client.internal.io.HandleCommands;
 import io.sandstore.client.internal.io.HandleGuard;
@@ -27,8 +28,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +61,7 @@ public final class SandFile implements Closeable {
 
   /** The objects that do the work of one handle. */
   record Parts(
+      FileFences.File fence,
       HandleLocks locks,
       LayoutSource layouts,
       HandleReader reader,
@@ -78,7 +82,8 @@ public final class SandFile implements Closeable {
   final HandleReader reader;
   final HandleWriter writer;
   private final UnflushedView view;
-  private final HandleLocks locks;
+  final HandleLocks locks;
+  final FileFences.File fence;
   private final HandleGuard guard;
   private final HandleCommands commands;
   private final BufferSharing sharing;
@@ -109,12 +114,13 @@ public final class SandFile implements Closeable {
     this.mode = mode;
     this.handoverRecord = handoverRecord;
     this.locks = parts.locks;
+    this.fence = parts.fence;
     this.layouts = parts.layouts;
     this.reader = parts.reader;
     this.writer = parts.writer;
     this.view = parts.view;
-    this.guard = new HandleGuard(session, locks, inode, mode, handoverRecord);
-    this.commands = new HandleCommands(metadata, locks, layouts, writer, inode);
+    this.guard = new HandleGuard(session, fence, inode, mode, handoverRecord);
+    this.commands = new HandleCommands(metadata, fence, layouts, writer, inode);
     this.sharing = new BufferSharing(lock, metadata, locks, writer, view, handoverRecord);
     this.buffers = new HandleBuffers(lock, reader, writer);
     if (!mode.writable()) {
@@ -167,6 +173,19 @@ public final class SandFile implements Closeable {
   /** Returns an ID that is unique among the handles of this client and of its successors. */
   public long id() {
     return id;
+  }
+
+  /** Opens the file again with the same identity and access mode, without checking permissions. */
+  public SandFile duplicate() throws IOException {
+    Set<OpenFlag> flags =
+        EnumSet.of(
+            !mode.writable()
+                ? OpenFlag.O_RDONLY
+                : mode.readable() ? OpenFlag.O_RDWR : OpenFlag.O_WRONLY);
+    if (mode.append()) {
+      flags.add(OpenFlag.O_APPEND);
+    }
+    return table.open(metadata, "inode " + inode, flags, () -> statWhenOpened);
   }
 
   /** Returns whether the file was opened with O_APPEND. */
@@ -222,6 +241,19 @@ public final class SandFile implements Closeable {
   }
 
   /**
+   * Like {@link #write(ByteBuffer, long)}, but leaves it to the commit to verify the file's locks.
+   * It is for writes that cannot be repeated after an outage, such as those of mapped pages.
+   */
+  public int writeUnconfirmed(ByteBuffer from, long offset) throws IOException {
+    try (var _ = lock.hold()) {
+      guard.checkLocally("write", Required.WRITE);
+      return writer.write(from, offset);
+    } finally {
+      writer.yieldBufferIfContended();
+    }
+  }
+
+  /**
    * Writes at an offset into the buffer of another handle, after its unflushed writes. Only reads
    * and stats through that handle show the bytes before they are flushed. A flush of either handle
    * commits them, and both report a loss. The caller must have flushed this handle's own buffer.
@@ -264,9 +296,14 @@ public final class SandFile implements Closeable {
     }
   }
 
-  /** Returns whether written data was lost. If so, every later write, fsync and close fails. */
+  /** Returns whether written data or a lock is known to be lost. If so, all later I/O fails. */
   public boolean hasFailed() {
     return writer.hasFailed();
+  }
+
+  /** Returns whether a flush of this handle's own writes has failed. */
+  public boolean hasLostWrites() {
+    return writer.hasLostWrites();
   }
 
   // --- Reading ---
@@ -288,6 +325,7 @@ public final class SandFile implements Closeable {
       if (statWhenOpened.isDirectory()) {
         throw guard.error(Errno.EISDIR, "read", "it is a directory; use readdir");
       }
+      writer.checkNotFailed("read");
       guard.checkOffset("read", offset);
       return view.read(into, offset);
     }
@@ -534,8 +572,10 @@ public final class SandFile implements Closeable {
    * range, so it can upgrade or downgrade them. Range locks and {@link #flock} are independent.
    *
    * <p>Conflicting waiters are served in arrival order. Closing the handle releases its locks. A
-   * client that is out of contact with the cluster for a minute loses its locks. Every later use of
-   * the handle then fails with ESTALE, and its unflushed data is discarded.
+   * client that is out of contact with the cluster for a minute loses its locks on a file if
+   * another client then takes a conflicting lock or changes the file. Every later use of the
+   * handles that it had open on that file fails with ESTALE, and their unflushed data is discarded.
+   * {@link LockFence} extends this to other files.
    *
    * @param start the first byte
    * @param length in bytes; 0 extends the lock to any future end of the file
@@ -594,6 +634,9 @@ public final class SandFile implements Closeable {
   }
 
   private void unlock(LockFile.Builder op) throws IOException {
+    if (fence.hasFailed()) {
+      locks.unlock(op); // There is nothing left to flush, and others may wait.
+    }
     guard.check("unlock", Required.ANY);
     sharing.flushLender();
     try (var _ = lock.hold()) {
@@ -604,12 +647,20 @@ public final class SandFile implements Closeable {
   }
 
   /**
-   * Verifies that this handle still holds the locks that it acquired, if any.
+   * Verifies that this client still holds the locks that it acquired on the file, if any.
    *
    * @throws PosixException ESTALE if it lost them; EBADF if it is closed
    */
   public void checkLocks() throws IOException {
     guard.check("check the locks of", Required.ANY);
+  }
+
+  /**
+   * Announces that the handle may be closed in a moment. With an {@link InodeCache}, a conflicting
+   * lock request of any client then waits up to 250 ms for that before it is refused.
+   */
+  public void expectClose() throws IOException {
+    locks.expectRelease();
   }
 
   /** Returns up to 1,000 holders of, and waiters for, locks in a range, across all clients. */

@@ -6,6 +6,7 @@ import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.client.internal.io.BlockUploads;
+import io.sandstore.client.internal.io.FileFences;
 import io.sandstore.client.internal.io.HandleLocks;
 import io.sandstore.client.internal.io.HandleReader;
 import io.sandstore.client.internal.io.HandleWriter;
@@ -98,7 +99,9 @@ public final class SandstoreClient implements Closeable {
   private final ClientConfig config;
   private final @Nullable HandoverState handover;
   private final ClusterWatch watch;
-  private final Session session;
+  final Session session;
+  final LockKeeper lockKeeper;
+  private final FileFences fences;
   private final AtomicReference<@Nullable WriteBackCache> writeBack;
   private final OpenFileTable openFiles;
   private final LockDelegations delegations;
@@ -157,12 +160,13 @@ public final class SandstoreClient implements Closeable {
     delegations =
         new LockDelegations(host, level, session, cache, metadata, closing::get, handover);
     cache.onLockRecall(delegations::recalled);
-    LockKeeper lockKeeper =
-        new LockKeeper(host, session, closing::get, metadata, delegations, lastTicket);
-    OpenFileTable.Factory files = fileFactory(lockKeeper, readAheadPermits);
+    lockKeeper =
+        new LockKeeper(host, cluster, session, closing::get, metadata, delegations, lastTicket);
+    fences = new FileFences(session, lockKeeper);
+    OpenFileTable.Factory files = fileFactory(readAheadPermits);
     openFiles =
         new OpenFileTable(
-            host, cluster, closing::get, writeBuffers, readAheadPermits, files, handover);
+            host, cluster, closing::get, writeBuffers, readAheadPermits, files, fences, handover);
     opener = new FileOpener(cache.policy(), readAheadPermits, openFiles);
     watch.start();
   }
@@ -188,6 +192,8 @@ public final class SandstoreClient implements Closeable {
     this.handover = base.handover;
     this.watch = base.watch;
     this.session = base.session;
+    this.lockKeeper = base.lockKeeper;
+    this.fences = base.fences;
     this.writeBack = base.writeBack;
     this.openFiles = base.openFiles;
     this.delegations = base.delegations;
@@ -241,6 +247,14 @@ public final class SandstoreClient implements Closeable {
   /** Returns the statistics of the disk cache, if this client uses one. */
   public Optional<DiskCache.Stats> diskCacheStats() {
     return cluster.cachedReads().map(reads -> DiskCache.Stats.of(reads.cache()));
+  }
+
+  /**
+   * Makes all open handles of a file fail when one of them loses buffered data. By default they do
+   * so only if the file is locked. Call this before opening files.
+   */
+  public void failHandlesTogether() {
+    fences.shareEveryLoss();
   }
 
   // --- Files ---
@@ -785,12 +799,14 @@ public final class SandstoreClient implements Closeable {
     return changes;
   }
 
-  private OpenFileTable.Factory fileFactory(LockKeeper lockKeeper, Semaphore readAheadPermits) {
+  private OpenFileTable.Factory fileFactory(Semaphore readAheadPermits) {
     Clock clock = host.clock();
     Semaphore loans = new Semaphore(readAheadPermits.availablePermits() / 2);
     return (caller, id, stat, mode, record) -> {
       long inode = stat.inode();
       var locks = new HandleLocks(host, cluster, session, caller, lockKeeper, inode, id, record);
+      var fence = fences.join(inode, record);
+      locks.join(fence);
       var layouts = new LayoutSource(clock, cache, caller, inode);
       var ahead =
           new ReadAhead(clock, cluster, readAheadPermits, readCopyPermits, loans, openFiles, id);
@@ -803,13 +819,12 @@ public final class SandstoreClient implements Closeable {
               session.numbers(),
               writeBuffers,
               new BlockUploads(host, cluster, writeBuffers, openFiles, inode),
-              new WriteCommitter(
-                  cluster, groupCommit, flushPacker, caller, locks, layouts, inode, record),
+              new WriteCommitter(groupCommit, flushPacker, caller, fence, layouts, inode, record),
               inode,
               mode.append(),
               record);
       var view = new UnflushedView(session.writeClock(), layouts, reader, writer, mode.append());
-      var parts = new SandFile.Parts(locks, layouts, reader, writer, view);
+      var parts = new SandFile.Parts(fence, locks, layouts, reader, writer, view);
       return new SandFile(session, caller, openFiles, id, stat, mode, record, parts);
     };
   }

@@ -1,7 +1,6 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.AttributeChange;
-import io.sandstore.client.LockHolder;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
@@ -10,6 +9,7 @@ import io.sandstore.mount.internal.files.OpenFile;
 import io.sandstore.mount.internal.files.OpenFiles;
 import io.sandstore.mount.internal.files.UnflushedWrites;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -18,7 +18,6 @@ import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 
 /** What the kernel asks of open files: to open them, their bytes, their locks. */
@@ -37,6 +36,9 @@ final class FileOperations {
     }
   }
 
+  private static final Set<Errno> LOSSES =
+      EnumSet.of(Errno.EIO, Errno.ESTALE, Errno.ENOSPC, Errno.EDQUOT);
+
   private final SandstoreClient client;
   private final Callers callers;
   private final NodeIds ids;
@@ -44,7 +46,9 @@ final class FileOperations {
   private final Durability durability;
   private final boolean cachesWriters;
   private final OpenFiles files;
-  private final RangeLocks ranges;
+  private final ProcessFences fences;
+  private final SharedMemory memory;
+  private final LockOperations locks;
   private final UnflushedWrites unflushed;
 
   FileOperations(
@@ -61,8 +65,12 @@ final class FileOperations {
     this.durability = durability;
     this.cachesWriters = cachesWriters;
     this.files = new OpenFiles(new PageUsers());
-    this.ranges = new RangeLocks(client);
+    this.fences = new ProcessFences(client);
+    this.memory = new SharedMemory(callers, kernel.inodes(), files);
+
     this.unflushed = new UnflushedWrites(files, kernel.inodes(), durability.writesBack());
+    this.locks = new LockOperations(client, files, fences, memory, kernel.pages(), unflushed);
+    client.failHandlesTogether();
   }
 
   void start() {
@@ -73,14 +81,13 @@ final class FileOperations {
   void inherit() throws IOException {
     Map<Long, OpenFile> opened = new HashMap<>();
     List<SandFile> others = new ArrayList<>();
-    for (SandFile file : client.inherited()) {
+    for (SandFile file : locks.inherit(client.inherited())) {
       if (file.markedKind() == OpenFile.OPENED) {
         kernel.inodes().cacheSmallReads(file);
         OpenFile open = new OpenFile(file, null, this::openAgain);
         opened.put(files.add(open), open);
         kernel.pages().inherited(file.inode());
-      } else if (RangeLocks.isHolder(file)) {
-        ranges.inherit(file);
+
       } else {
         others.add(file);
       }
@@ -96,8 +103,8 @@ final class FileOperations {
   }
 
   void closeAll() {
-    ranges.closeAll();
     files.closeAll();
+    locks.closeAll();
   }
 
   UnflushedWrites unflushed() {
@@ -112,13 +119,47 @@ final class FileOperations {
     files.flushForSuccessor();
   }
 
-  void checkLocks(long handle) throws IOException {
+  ProcessFences fences() {
+    return fences;
+  }
+
+  LockOperations locks() {
+    return locks;
+  }
+
+  SharedMemory memory() {
+    return memory;
+  }
+
+  /** Fails if the file has lost a lock or data since it was opened with this handle. */
+  void check(long handle) throws IOException {
     files.get(handle).file().checkLocks();
+  }
+
+  boolean hasFailedDescriptors(long inode) {
+    return files.of(inode).stream().anyMatch(OpenFile::hasFailed);
+  }
+
+  /** Records that a request has failed. Programs often ignore the errors of close, or get none. */
+  void failed(FuseRequest request, PosixException error) {
+    boolean heard =
+        request.opcode() != Fuse.FLUSH
+            && request.opcode() != Fuse.RELEASE
+            && !(request.opcode() == Fuse.WRITE && request.transfersPages());
+    if (heard && LOSSES.contains(error.errno())) {
+      fences.failed(request);
+      files.lossReported(request.node());
+    }
   }
 
   ByteBuffer handle(FuseRequest request) throws IOException {
     return switch (request.opcode()) {
-      case Fuse.OPEN -> open(request);
+      case Fuse.OPEN -> {
+        int flags = request.nextInt();
+        yield (flags & Fuse.O_TRUNC) == 0
+            ? open(request, flags)
+            : fences.change(request, null, () -> open(request, flags));
+      }
       case Fuse.CREATE -> create(request);
       case Fuse.TMPFILE -> createUnnamed(request);
       case Fuse.READ -> read(request);
@@ -126,25 +167,21 @@ final class FileOperations {
       case Fuse.FLUSH -> flush(request);
       case Fuse.FSYNC -> {
         OpenFile file = files.get(request.nextLong());
+        memory.checkWrite(file.inode());
         files.sync(file);
         durability.sync(file);
         yield Replies.NOTHING;
       }
       case Fuse.RELEASE -> {
-        long handle = request.nextLong();
-        try {
-          files.close(handle);
-        } finally {
-          ranges.releaseOpenFile(handle);
-        }
+        locks.release(files.get(request.nextLong()));
         yield Replies.NOTHING;
       }
       case Fuse.FALLOCATE -> allocate(request);
       case Fuse.LSEEK -> seek(request);
       case Fuse.COPY_FILE_RANGE -> copyRange(request);
-      case Fuse.GETLK -> getLock(request);
-      case Fuse.SETLK -> setLock(request, false);
-      case Fuse.SETLKW -> setLock(request, true);
+      case Fuse.GETLK -> locks.get(request);
+      case Fuse.SETLK -> locks.set(request, false);
+      case Fuse.SETLKW -> locks.set(request, true);
       default ->
           throw new KernelException(
               KernelException.ENOSYS, "unsupported operation " + request.opcode());
@@ -166,8 +203,7 @@ final class FileOperations {
     return access;
   }
 
-  private ByteBuffer open(FuseRequest request) throws IOException {
-    int flags = request.nextInt();
+  private ByteBuffer open(FuseRequest request, int flags) throws IOException {
     SandstoreClient caller = callers.of(request);
     Set<OpenFlag> how = access(flags);
     boolean truncates = (flags & Fuse.O_TRUNC) != 0;
@@ -213,7 +249,9 @@ final class FileOperations {
     }
     file.mark(OpenFile.OPENED, request.name());
     kernel.inodes().cacheSmallReads(file);
-    return files.add(new OpenFile(file, callers.of(request), this::openAgain));
+    OpenFile open = new OpenFile(file, callers.of(request), this::openAgain);
+    open.setProcess(fences.processOf(request));
+    return files.add(open);
   }
 
   private SandFile openAgain(SandFile file, boolean append) throws IOException {
@@ -249,7 +287,9 @@ final class FileOperations {
     }
     SandDirectory directory = callers.of(request).directory(request.node());
     try {
-      return created(directory.open(name, how, mode & 07777), request);
+      SandFile file = directory.open(name, how, mode & 07777);
+      memory.named(request.node(), name, file.inode());
+      return created(file, request);
     } catch (PosixException e) {
       throw Operations.withoutDirectory(e);
     }
@@ -278,13 +318,16 @@ final class FileOperations {
     long offset = request.nextOffset();
     int size = request.nextInt();
     boolean direct = (request.nextInt() & Fuse.READ_LOCKOWNER) != 0;
-    long process = request.nextLong();
-    ranges.check(file.inode(), process);
-    if (!direct) {
+    if (direct) {
+      fences.check(request);
+    } else {
       kernel.pages().filled(file.inode());
     }
     ByteBuffer room = request.room(size);
-    long fileSize = unflushed.read(file, room, offset);
+    long fileSize =
+        !direct && memory.isReserved(file.inode())
+            ? readSharedMemory(file, room, offset)
+            : unflushed.read(file, room, offset);
     int count = room.position();
     if (direct) { // Afterwards, so that a mapping is at least as new as what was read.
       kernel.pages().validate(file.inode(), fileSize, unflushed, () -> request.moveResponse(count));
@@ -292,26 +335,48 @@ final class FileOperations {
     return request.room(count);
   }
 
+  /**
+   * A failed page fault would kill the program. Its next lock or write reports the loss instead.
+   */
+  private long readSharedMemory(OpenFile file, ByteBuffer into, long offset) throws IOException {
+    try {
+      return unflushed.read(file, into, offset);
+    } catch (PosixException e) {
+      if (!file.hasFailed()) {
+        throw e;
+      }
+      try (SandFile fresh = file.file().duplicate()) {
+        return unflushed.read(new OpenFile(fresh, null, this::openAgain), into.rewind(), offset);
+      }
+    }
+  }
+
   private ByteBuffer write(FuseRequest request) throws IOException {
     OpenFile file = files.get(request.nextLong());
     long offset = request.nextOffset();
     int size = request.nextInt();
     int writeFlags = request.nextInt();
-    long process = request.nextLong();
-    int flags = request.nextInt();
+    int flags = request.skip(8).nextInt();
     ByteBuffer data = request.skip(4).next(size);
-    if ((writeFlags & Fuse.WRITE_LOCKOWNER) != 0) {
-      ranges.check(file.inode(), process);
-    }
     boolean append = (flags & Fuse.O_APPEND) != 0;
     boolean direct = (writeFlags & Fuse.WRITE_CACHE) == 0 && !usesPageCache(file.file());
     if (!direct) {
       kernel.pages().filled(file.inode());
     }
-    boolean flushes = (flags & Fuse.O_DSYNC) != 0;
+    boolean flushes =
+        (flags & Fuse.O_DSYNC) != 0 || memory.completesTransaction(file.inode(), data);
     boolean completed = request.isResent() && file.file().markedValue() == request.name();
-    if (!completed) {
-      unflushed.write(file, data, offset, append, flushes, request.name());
+    if ((writeFlags & Fuse.WRITE_CACHE) != 0) {
+      writePages(file, data, offset);
+    } else if (!completed) {
+      memory.checkWrite(file.inode());
+      fences.change(
+          request,
+          file,
+          () -> {
+            unflushed.write(file, data, offset, append, flushes, request.name());
+            return size;
+          });
     }
     kernel.pages().extended(file.inode(), offset + size);
     if (flushes) {
@@ -322,6 +387,30 @@ final class FileOperations {
       kernel.pages().writtenDirectly(file.inode(), () -> releaseWrite(request, file, append));
     }
     return Replies.count(size);
+  }
+
+  /** The kernel sends dirty pages through any handle that maps the file, whoever changed them. */
+  private void writePages(OpenFile file, ByteBuffer data, long offset) throws IOException {
+    file.setMapped(client);
+    if (files.of(file.inode()).stream().anyMatch(open -> open.isMapped() && open.hasFailed())) {
+      throw new KernelException(KernelException.EIO, "a failed descriptor still maps the file");
+    }
+    files.settle(file.inode(), file);
+    if (memory.isReserved(file.inode())) {
+      file.writePages(data, offset); // The reservation fences them.
+      // The kernel may drop these pages now, so they are buffered only while the cluster may be
+      // down.
+      if (kernel.inodes().leased(file.inode(), Duration.ZERO).isPresent()) {
+        file.flush();
+      }
+    } else {
+      fences.writePages(
+          file,
+          () -> {
+            file.writePages(data, offset);
+            return file;
+          });
+    }
   }
 
   /**
@@ -355,7 +444,7 @@ final class FileOperations {
       }
       file.tellLoss(false);
     } finally {
-      ranges.release(file.inode(), process);
+      locks.descriptorClosed(file, process);
     }
     return Replies.NOTHING;
   }
@@ -409,52 +498,5 @@ final class FileOperations {
     long copied = to.file().copyFrom(from.file(), fromOffset, toOffset, most);
     kernel.pages().extended(to.inode(), toOffset + copied);
     return Replies.count((int) copied);
-  }
-
-  // --- Locks ---
-
-  private ByteBuffer setLock(FuseRequest request, boolean wait) throws IOException {
-    OpenFile file = files.get(request.nextLong());
-    long process = request.nextLong();
-    long start = request.nextOffset();
-    long last = request.nextOffset();
-    int type = request.nextInt();
-    boolean whole = (request.skip(4).nextInt() & Fuse.LK_FLOCK) != 0;
-    if (type == Fuse.LOCK_NONE) {
-      files.settle(file.inode(), null);
-      if (whole) {
-        file.file().funlock();
-      } else {
-        ranges.unlock(file.inode(), process, start, last);
-      }
-      return Replies.NOTHING;
-    }
-    boolean shared = type == Fuse.LOCK_READ;
-    boolean locked =
-        whole ? file.flock(shared, wait) : ranges.lock(file, process, start, last, shared, wait);
-    if (!locked) {
-      throw new KernelException(KernelException.EAGAIN, "locked by another owner");
-    }
-    return Replies.NOTHING;
-  }
-
-  private ByteBuffer getLock(FuseRequest request) throws IOException {
-    OpenFile file = files.get(request.nextLong());
-    long process = request.nextLong();
-    long start = request.nextOffset();
-    long last = request.nextOffset();
-    int type = request.nextInt();
-    Optional<LockHolder> holder =
-        ranges.inTheWay(file, process, start, last, type == Fuse.LOCK_READ);
-    ByteBuffer out = Replies.buffer(24);
-    if (holder.isEmpty()) {
-      out.putLong(start).putLong(last).putInt(Fuse.LOCK_NONE).putInt(0);
-    } else {
-      LockHolder lock = holder.get();
-      long end = lock.length() == 0 ? Long.MAX_VALUE : lock.start() + lock.length() - 1;
-      int held = lock.shared() ? Fuse.LOCK_READ : Fuse.LOCK_WRITE;
-      out.putLong(lock.start()).putLong(end).putInt(held).putInt(0); // whose it is nobody knows
-    }
-    return out.flip();
   }
 }

@@ -109,7 +109,7 @@ final class Fuse {
   static final int READ_LOCKOWNER = 1 << 1;
 
   static final int WRITE_CACHE = 1;
-  static final int WRITE_LOCKOWNER = 1 << 1;
+  static final int GETATTR_FH = 1;
   static final int LK_FLOCK = 1;
   static final int LOCK_READ = 0;
   static final int LOCK_WRITE = 1;

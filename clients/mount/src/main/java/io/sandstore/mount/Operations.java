@@ -4,6 +4,7 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
+import io.sandstore.client.LockFence;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandDirectory;
@@ -117,9 +118,22 @@ final class Operations implements FuseSession.Handler {
   @Override
   public ByteBuffer handle(FuseRequest request) throws IOException {
     request.translate(ids);
-    return CHANGES.contains(request.opcode())
-        ? client.asked(request.name(), () -> carryOut(request))
-        : carryOut(request);
+    try {
+      return CHANGES.contains(request.opcode())
+          ? client.asked(request.name(), () -> change(request))
+          : carryOut(request);
+    } catch (PosixException e) {
+      files.failed(request, e);
+      throw e;
+    }
+  }
+
+  private ByteBuffer change(FuseRequest request) throws IOException {
+    return switch (request.opcode()) {
+      case Fuse.OPEN, Fuse.WRITE, Fuse.FSYNC ->
+          carryOut(request); // Their fences depend on their data.
+      default -> files.fences().change(request, null, () -> carryOut(request));
+    };
   }
 
   @Override
@@ -199,6 +213,7 @@ final class Operations implements FuseSession.Handler {
   /** Returns true if an inode is gone, but not its whole cluster. */
   private static boolean isRemoved(PosixException e) {
     return e.errno() == Errno.ESTALE
+        && !LockFence.isLoss(e)
         && !(e.getCause() instanceof PosixException cause && cause.errno() == Errno.MISMATCH);
   }
 
@@ -212,6 +227,7 @@ final class Operations implements FuseSession.Handler {
         entries.found(entry, inode, request.pid());
       } else {
         entries.remove(entry);
+        files.memory().named(request.node(), name, inode);
       }
       found = unflushed.overLookup(found);
       found = kernel.pages().lookupExtends(found.stat()) ? stat(inode) : found;
@@ -273,6 +289,7 @@ final class Operations implements FuseSession.Handler {
   private ByteBuffer remove(FuseRequest request, boolean isDirectory) throws IOException {
     SandDirectory directory = callers.of(request).directory(request.node());
     String name = request.nextName();
+    files.locks().flushLocked(request);
     try {
       if (isDirectory) {
         directory.rmdir(name);
@@ -324,10 +341,17 @@ final class Operations implements FuseSession.Handler {
     if (stat.isDirectory()) {
       removed.remember(stat);
     }
-    return kernel.attributes(stat, holeBytes);
+    Replies.Attributes shown = kernel.attributes(stat, holeBytes);
+    // Without a timeout, each cached read first requests the attributes with its handle.
+    return files.hasFailedDescriptors(stat.inode())
+        ? new Replies.Attributes(shown.stat(), shown.holeBytes(), Duration.ZERO)
+        : shown;
   }
 
   private ByteBuffer getAttributes(FuseRequest request) throws IOException {
+    if ((request.nextInt() & Fuse.GETATTR_FH) != 0) {
+      files.check(request.skip(4).nextLong());
+    }
     long inode = request.node();
     try {
       InodeCache.Inode found = stat(inode);
@@ -402,7 +426,7 @@ final class Operations implements FuseSession.Handler {
       throw new KernelException(KernelException.EINVAL, "invalid file size " + size);
     }
     if ((valid & Fuse.FATTR_FH) != 0) {
-      files.checkLocks(handle);
+      files.check(handle);
     } else {
       caller.inode(request.node()).access(SandstoreClient.WRITE);
     }

@@ -5,24 +5,22 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.mount.internal.files.OpenFile;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.time.Duration;
+import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Locks of fcntl(2), which belong to a process and not to what it has open: for each process and
  * file there is a handle in the cluster that has them, until the process closes the file.
  */
 final class RangeLocks {
-
-  /** Marks a handle that has a process's locks; with the process. */
-  private static final long LOCKS = 3;
-
-  /** Above these bits, the mark has the open file through which the last lock was requested. */
-  private static final int KIND_BITS = 8;
 
   private record Holder(SandFile file, long through) {}
 
@@ -36,26 +34,21 @@ final class RangeLocks {
   }
 
   /**
+   * Returns the handle for an owner's locks, and opens it if there is none.
+   *
    * @param process as the kernel names it
-   * @param last offset of the last byte, or the highest there is
-   * @return false if somebody else has it
    */
-  boolean lock(OpenFile through, long process, long start, long last, boolean shared, boolean wait)
-      throws IOException {
-    SandFile holder = holder(new Owner(through.inode(), process), through.file().id());
-    return holder.lock(start, length(start, last), shared, wait ? SandFile.FOREVER : Duration.ZERO);
-  }
-
-  private SandFile holder(Owner owner, long through) throws IOException {
+  SandFile holder(OpenFile file, long process) throws IOException {
+    Owner owner = new Owner(file.inode(), process);
+    long through = file.file().id();
     // The kernel reuses an OFD's owner ID, even before it has reported the release of the last one.
     Holder known = holders.computeIfPresent(owner, (_, was) -> new Holder(was.file, through));
     if (known != null) {
-      known.file.mark(LOCKS | through << KIND_BITS, owner.process);
+      Marks.set(known.file, Marks.RANGE_LOCKS, through, owner.process);
       return known.file;
     }
-    // The kernel has looked whether the program may: here it is asked for nobody.
-    SandFile opened = client.open(owner.inode, EnumSet.of(OpenFlag.O_RDWR));
-    opened.mark(LOCKS | through << KIND_BITS, owner.process);
+    SandFile opened = open(file);
+    Marks.set(opened, Marks.RANGE_LOCKS, through, owner.process);
     opened.waitForLocksAs(owner.process);
     Holder first = holders.putIfAbsent(owner, new Holder(opened, through));
     if (first != null) {
@@ -64,8 +57,20 @@ final class RangeLocks {
     return first == null ? opened : first.file;
   }
 
+  /** The kernel has checked the access mode. A later lock may come through another descriptor. */
+  private SandFile open(OpenFile file) throws IOException {
+    try {
+      return client.open(file.inode(), EnumSet.of(OpenFlag.O_RDWR));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES && e.errno() != Errno.EROFS && e.errno() != Errno.EPERM) {
+        throw e;
+      }
+      return file.file().duplicate();
+    }
+  }
+
   static boolean isHolder(SandFile file) {
-    return (file.markedKind() & ((1 << KIND_BITS) - 1)) == LOCKS;
+    return Marks.kind(file) == Marks.RANGE_LOCKS;
   }
 
   void inherit(SandFile holder) throws IOException {
@@ -73,71 +78,60 @@ final class RangeLocks {
     Holder other =
         holders.put(
             new Owner(holder.inode(), holder.markedValue()),
-            new Holder(holder, holder.markedKind() >>> KIND_BITS));
+            new Holder(holder, Marks.detail(holder)));
     if (other != null) {
       other.file.close(); // opened at the same time, and never used
     }
   }
 
   /**
-   * Releases the locks that an open file still has after its last descriptor was closed. These are
-   * its OFD locks: the kernel reports only processes when a descriptor is closed.
+   * Returns the handles that were last used through an open file. After its last descriptor was
+   * closed these have its OFD locks: the kernel reports only processes when a descriptor is closed.
    */
-  void releaseOpenFile(long handle) throws IOException {
-    for (Map.Entry<Owner, Holder> holder : Map.copyOf(holders).entrySet()) {
-      if (holder.getValue().through == handle
-          && holders.remove(holder.getKey(), holder.getValue())) {
-        holder.getValue().file.close();
-      }
-    }
+  List<SandFile> lockedThrough(OpenFile file, boolean remove) {
+    List<SandFile> found = new ArrayList<>();
+    holders.forEach(
+        (owner, holder) -> {
+          if (holder.through == file.file().id() && (!remove || holders.remove(owner, holder))) {
+            found.add(holder.file);
+          }
+        });
+    return found;
   }
 
-  void unlock(long inode, long process, long start, long last) throws IOException {
+  List<SandFile> holdersOf(long inode) {
+    return holders.values().stream()
+        .map(Holder::file)
+        .filter(file -> file.inode() == inode)
+        .toList();
+  }
+
+  @Nullable SandFile find(long inode, long process) {
     Holder holder = holders.get(new Owner(inode, process));
-    if (holder != null) {
-      holder.file.unlock(start, length(start, last));
-    }
+    return holder == null ? null : holder.file;
   }
 
-  /** A process closed the file: all its locks of it go, as POSIX has it. */
-  void release(long inode, long process) throws IOException {
+  /** The caller must close the result. */
+  @Nullable SandFile remove(long inode, long process) {
     Holder holder = holders.remove(new Owner(inode, process));
-    if (holder != null) {
-      holder.file.close();
-    }
-  }
-
-  /**
-   * Refuses what is done under a lock that was lost.
-   *
-   * @throws io.sandstore.rpc.PosixException ESTALE
-   */
-  void check(long inode, long process) throws IOException {
-    Holder holder = holders.isEmpty() ? null : holders.get(new Owner(inode, process));
-    if (holder != null) {
-      holder.file.checkLocks();
-    }
+    return holder == null ? null : holder.file;
   }
 
   /** A lock of somebody else's that is in the way. */
-  Optional<LockHolder> inTheWay(OpenFile asks, long process, long start, long last, boolean shared)
+  Optional<LockHolder> inTheWay(OpenFile asks, long process, LockRange range, boolean shared)
       throws IOException {
     Holder own = holders.get(new Owner(asks.inode(), process));
-    SandFile holder = own == null ? asks.file() : own.file;
-    return holder.locks(start, length(start, last)).stream()
+    SandFile holder = own == null || own.file.hasFailed() ? asks.file() : own.file;
+    return holder.locks(range.start(), range.length()).stream()
         .filter(lock -> !lock.own() && !lock.waiting() && !lock.whole())
         .filter(lock -> !(shared && lock.shared()))
         .findFirst();
   }
 
-  private static long length(long start, long last) {
-    return last == Long.MAX_VALUE ? 0 : last - start + 1;
-  }
-
   void closeAll() {
-    for (Owner owner : holders.keySet()) {
+    for (Holder holder : holders.values()) {
       try {
-        release(owner.inode, owner.process);
+        holder.file.close();
       } catch (IOException e) {
         // They end with the session.
       }

@@ -125,6 +125,7 @@ class FileLocksTest {
   }
 
   private static void assertLost(Program program, CompletableFuture<?> use) {
+    assertThat(use).isDone();
     assertThatThrownBy(use::join)
         .as(program.name)
         .cause()
@@ -335,7 +336,7 @@ class FileLocksTest {
     assertThat(run(b, () -> read(second))).isEqualTo("kept");
   }
 
-  /** It loses its place in the queue, and hears of it. */
+  /** It loses its place in the queue, and is queued again. */
   @Test
   void whoIsCutOffWhileItWaitsDoesNotBelieveThatItGotTheLock() {
     SandFile first = run(a, a::open);
@@ -347,15 +348,14 @@ class FileLocksTest {
     pass(Duration.ofMinutes(2));
     cluster.network.heal();
     cluster.world.run(Duration.ofMinutes(1).toNanos(), waits::isDone);
-    assertLost(b, waits);
+    assertThat(waits).isNotDone();
     run(
         a,
         () -> {
           first.unlock(0, 0);
           return true;
         });
-    SandFile third = run(c, c::open);
-    assertThat(run(c, () -> third.tryLock(0, 0, false))).isTrue();
+    assertThat(wait(waits, Duration.ofSeconds(5))).isTrue();
   }
 
   @Test

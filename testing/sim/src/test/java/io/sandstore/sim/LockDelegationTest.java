@@ -348,12 +348,13 @@ class LockDelegationTest {
   @Test
   void holderThatWasPausedBeyondItsSessionGrantsNoLocalLock() {
     Handle theirs = await(other.open("/f"));
-    Handle idle = await(mount.open("/f"));
-    Handle holder = delegated(mount, "/f");
+    Handle idle = delegated(mount, "/f");
+    Handle holder = delegated(mount, "/g");
     await(holder.tryLock(0, 1, false));
     mount.process.pause();
     CompletableFuture<Boolean> late = idle.tryLock(1, 1, false);
     assertThat(await(theirs.lock(0, 0, false), Duration.ofSeconds(80))).isTrue();
+    assertThat(await(await(other.open("/g")).tryLock(0, 0, false))).isTrue();
     mount.process.resume();
     assertThat(await(late)).isFalse();
     assertThatThrownBy(() -> await(holder.call(SandFile::stat)))

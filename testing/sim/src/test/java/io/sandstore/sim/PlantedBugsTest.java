@@ -143,17 +143,17 @@ class PlantedBugsTest {
             "inbox.await(reached, deadline);")),
     A_LOST_LOCK_IS_NOT_NOTICED(
         Guests.LOCKING,
-        edit("client", "client/internal/io/HandleGuard", "    locks.check();\n", ""),
+        edit("client", "client/internal/io/HandleGuard", "    fence.check();\n", ""),
         edit(
             "client",
             "client/internal/io/HandleCommands",
-            "return metadata.mutate(command, locks.session());",
-            "return metadata.mutate(command, 0L);"),
+            "return metadata.mutate(command, metadata.fences(fence), null, 0);",
+            "return metadata.mutate(command);"),
         edit(
             "client",
             "client/internal/io/WriteCommitter",
-            "command, locks.session(), handoverRecord, bytes,",
-            "command, 0L, handoverRecord, bytes,")),
+            "command, fences, handoverRecord, bytes",
+            "command, List.of(), handoverRecord, bytes")),
     LOCKS_OUTLIVE_THEIR_SESSION(
         Guests.LOCKING,
         edit(

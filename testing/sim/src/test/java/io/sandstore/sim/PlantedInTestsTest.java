@@ -47,9 +47,9 @@ class PlantedInTestsTest {
         edit(
             "client",
             "client/internal/io/LockDelegations",
-            "Uninterrupted.finish(host, () -> commit(held.returning(), held.session, deadline));",
+            "Uninterrupted.finish(host, () -> commit(held.returning(), deadline));",
             "ReturnLocks op = cache.leasedEpoch() == 0 ? held.returning().toBuilder().clearLocks().build() : held.returning();"
-                + " Uninterrupted.finish(host, () -> commit(op, held.session, deadline));")),
+                + " Uninterrupted.finish(host, () -> commit(op, deadline));")),
     DELEGATION_IS_USED_AFTER_A_PAUSE(
         "sim.LockDelegationTest#holderThatWasPausedBeyondItsSessionGrantsNoLocalLock",
         edit(

@@ -15,9 +15,14 @@ import java.util.function.LongPredicate;
  * <p>While a session has a delegation, its entries in {@code held} are those from the time of the
  * grant, and only its client knows the current ones.
  */
-public record FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> delegations) {
+public record FileLocks(
+    List<Held> held, List<Waiter> waiters, List<Delegation> delegations, List<Lapsed> lapsed) {
 
   public static final FileLocks NONE = new FileLocks(List.of(), List.of(), List.of());
+
+  public FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> delegations) {
+    this(held, waiters, delegations, List.of());
+  }
 
   /**
    * Who has a lock: one open file of one client.
@@ -110,8 +115,32 @@ public record FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> 
     }
   }
 
+  /**
+   * The locks and the delegation of an expired session. They block no request.
+   *
+   * @param nonce of that session; the next session with this nonce reclaims them
+   * @param ctimeMs of the file when the session expired
+   */
+  public record Lapsed(long session, long nonce, long ctimeMs, FileLocks locks) {
+    /** Returns true if a lock, waiter or delegation of the file conflicts with these. */
+    public boolean isContestedIn(FileLocks file) {
+      return file.held.stream().anyMatch(locks::isHeldAgainst)
+          || file.waiters.stream().map(Waiter::wanted).anyMatch(locks::isHeldAgainst)
+          || file.delegations.stream().anyMatch(this::conflicts);
+    }
+
+    private boolean conflicts(Delegation other) {
+      return locks.held.stream().anyMatch(other::conflicts)
+          || locks.delegations.stream().anyMatch(other::conflicts);
+    }
+  }
+
+  public FileLocks withLapsed(List<Lapsed> all) {
+    return new FileLocks(held, waiters, delegations, List.copyOf(all));
+  }
+
   public boolean isEmpty() {
-    return held.isEmpty() && waiters.isEmpty() && delegations.isEmpty();
+    return held.isEmpty() && waiters.isEmpty() && delegations.isEmpty() && lapsed.isEmpty();
   }
 
   public int size() {
@@ -146,17 +175,17 @@ public record FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> 
   public FileLocks withDelegation(Delegation granted) {
     List<Delegation> after = new ArrayList<>(withoutDelegation(granted.session).delegations);
     after.add(granted);
-    return new FileLocks(held, waiters, List.copyOf(after));
+    return new FileLocks(held, waiters, List.copyOf(after), lapsed);
   }
 
   public FileLocks withoutDelegation(long session) {
     return new FileLocks(
-        held, waiters, delegations.stream().filter(one -> one.session != session).toList());
+        held, waiters, delegations.stream().filter(one -> one.session != session).toList(), lapsed);
   }
 
   /** Removes a session's locks, but not its waiters. */
   public FileLocks withoutHeldBy(long session) {
-    return new FileLocks(withoutThoseOf(session, _ -> true).held, waiters, delegations);
+    return new FileLocks(withoutThoseOf(session, _ -> true).held, waiters, delegations, lapsed);
   }
 
   /** With a lock that conflicts with none: it takes the place of what the owner had there. */
@@ -173,7 +202,7 @@ public record FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> 
       }
     }
     after.add(merged);
-    return new FileLocks(List.copyOf(after), waiters, delegations);
+    return new FileLocks(List.copyOf(after), waiters, delegations, lapsed);
   }
 
   /** Without what this owner has in a range; {@code range} says which, and of which kind. */
@@ -186,7 +215,7 @@ public record FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> 
         after.add(one);
       }
     }
-    return new FileLocks(List.copyOf(after), waiters, delegations);
+    return new FileLocks(List.copyOf(after), waiters, delegations, lapsed);
   }
 
   private static void carve(Held one, Held range, List<Held> rest) {
@@ -205,12 +234,12 @@ public record FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> 
   public FileLocks withWaiter(Waiter waiter) {
     List<Waiter> after = new ArrayList<>(waiters);
     after.add(waiter);
-    return new FileLocks(held, List.copyOf(after), delegations);
+    return new FileLocks(held, List.copyOf(after), delegations, lapsed);
   }
 
   public FileLocks withoutWaiter(Waiter waiter) {
     return new FileLocks(
-        held, waiters.stream().filter(one -> !one.equals(waiter)).toList(), delegations);
+        held, waiters.stream().filter(one -> !one.equals(waiter)).toList(), delegations, lapsed);
   }
 
   /** Without the locks and waits of a session, or of one owner of it. */
@@ -218,7 +247,8 @@ public record FileLocks(List<Held> held, List<Waiter> waiters, List<Delegation> 
     return new FileLocks(
         held.stream().filter(one -> !isOf(one.owner, session, ids)).toList(),
         waiters.stream().filter(one -> !isOf(one.wanted.owner, session, ids)).toList(),
-        delegations);
+        delegations,
+        lapsed);
   }
 
   private static boolean isOf(Owner owner, long session, LongPredicate ids) {

@@ -2,6 +2,7 @@ package io.sandstore.integration.mount;
 
 import static io.sandstore.integration.mount.SystemCalls.call;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.sandstore.testkit.FileExerciser;
 import java.io.IOException;
@@ -23,6 +24,13 @@ final class ExercisedFile implements FileExerciser.Exercised, AutoCloseable {
   private final Path path;
   private FileChannel file;
 
+  /** Whether a call has reported a loss since the last {@link #force}. */
+  private boolean lost;
+
+  private interface Call<T> {
+    T run() throws IOException;
+  }
+
   ExercisedFile(Path path) throws IOException {
     this.path = path;
     this.file = open();
@@ -33,27 +41,48 @@ final class ExercisedFile implements FileExerciser.Exercised, AutoCloseable {
         path, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
   }
 
+  /** A descriptor fails for good after a loss, so the call is repeated with a new one. */
+  private <T> T reopening(Call<T> call) throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        return call.run();
+      } catch (IOException e) {
+        if (attempt == 5 || !String.valueOf(e.getMessage()).contains("Input/output error")) {
+          throw e;
+        }
+        lost = true;
+        assertThatIOException().isThrownBy(file::close);
+        file = open();
+      }
+    }
+  }
+
   @Override
   public void write(byte[] data, int at) throws IOException {
-    assertThat(file.write(ByteBuffer.wrap(data), at)).isEqualTo(data.length);
+    assertThat(reopening(() -> file.write(ByteBuffer.wrap(data), at))).isEqualTo(data.length);
   }
 
   @Override
   public byte[] read(int at, int length) throws IOException {
     ByteBuffer read = ByteBuffer.allocate(length);
-    return Arrays.copyOf(read.array(), Math.max(0, file.read(read, at)));
+    return Arrays.copyOf(read.array(), Math.max(0, reopening(() -> file.read(read, at))));
   }
 
   @Override
   public void truncate(int length) throws IOException {
-    file.truncate(length);
+    reopening(() -> file.truncate(length));
   }
 
   @Override
   public void allocate(int mode, int at, int length) {
     long fd = call("open", path.toString(), SystemCalls.O_RDWR, 0);
-    assertThat(call("fallocate", (int) fd, mode, (long) at, (long) length)).isZero();
+    long result = call("fallocate", (int) fd, mode, (long) at, (long) length);
     call("close", (int) fd);
+    if (result == -SystemCalls.EIO) {
+      allocate(mode, at, length);
+    } else {
+      assertThat(result).isZero();
+    }
   }
 
   @Override
@@ -94,15 +123,14 @@ final class ExercisedFile implements FileExerciser.Exercised, AutoCloseable {
 
   @Override
   public boolean force() throws IOException {
-    try {
-      file.force(true);
-      return true;
-    } catch (IOException e) {
-      if (String.valueOf(e.getMessage()).contains("Input/output error")) {
-        return false;
-      }
-      throw e;
-    }
+    reopening(
+        () -> {
+          file.force(true);
+          return file;
+        });
+    boolean intact = !lost;
+    lost = false;
+    return intact;
   }
 
   @Override

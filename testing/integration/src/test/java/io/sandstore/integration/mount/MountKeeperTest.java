@@ -178,7 +178,7 @@ class MountKeeperTest {
     call("close", unnamed);
     call("close", lock);
     int other = open(second.resolve("lock"), SystemCalls.O_RDWR);
-    assertThat(call("flock", other, LOCK_EX)).isZero(); // close does not wait for the lock's end
+    assertThat(call("flock", other, LOCK_EX | 4)).isZero();
     call("close", other);
   }
 
@@ -212,7 +212,9 @@ class MountKeeperTest {
       told = result == -SystemCalls.EIO;
       assertThat(Files.readString(second.resolve("bytes" + i)))
           .isEqualTo(result == 0 ? "stored and taken" : "stored");
-      assertThat(call("fsync", fd)).as("said once").isZero();
+      assertThat(call("fsync", fd)).isEqualTo(result);
+      assertThat(call("close", fd)).isEqualTo(result);
+      fd = open(path, SystemCalls.O_RDWR);
       assertThat(call("lseek", fd, 0L, 2)).isEqualTo(result == 0 ? 16 : 6);
       assertThat(write(fd, " once more")).isEqualTo(10);
       assertThat(call("close", fd)).isZero();

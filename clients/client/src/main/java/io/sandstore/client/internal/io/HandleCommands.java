@@ -3,6 +3,7 @@ package io.sandstore.client.internal.io;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.Fence;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CopyRange;
@@ -13,15 +14,11 @@ import java.util.Optional;
 
 /**
  * Sends the commands of an open file other than writes. Each follows the buffered writes that it
- * could affect, and fails if the session that holds the handle's locks has expired. {@code
- * SandFile} documents them. The caller must hold the file's lock.
+ * could affect, and fails if a lock of the file or of the caller is lost. {@code SandFile}
+ * documents them. The caller must hold the file's lock.
  */
 public record HandleCommands(
-    MetadataClient metadata,
-    HandleLocks locks,
-    LayoutSource layouts,
-    HandleWriter writer,
-    long inode) {
+    MetadataClient metadata, Fence fence, LayoutSource layouts, HandleWriter writer, long inode) {
 
   public FileStat setAttributes(AttributeChange change) throws IOException {
     SetAttributes.Builder op = SetAttributes.newBuilder().setInode(inode);
@@ -31,7 +28,7 @@ public record HandleCommands(
       return combined.get();
     }
     writer.flush();
-    return metadata.setattr(op, change, locks.session());
+    return metadata.setattr(op, change, metadata.fences(fence));
   }
 
   public void truncate(long size) throws IOException {
@@ -39,7 +36,7 @@ public record HandleCommands(
     metadata.setattr(
         SetAttributes.newBuilder().setInode(inode).setSize(size),
         AttributeChange.NONE,
-        locks.session());
+        metadata.fences(fence));
   }
 
   /** Returns the number of bytes copied. One command copies a limited number of extents. */
@@ -92,6 +89,6 @@ public record HandleCommands(
 
   private Outcome changeLayout(Command.Builder command) throws IOException {
     layouts.recordLocalChange();
-    return metadata.mutate(command, locks.session());
+    return metadata.mutate(command, metadata.fences(fence), null, 0);
   }
 }

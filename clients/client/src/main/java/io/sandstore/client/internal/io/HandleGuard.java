@@ -29,13 +29,10 @@ public final class HandleGuard {
   }
 
   private final Session session;
-  private final HandleLocks locks;
+  private final FileFences.File fence;
   private final long inode;
   private final AccessMode mode;
   private final HandoverState.@Nullable Open handoverRecord;
-
-  /** Whether a predecessor opened the file and the outcome of its writes is still unknown. */
-  private volatile boolean inheritedWritesUnknown;
 
   private volatile boolean closed;
 
@@ -44,12 +41,12 @@ public final class HandleGuard {
    */
   public HandleGuard(
       Session session,
-      HandleLocks locks,
+      FileFences.File fence,
       long inode,
       AccessMode mode,
       HandoverState.@Nullable Open handoverRecord) {
     this.session = session;
-    this.locks = locks;
+    this.fence = fence;
     this.inode = inode;
     this.mode = mode;
     this.handoverRecord = handoverRecord;
@@ -58,10 +55,22 @@ public final class HandleGuard {
   /**
    * Verifies that the handle allows an operation.
    *
-   * @throws PosixException EBADF if it is closed or has another access mode; ESTALE if it has lost
-   *     its locks
+   * @throws PosixException EBADF if it is closed or has another access mode; ESTALE if the file has
+   *     lost a lock; EIO if it has lost data
    */
   public void check(String operation, Required required) throws IOException {
+    checkMode(operation, required);
+    fence.check();
+  }
+
+  /** As {@link #check}, but reports only a loss that is already known. */
+  public void checkLocally(String operation, Required required) throws IOException {
+    checkMode(operation, required);
+    fence.resolveInheritedWrites();
+    fence.checkNotFailed();
+  }
+
+  private void checkMode(String operation, Required required) throws PosixException {
     if (closed) {
       throw error(Errno.EBADF, operation, "the file is closed");
     }
@@ -83,8 +92,6 @@ public final class HandleGuard {
               + ", but this requires "
               + required.flags);
     }
-    resolveInheritedWrites();
-    locks.check();
   }
 
   public void checkOffset(String operation, long offset) throws PosixException {
@@ -103,31 +110,25 @@ public final class HandleGuard {
 
   public void close() {
     closed = true;
+    fence.leave(handoverRecord);
   }
 
   // --- Takeover by another process ---
 
   /** Makes the next use find out first which writes of the predecessor were committed. */
   public void inherit() {
-    inheritedWritesUnknown = true;
+    fence.inherit();
   }
 
   /** See {@code SandFile.takeLoss}. */
   public boolean takeLoss() throws IOException {
-    resolveInheritedWrites();
+    fence.resolveInheritedWrites();
     return handoverRecord != null && handoverRecord.takeLoss(session.numbers().asking());
   }
 
   /** See {@code SandFile.hasLoss}. */
   public boolean hasLoss() throws IOException {
-    resolveInheritedWrites();
+    fence.resolveInheritedWrites();
     return handoverRecord != null && handoverRecord.hasLoss();
-  }
-
-  private void resolveInheritedWrites() throws IOException {
-    if (inheritedWritesUnknown) {
-      session.id();
-      inheritedWritesUnknown = false;
-    }
   }
 }

@@ -24,14 +24,15 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The locks of one open file. They were given to the client's session, and are gone with it: from
- * then on the handle is good for nothing but to be closed.
+ * The locks of one open file. They belong to the client's session. After it has expired they are
+ * either reclaimed by the next session, or lost, which fails every {@link LockGroup} they are in.
  */
 public final class HandleLocks {
 
@@ -51,6 +52,9 @@ public final class HandleLocks {
    */
   private static final Duration RECALL_LIMIT = Duration.ofSeconds(90);
 
+  /** In place of an expired session of a predecessor process. */
+  private static final long EXPIRED = -1;
+
   private final Host host;
   private final ClusterClient cluster;
   private final Session clientSession;
@@ -69,6 +73,20 @@ public final class HandleLocks {
   private volatile long session;
 
   private volatile boolean closed;
+
+  // Changed under this object's monitor, which is never held while waiting.
+  private final List<LockGroup> groups = new ArrayList<>(1);
+
+  /** Whether a lock was granted. A request that only waits has nothing to lose. */
+  private volatile boolean held;
+
+  private volatile boolean lost;
+
+  /** Whether the last lock that was granted is shared. */
+  private volatile boolean shared;
+
+  /** The session in which the current wait was queued. */
+  private volatile long waitSession;
 
   /** Whose waits are taken for one; 0: just this handle's. */
   private volatile long party;
@@ -104,8 +122,13 @@ public final class HandleLocks {
   public void inherit() {
     if (noted != null && noted.isLocked()) {
       inherited = true;
-      session = clientSession.inherited();
+      session =
+          noted.isLapsed() || clientSession.inherited() == 0 ? EXPIRED : clientSession.inherited();
+      setHeld(true);
       keeper.add(this);
+      if (!clientSession.isCurrent(session)) {
+        sessionExpired();
+      }
     }
   }
 
@@ -118,16 +141,82 @@ public final class HandleLocks {
     return session;
   }
 
+  /** Makes a group depend on the locks that this handle holds, now or later. */
+  public synchronized void join(LockGroup group) {
+    groups.removeIf(LockGroup::hasFailed);
+    if (lost) {
+      group.fail(Session.lost());
+    } else if (!groups.contains(group)) {
+      groups.add(group);
+      if (held) {
+        group.add(this);
+      }
+    }
+  }
+
+  private synchronized void setHeld(boolean holds) {
+    if (held != holds) {
+      held = holds;
+      groups.forEach(holds ? group -> group.add(this) : group -> group.remove(this));
+    }
+  }
+
+  private synchronized void lose() {
+    lost = true;
+    groups.forEach(group -> group.fail(Session.lost()));
+  }
+
+  /** Tells a successor process that the session which it inherits may not have these locks. */
+  void sessionExpired() {
+    if (noted != null) {
+      noted.setLapsed(true);
+    }
+  }
+
+  long owner() {
+    return owner;
+  }
+
   /**
-   * Makes sure that the locks of this handle, if there are any, are still its own. Asks the cluster
-   * only if nothing was heard of it for a while.
-   *
-   * @throws PosixException ESTALE if they are not
+   * If the session has expired, finds out whether its successor has reclaimed the locks. The
+   * cluster restores all locks of a file or none, so their number tells.
    */
-  public void check() throws IOException {
+  void reclaim(Deadline deadline) throws IOException {
+    try (var _ = commands.hold()) {
+      while (isExpired()) {
+        long next = clientSession.id(deadline);
+        Outcome outcome;
+        try {
+          outcome = sendCancel(0, next, deadline); // No wait has this ticket.
+        } catch (PosixException e) {
+          if (clientSession.isCurrent(next)) {
+            throw e;
+          }
+          continue;
+        }
+        if (held && outcome.getValue() == 0) {
+          lose();
+        }
+        session = next;
+        abandoned = 0;
+        if (noted != null) {
+          noted.setLapsed(false);
+        }
+        note(outcome);
+      }
+    }
+  }
+
+  private boolean isExpired() {
     long holds = session;
-    if (holds != 0 && !clientSession.isConfirmed(holds)) {
-      keeper.keep(holds);
+    return holds != 0 && !clientSession.isConfirmed(holds) && !clientSession.isCurrent(holds);
+  }
+
+  /** See {@link LockDelegations#expectRelease}. */
+  public void expectRelease() throws IOException {
+    long holds = session;
+    if (held && holds != 0) {
+      keeper.delegations().expectRelease(inode, owner, holds, shared, cluster.deadline());
     }
   }
 
@@ -140,7 +229,14 @@ public final class HandleLocks {
     Deadline until = host.clock().deadline(limit);
     try {
       if (limit.isZero()) {
-        return attempt(op, host.clock().deadline(RECALL_LIMIT));
+        Deadline recalled = host.clock().deadline(RECALL_LIMIT);
+        boolean releasing = keeper.delegations().expectsRelease(inode);
+        boolean granted = attempt(op, recalled);
+        if (granted || !releasing) {
+          return granted;
+        }
+        keeper.delegations().awaitRelease(inode);
+        return attempt(op, recalled);
       }
       while (!waiting.tryAcquire()) {
         if (attempt(op, until)) {
@@ -152,10 +248,7 @@ public final class HandleLocks {
         host.clock().sleep(until.leftAtMost(RETRY));
       }
       try {
-        LockState state = decide(op.setHow(LockFile.How.WAIT), until);
-        boolean granted =
-            state == LockState.LOCK_GRANTED
-                || (state == LockState.LOCK_QUEUED && await(op.getTicket(), until));
+        boolean granted = queue(op, until);
         checkOpen(); // a wait ends with the handle, too
         return granted;
       } finally {
@@ -164,6 +257,38 @@ public final class HandleLocks {
     } catch (InterruptedException e) {
       throw Waits.interrupted(e);
     }
+  }
+
+  /** A wait ends with its session, and is then queued again. */
+  private boolean queue(LockFile.Builder op, Deadline until)
+      throws IOException, InterruptedException {
+    while (true) {
+      LockState state = decide(op.setHow(LockFile.How.WAIT), until);
+      if (state != LockState.LOCK_QUEUED) {
+        return state == LockState.LOCK_GRANTED;
+      }
+      try {
+        if (!await(op.getTicket(), until)) {
+          return false;
+        }
+      } catch (PosixException e) {
+        if (e.errno() != Errno.ESTALE || clientSession.isCurrent(waitSession)) {
+          throw e;
+        }
+        continue;
+      }
+      try (var _ = commands.hold()) {
+        if (session == waitSession) {
+          granted(op);
+          return true;
+        }
+      }
+    }
+  }
+
+  private void granted(LockFile.Builder op) {
+    shared = op.getShared();
+    setHeld(true);
   }
 
   private boolean attempt(LockFile.Builder op, Deadline until)
@@ -213,7 +338,7 @@ public final class HandleLocks {
       GetLock op =
           GetLock.newBuilder()
               .setInode(inode)
-              .setSession(session)
+              .setSession(waitSession)
               .setTicket(ticket)
               .setWaitMs((int) limit.toMillis())
               .build();
@@ -224,7 +349,7 @@ public final class HandleLocks {
         return false; // the wait goes on where it is; whether it still is there is asked again
       }
       if (e.errno() == Errno.SESSION_EXPIRED) {
-        clientSession.forget(session);
+        clientSession.forget(waitSession);
         throw Session.lost();
       }
       throw e;
@@ -236,22 +361,28 @@ public final class HandleLocks {
   /** True if the lock came before. */
   private boolean cancel(long ticket) throws IOException {
     try (var _ = commands.hold()) {
+      checkOpen();
+      if (!clientSession.isCurrent(waitSession)) {
+        throw Session.lost();
+      }
       abandoned = ticket;
       return cancelAbandoned();
     }
   }
 
   private boolean cancelAbandoned() throws IOException {
-    CancelLock op =
-        CancelLock.newBuilder().setInode(inode).setTicket(abandoned).setOwner(owner).build();
-    Deadline deadline = cluster.deadline();
-    Outcome outcome =
-        keeper
-            .delegations()
-            .send(inode, deadline, () -> finish(Command.newBuilder().setCancelLock(op), deadline));
+    Outcome outcome = sendCancel(abandoned, waitSession, cluster.deadline());
     abandoned = 0;
     note(outcome);
     return outcome.getLock() == LockState.LOCK_GRANTED;
+  }
+
+  private Outcome sendCancel(long ticket, long in, Deadline deadline) throws IOException {
+    CancelLock op =
+        CancelLock.newBuilder().setInode(inode).setTicket(ticket).setOwner(owner).build();
+    return keeper
+        .delegations()
+        .send(inode, deadline, () -> finish(Command.newBuilder().setCancelLock(op), in, deadline));
   }
 
   public void unlock(LockFile.Builder op) throws IOException {
@@ -264,29 +395,44 @@ public final class HandleLocks {
   private Outcome command(LockFile.Builder op, Deadline deadline) throws IOException {
     try (var _ = commands.hold()) {
       checkOpen();
-      if (inherited) {
-        abandoned = inheritedWait();
-        inherited = false;
-      }
-      if (abandoned != 0) {
-        cancelAbandoned();
-      }
       op.setInode(inode).setOwner(owner).setParty(party);
-      boolean first = session == 0;
-      Outcome outcome;
-      try {
-        outcome = bound(op, deadline);
-      } catch (PosixException e) {
-        if (first && e.errno() != Errno.ETIMEDOUT) {
-          note(Outcome.getDefaultInstance()); // there is nothing that could be lost
+      while (true) {
+        reclaim(deadline);
+        if (lost) {
+          throw Session.lost();
         }
-        if (!first || e.errno() != Errno.ESTALE) {
+        boolean first = session == 0;
+        try {
+          cancelEarlierWait();
+          Outcome outcome = bound(op, deadline);
+          if (outcome.getLock() == LockState.LOCK_GRANTED) {
+            granted(op);
+          } else if (outcome.getLock() == LockState.LOCK_QUEUED) {
+            waitSession = session;
+          }
+          note(outcome);
+          return outcome;
+        } catch (PosixException e) {
+          if (e.errno() == Errno.ESTALE && isExpired()) {
+            continue; // Lock commands are idempotent.
+          }
+          if (first && e.errno() != Errno.ETIMEDOUT) {
+            note(Outcome.getDefaultInstance()); // there is nothing that could be lost
+          }
           throw e;
         }
-        outcome = bound(op, deadline);
       }
-      note(outcome);
-      return outcome;
+    }
+  }
+
+  private void cancelEarlierWait() throws IOException {
+    if (inherited) {
+      abandoned = inheritedWait();
+      waitSession = session;
+      inherited = false;
+    }
+    if (abandoned != 0) {
+      cancelAbandoned();
     }
   }
 
@@ -315,12 +461,12 @@ public final class HandleLocks {
     if (op.getHow() == LockFile.How.WAIT) {
       op.setTicket(keeper.nextTicket());
     }
-    return finish(Command.newBuilder().setLockFile(op), deadline);
+    return finish(Command.newBuilder().setLockFile(op), session, deadline);
   }
 
   /** An interrupt would leave open whether there is a lock. */
-  private Outcome finish(Command.Builder command, Deadline deadline) throws IOException {
-    return Uninterrupted.run(host, () -> metadata.mutate(command, session, deadline));
+  private Outcome finish(Command.Builder command, long in, Deadline deadline) throws IOException {
+    return Uninterrupted.run(host, () -> metadata.mutate(command, in, deadline));
   }
 
   private void checkOpen() throws PosixException {
@@ -332,6 +478,7 @@ public final class HandleLocks {
   /** After each command it is said how many locks and waits the handle has. */
   private void note(Outcome outcome) {
     if (outcome.getValue() == 0) {
+      setHeld(false);
       session = 0;
       keeper.remove(this);
       noteLocked(false);
@@ -374,8 +521,30 @@ public final class HandleLocks {
               .setOwner(owner)
               .setHow(LockFile.How.RELEASE)
               .build();
+      if (keeper.isClosing()) {
+        return; // The locks end with the session, and fence the other handles until then.
+      }
+      Deadline deadline = host.clock().deadline(RELEASE_LIMIT);
+      confirmOrLose(deadline);
+      long holds = session;
+      setHeld(false);
+      session = 0;
       keeper.remove(this);
-      keeper.release(release, session, RELEASE_LIMIT);
+      if (holds != 0) {
+        keeper.release(release, holds, deadline);
+      }
+    }
+  }
+
+  /** Other handles may still buffer what was written under these locks. */
+  private void confirmOrLose(Deadline deadline) {
+    try {
+      if (held && !clientSession.isConfirmed(session)) {
+        Uninterrupted.finish(host, () -> keeper.keep(session, deadline));
+        reclaim(deadline);
+      }
+    } catch (IOException e) {
+      lose();
     }
   }
 }

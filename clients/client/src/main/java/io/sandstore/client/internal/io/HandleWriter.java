@@ -149,6 +149,7 @@ public final class HandleWriter {
       from.position(from.limit()); // The predecessor process has committed this write.
       return count;
     }
+    committer.addCallersFences();
     if (needsNewBuffer(offset, count)) {
       uploadBuffer(true);
     }
@@ -258,6 +259,7 @@ public final class HandleWriter {
   private void settle(@Nullable IOException loss) {
     borrowers.forEach(borrower -> borrower.accept(loss));
     borrowers.clear();
+    committer.flushed();
   }
 
   /** Records that another handle has lost writes of this one. Needs no lock. */
@@ -423,6 +425,7 @@ public final class HandleWriter {
         || !committer.combinesCommands()) {
       return Optional.empty();
     }
+    committer.addCallersFences();
     boolean small = rest.bytes() <= config.inlineBytes();
     Write write = inline(rest, small).clearTimeMs().build();
     Command.Builder both = runOrFail(() -> committer.combine(write, change));
@@ -507,7 +510,9 @@ public final class HandleWriter {
 
   /** Returns the lowest block ID that a commit may still reference. Needs no lock. */
   public OptionalLong lowestUncommittedBlock() {
-    return failure == null ? uploads.lowestUncommitted() : OptionalLong.empty();
+    return failure == null && !committer.isFencedOff()
+        ? uploads.lowestUncommitted()
+        : OptionalLong.empty();
   }
 
   // --- Failure and close ---
@@ -521,8 +526,13 @@ public final class HandleWriter {
     committer.setNameless(nameless);
   }
 
-  /** Returns whether accepted data was lost. Needs no lock. */
+  /** Returns whether accepted data or a lock was lost. Needs no lock. */
   public boolean hasFailed() {
+    return hasLostWrites() || committer.isFencedOff();
+  }
+
+  /** Returns whether data that this handle accepted was lost. Needs no lock. */
+  public boolean hasLostWrites() {
     return failure() != null;
   }
 
@@ -541,7 +551,7 @@ public final class HandleWriter {
   /** Flushes, or reports an earlier failure, and releases the buffer in either case. */
   public void close() throws IOException {
     try {
-      if (hasFailed() || isDirty() || !borrowers.isEmpty()) {
+      if (hasLostWrites() || isDirty() || !borrowers.isEmpty()) {
         flush();
       }
     } finally {
@@ -550,6 +560,7 @@ public final class HandleWriter {
   }
 
   private void fail(IOException cause) {
+    committer.dataLost(cause);
     failure = cause;
     uploads.discard();
     releaseBuffer();
@@ -564,21 +575,26 @@ public final class HandleWriter {
     }
   }
 
-  private void checkNotFailed(String operation) throws PosixException {
+  /** Throws if data of this handle was lost. Needs no lock. */
+  public void checkNotFailed(String operation) throws PosixException {
     IOException earlier = failure();
     if (earlier != null) {
-      Errno cause = earlier instanceof PosixException e ? e.errno() : Errno.EIO;
-      PosixException error =
-          new PosixException(
-              cause == Errno.EDQUOT || cause == Errno.ENOSPC ? cause : Errno.EIO,
-              "cannot "
-                  + operation
-                  + " inode "
-                  + inode
-                  + ": earlier data was not written: "
-                  + earlier.getMessage());
-      error.initCause(earlier);
-      throw error;
+      throw earlierLoss(operation, inode, earlier);
     }
+  }
+
+  static PosixException earlierLoss(String operation, long inode, IOException earlier) {
+    Errno cause = earlier instanceof PosixException e ? e.errno() : Errno.EIO;
+    PosixException error =
+        new PosixException(
+            cause == Errno.EDQUOT || cause == Errno.ENOSPC ? cause : Errno.EIO,
+            "cannot "
+                + operation
+                + " inode "
+                + inode
+                + ": earlier data was not written: "
+                + earlier.getMessage());
+    error.initCause(earlier);
+    return error;
   }
 }

@@ -45,6 +45,7 @@ final class LockDelegation {
   private Command returning;
 
   private FileLocks locks = FileLocks.NONE;
+  private boolean hasAllLocks;
   private volatile long usedNanos;
   private volatile boolean recalled;
 
@@ -86,6 +87,7 @@ final class LockDelegation {
   }
 
   void granted(Outcome grant) {
+    hasAllLocks = true;
     usedNanos = requested.clock().nanos();
     List<Held> held = grant.getLocksList().stream().map(LockMessages::held).toList();
     store(grant.getValue(), new FileLocks(held, List.of(), List.of()));
@@ -101,6 +103,16 @@ final class LockDelegation {
 
   ReturnLocks returning() {
     return returning.getReturnLocks();
+  }
+
+  /** Returns true from the grant until a return may have reached the cluster. */
+  boolean hasAllLocks() {
+    return hasAllLocks;
+  }
+
+  void beginReturn() {
+    hasAllLocks = false;
+    recall();
   }
 
   /** Ends its use for good. */

@@ -26,8 +26,10 @@ import io.sandstore.wire.ReturnLocks;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -54,6 +56,11 @@ public final class LockDelegations {
 
   private static final Duration RETURN_PAUSE = Duration.ofMillis(500);
 
+  /** How long a request waits for a release that was announced, but may never come. */
+  private static final Duration RELEASE_WAIT = Duration.ofMillis(250);
+
+  private static final Duration RELEASE_POLL = Duration.ofMillis(2);
+
   /** The most files that are remembered, apart from those that are in use or delegated. */
   private static final int FILES_MAX = 1024;
 
@@ -79,6 +86,9 @@ public final class LockDelegations {
     long repeatedUntil;
     long exclusiveUntil;
     long contendedUntil;
+
+    /** Until when each owner's release is expected. */
+    final Map<Long, Long> releasing = new HashMap<>();
 
     File(long inode, long now) {
       this.inode = inode;
@@ -156,6 +166,9 @@ public final class LockDelegations {
     if (writeBack != null) {
       writeBack.drain(); // As before any command, so that a lock is released after its changes.
     }
+    if (op.getHow() == LockFile.How.RELEASE) {
+      return release(op, session, deadline, remote);
+    }
     boolean acquires = op.getHow() == LockFile.How.TRY || op.getHow() == LockFile.How.WAIT;
     Need need = !acquires ? Need.ANY : op.getShared() ? Need.SHARED : Need.EXCLUSIVE;
     return run(
@@ -166,6 +179,71 @@ public final class LockDelegations {
             held -> held.apply(op),
             () -> Optional.of(remote.run()))
         .orElseThrow();
+  }
+
+  /** A release also applies to a recalled delegation, so that its return lacks those locks. */
+  private Outcome release(
+      LockFile op, long session, Deadline deadline, Uninterrupted.Action<Outcome> remote)
+      throws IOException {
+    File file = enter(op.getInode());
+    try {
+      if (file.delegation != null) {
+        file.gate.writeLock().lock();
+        try {
+          LockDelegation held = file.delegation;
+          if (held != null && held.session == session && held.hasAllLocks()) {
+            return held.apply(op).orElseThrow();
+          }
+        } finally {
+          file.gate.writeLock().unlock();
+        }
+      }
+      return send(file.inode, deadline, remote);
+    } finally {
+      synchronized (this) {
+        file.releasing.remove(op.getOwner());
+      }
+      leave(file);
+    }
+  }
+
+  /**
+   * Announces that an owner may be about to release its locks. The file is delegated first, so
+   * other clients have to recall it, and the return waits briefly for the release.
+   */
+  void expectRelease(long inode, long owner, long session, boolean shared, Deadline deadline)
+      throws IOException {
+    Need need = shared ? Need.SHARED : Need.EXCLUSIVE;
+    File file = enter(inode);
+    file.gate.writeLock().lock();
+    try {
+      recordUse(file, need);
+      if (usable(file, session, need, deadline) == null && supportsDelegations()) {
+        Uninterrupted.finish(host, () -> request(file, session, deadline));
+      }
+      synchronized (this) {
+        file.releasing.put(owner, host.clock().nanos() + RELEASE_WAIT.toNanos());
+      }
+    } finally {
+      file.gate.writeLock().unlock();
+      leave(file);
+    }
+  }
+
+  synchronized boolean expectsRelease(long inode) {
+    File file = files.get(inode);
+    if (file == null) {
+      return false;
+    }
+    file.releasing.values().removeIf(until -> until - host.clock().nanos() <= 0);
+    return !file.releasing.isEmpty();
+  }
+
+  void awaitRelease(long inode) throws InterruptedException {
+    Deadline limit = host.clock().deadline(RELEASE_WAIT);
+    while (expectsRelease(inode) && !limit.passed()) {
+      host.clock().sleep(RELEASE_POLL);
+    }
   }
 
   /** Returns the locks that overlap a range, or empty if the cluster must be queried. */
@@ -298,10 +376,12 @@ public final class LockDelegations {
     return repeated;
   }
 
+  private boolean supportsDelegations() {
+    return recoverable && cache.isEnabled() && level.isKnownToInclude(ClusterLevel.RELEASE_0_4);
+  }
+
   private synchronized boolean mayRequest(File file) {
-    return recoverable
-        && cache.isEnabled()
-        && level.isKnownToInclude(ClusterLevel.RELEASE_0_4)
+    return supportsDelegations()
         && slots.cardinality() < LockRecord.SLOTS
         && file.contendedUntil - host.clock().nanos() <= 0;
   }
@@ -379,15 +459,15 @@ public final class LockDelegations {
   /** Commits the locks. After a failure the delegation stays, and is not used again. */
   private void giveBack(File file, LockDelegation held, Deadline deadline) throws IOException {
     assert file.gate.isWriteLockedByCurrentThread();
-    held.recall();
-    Uninterrupted.finish(host, () -> commit(held.returning(), held.session, deadline));
+    held.beginReturn();
+    Uninterrupted.finish(host, () -> commit(held.returning(), deadline));
     end(file, held);
   }
 
-  private void commit(ReturnLocks op, long session, Deadline deadline) throws IOException {
-    // After ESTALE it has ended with its session.
+  private void commit(ReturnLocks op, Deadline deadline) throws IOException {
+    // In any session, because the next one reclaims the delegation. After ESTALE it has ended.
     Attempts.run(
-        () -> metadata.mutate(Command.newBuilder().setReturnLocks(op), session, deadline),
+        () -> metadata.mutate(Command.newBuilder().setReturnLocks(op), Session.ANY, deadline),
         Errno.ESTALE);
   }
 
@@ -415,6 +495,7 @@ public final class LockDelegations {
 
   private void returnQuietly(File file, boolean unknown) {
     try {
+      awaitRelease(file.inode);
       if (!tryReturn(file, unknown)) {
         host.clock().sleep(RETURN_PAUSE);
       }
@@ -431,7 +512,7 @@ public final class LockDelegations {
     try {
       Deadline deadline = host.clock().deadline(RETURN_LIMIT);
       if (unknown && file.delegation == null) {
-        commit(ReturnLocks.newBuilder().setInode(file.inode).build(), Session.ANY, deadline);
+        commit(ReturnLocks.newBuilder().setInode(file.inode).build(), deadline);
       } else {
         var _ = usable(file, Session.ANY, Need.ANY, deadline);
       }

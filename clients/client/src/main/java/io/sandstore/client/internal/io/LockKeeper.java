@@ -3,7 +3,9 @@ package io.sandstore.client.internal.io;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.Session;
+import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
@@ -37,6 +39,7 @@ public final class LockKeeper {
   private static final int POLLS_MAX = 64;
 
   private final Host host;
+  private final ClusterClient cluster;
   private final Session clientSession;
   private final BooleanSupplier closing;
   private final MetadataClient metadata;
@@ -57,17 +60,20 @@ public final class LockKeeper {
    */
   public LockKeeper(
       Host host,
+      ClusterClient cluster,
       Session clientSession,
       BooleanSupplier closing,
       MetadataClient metadata,
       LockDelegations delegations,
       long lastTicket) {
     this.host = host;
+    this.cluster = cluster;
     this.clientSession = clientSession;
     this.closing = closing;
     this.metadata = metadata;
     this.delegations = delegations;
     this.tickets = new AtomicLong(lastTicket);
+    clientSession.onExpiry(() -> handles.forEach(HandleLocks::sessionExpired));
   }
 
   /** Returns a new ID for a lock wait, unique within this client. */
@@ -77,6 +83,10 @@ public final class LockKeeper {
 
   LockDelegations delegations() {
     return delegations;
+  }
+
+  boolean isClosing() {
+    return closing.getAsBoolean();
   }
 
   Semaphore polls() {
@@ -126,44 +136,69 @@ public final class LockKeeper {
             .distinct()
             .sorted()
             .toList();
-    for (long session : sessions) {
-      try {
-        keep(session);
-      } catch (IOException e) {
-        // The next round tries again, well before the time is up.
+    try {
+      boolean expired = false;
+      for (long session : sessions) {
+        expired |= !keep(session, host.clock().deadline(EVERY));
       }
-      if (!clientSession.isCurrent(session)) {
-        handles.removeIf(handle -> handle.session() == session); // they find out when used
+      if (expired) {
+        for (HandleLocks handle :
+            handles.stream().sorted(Comparator.comparingLong(HandleLocks::owner)).toList()) {
+          handle.reclaim(host.clock().deadline(EVERY));
+        }
       }
+    } catch (IOException e) {
+      // The next round tries again, well before the time is up.
     }
-    releases.forEach((op, session) -> release(op, session, EVERY));
+    releases.forEach((op, session) -> release(op, session, host.clock().deadline(EVERY)));
   }
 
   /**
-   * Says that a session is in use.
+   * Verifies that a fence's locks are held. Sends a request only if the session was not used
+   * lately.
    *
-   * @throws PosixException ESTALE if it is gone
+   * @throws PosixException ESTALE if they are lost
    */
-  void keep(long session) throws IOException {
-    metadata.mutate(
-        Command.newBuilder().setKeepSession(KeepSession.getDefaultInstance()),
-        session,
-        host.clock().deadline(EVERY));
+  public void confirm(Fence fence) throws IOException {
+    if (!fence.isActive()) {
+      return;
+    }
+    Deadline deadline = cluster.deadline();
+    long session;
+    do {
+      session = fence.session(deadline);
+    } while (session != Session.ANY
+        && !clientSession.isConfirmed(session)
+        && !keep(session, deadline));
+  }
+
+  /** Renews a session. Returns false if it has expired. */
+  boolean keep(long session, Deadline deadline) throws IOException {
+    try {
+      metadata.mutate(
+          Command.newBuilder().setKeepSession(KeepSession.getDefaultInstance()), session, deadline);
+      return true;
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ESTALE || clientSession.isCurrent(session)) {
+        throw e;
+      }
+      return false;
+    }
   }
 
   /** Gives up what a handle has; later, if it cannot be said within this time. */
-  void release(LockFile op, long session, Duration limit) {
+  void release(LockFile op, long session, Deadline deadline) {
     if (closing.getAsBoolean()) {
       return; // all goes with the session
     }
     Command.Builder command = Command.newBuilder().setLockFile(op);
-    Deadline deadline = host.clock().deadline(limit);
+    // In any session, because the next one reclaims the locks.
     Attempts.Task send =
         () ->
             delegations.apply(
-                op, session, deadline, () -> metadata.mutate(command, session, deadline));
+                op, session, deadline, () -> metadata.mutate(command, Session.ANY, deadline));
     try {
-      Uninterrupted.run(host, () -> Attempts.run(send, Errno.ESTALE)); // Gone with its session.
+      Uninterrupted.run(host, () -> Attempts.run(send, Errno.ESTALE)); // Gone with its file.
       releases.remove(op);
     } catch (IOException e) {
       releases.put(op, session);

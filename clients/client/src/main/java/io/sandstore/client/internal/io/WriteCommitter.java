@@ -3,9 +3,8 @@ package io.sandstore.client.internal.io;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.HandoverState;
-import io.sandstore.client.internal.session.Session;
-import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
@@ -13,6 +12,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -27,11 +27,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WriteCommitter {
 
-  private final ClusterClient cluster;
   private final GroupCommit groupCommit;
   private final CompoundPacker packer;
   private final MetadataClient metadata;
-  private final HandleLocks locks;
+  private final FileFences.File file;
+
+  /** The file's fence, then those under which the unflushed data was written. */
+  private final List<Fence> fences = new ArrayList<>(1);
+
   private final LayoutSource layouts;
   private final long inode;
   private final HandoverState.@Nullable Open handoverRecord;
@@ -46,34 +49,54 @@ public final class WriteCommitter {
   private volatile long lossesBefore = -1;
 
   /**
-   * @param locks commits fail if the session that holds these locks has expired
    * @param layouts is notified of each commit
    * @param handoverRecord null if there will be no successor process
    */
   public WriteCommitter(
-      ClusterClient cluster,
       GroupCommit groupCommit,
       CompoundPacker packer,
       MetadataClient metadata,
-      HandleLocks locks,
+      FileFences.File file,
       LayoutSource layouts,
       long inode,
       HandoverState.@Nullable Open handoverRecord) {
-    this.cluster = cluster;
+
     this.groupCommit = groupCommit;
     this.packer = packer;
     this.metadata = metadata;
-    this.locks = locks;
+    this.file = file;
+    fences.add(file);
     this.layouts = layouts;
     this.inode = inode;
     this.handoverRecord = handoverRecord;
   }
 
+  /** Makes the commits depend on the calling thread's fences, until {@link #flushed}. */
+  void addCallersFences() {
+    for (Fence fence : metadata.fences()) {
+      if (!fences.contains(fence)) {
+        fences.add(fence);
+      }
+    }
+  }
+
+  void flushed() {
+    fences.subList(1, fences.size()).clear();
+  }
+
+  void dataLost(IOException cause) {
+    file.dataLost(cause);
+  }
+
+  /** Returns true if no handle that has the file open with this one can commit. Needs no lock. */
+  boolean isFencedOff() {
+    return file.hasFailed();
+  }
+
   /** Applies a command of its own. Call {@link #awaitWrittenBack} first. */
   Outcome send(Command.Builder command, long bytes) throws IOException {
     layouts.recordLocalChange();
-    Outcome outcome =
-        metadata.mutate(command, locks.session(), handoverRecord, bytes, cluster.deadline());
+    Outcome outcome = metadata.mutate(command, fences, handoverRecord, bytes);
     if (outcome.hasAttributes()) {
       nameless = outcome.getAttributes().getLinks() == 0;
     }
@@ -114,7 +137,8 @@ public final class WriteCommitter {
 
   /** A write under a lock must run in that lock's session, which a shared command may not. */
   boolean isShareable(int dataBytes) {
-    return dataBytes <= CompoundPacker.WRITE_BYTES_MAX && locks.session() == Session.ANY;
+    return dataBytes <= CompoundPacker.WRITE_BYTES_MAX
+        && fences.stream().noneMatch(Fence::isActive);
   }
 
   /** Returns true if no other flush is in progress. Call {@link #endFlush} in either case. */

@@ -9,6 +9,7 @@ import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheView;
 import io.sandstore.client.internal.cache.CachedQueries;
 import io.sandstore.client.internal.commit.Requester;
+import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
@@ -45,6 +46,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -355,6 +357,16 @@ public final class MetadataClient implements Requester {
     return cache.acceptsCompounds() && enabledWriteBack.get() == null;
   }
 
+  /** Returns the fences of the calling thread. */
+  public List<Fence> fences() {
+    return session.fences();
+  }
+
+  /** Returns a file's fence and those of the calling thread. */
+  public List<Fence> fences(Fence file) {
+    return Stream.concat(Stream.of(file), fences().stream()).toList();
+  }
+
   /** Commits the local changes if any of them is about this inode. */
   public void settle(long inode) throws IOException {
     WriteBackCache writeBack = enabledWriteBack.get();
@@ -364,13 +376,13 @@ public final class MetadataClient implements Requester {
   }
 
   public FileStat setattr(SetAttributes.Builder op, AttributeChange change) throws IOException {
-    return setattr(op, change, Session.ANY);
+    return setattr(op, change, fences());
   }
 
-  public FileStat setattr(SetAttributes.Builder op, AttributeChange change, long requiredSession)
+  public FileStat setattr(SetAttributes.Builder op, AttributeChange change, List<Fence> fences)
       throws IOException {
     Command.Builder command = Command.newBuilder().setSetAttributes(withChange(op, change));
-    return FromWire.stat(mutate(command, requiredSession).getAttributes());
+    return FromWire.stat(mutate(command, fences, null, 0).getAttributes());
   }
 
   public SetAttributes.Builder withChange(SetAttributes.Builder op, AttributeChange change) {
@@ -419,11 +431,28 @@ public final class MetadataClient implements Requester {
 
   @Override
   public Outcome mutate(Command.Builder command) throws IOException {
-    return mutate(command, Session.ANY);
+    return mutate(command, fences(), null, 0);
   }
 
-  public Outcome mutate(Command.Builder command, long requiredSession) throws IOException {
-    return mutate(command, requiredSession, cluster.deadline());
+  /** Applies a command only while locks are held. If they were reclaimed, it is sent again. */
+  public Outcome mutate(
+      Command.Builder command, List<Fence> fences, HandoverState.@Nullable Open file, long bytes)
+      throws IOException {
+    Deadline deadline = cluster.deadline();
+    while (true) {
+      long required = Session.ANY;
+      for (Fence fence : fences) {
+        long holder = fence.session(deadline);
+        required = required == Session.ANY ? holder : required; // The first is the oldest.
+      }
+      try {
+        return mutate(command, required, file, bytes, deadline);
+      } catch (PosixException e) {
+        if (required == Session.ANY || !Session.wasFencedOff(e) || deadline.passed()) {
+          throw e;
+        }
+      }
+    }
   }
 
   public Outcome mutate(Command.Builder command, long requiredSession, Deadline deadline)

@@ -65,6 +65,8 @@ public final class HandoverState {
   private static final int LOCKED = 8;
   private static final int LOST = 16;
   private static final int BORROWS = 32;
+  private static final int LAPSED = 64;
+  private static final int FAILED = 128;
 
   /** Above the flags: the request whose answer tells of a loss. No kernel ever makes so many. */
   private static final int TOLD_SHIFT = 8;
@@ -285,6 +287,28 @@ public final class HandoverState {
     public void setLocked(boolean locked) {
       if (locked != isLocked()) {
         set(LOCKED, locked);
+      }
+    }
+
+    /** Returns true if its locks are from an expired session, and may not have been reclaimed. */
+    public boolean isLapsed() {
+      return is(LAPSED);
+    }
+
+    public synchronized void setLapsed(boolean lapsed) {
+      if (!closed) {
+        set(LAPSED, lapsed);
+      }
+    }
+
+    /** Returns true if it was open when its file lost a lock or buffered data. */
+    public boolean hasFailed() {
+      return is(FAILED);
+    }
+
+    public synchronized void setFailed() {
+      if (!closed) {
+        set(FAILED, true);
       }
     }
 

@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.session;
 
 import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
@@ -20,7 +21,9 @@ import io.sandstore.wire.OpenSession;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Semaphore;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,6 +76,9 @@ public final class Session {
 
   private boolean closed;
 
+  private final ScopedValue<List<Fence>> fences = ScopedValue.newInstance();
+  private volatile Runnable expiryListener = () -> {};
+
   /**
    * @param handover where it is noted, and what the client before this one left; null: nowhere
    */
@@ -94,6 +100,22 @@ public final class Session {
 
   public Numbers numbers() {
     return numbers;
+  }
+
+  /** Sets what runs before an expired session is replaced. It must not wait. */
+  public void onExpiry(Runnable listener) {
+    expiryListener = listener;
+  }
+
+  /** Runs an action whose changes depend on a fence, in addition to the current ones. */
+  public <T> T under(Fence fence, Uninterrupted.Action<T> action) throws IOException {
+    return ScopedValue.where(fences, Stream.concat(fences().stream(), Stream.of(fence)).toList())
+        .call(action::run);
+  }
+
+  /** Returns the fences that the calling thread runs {@link #under}. */
+  public List<Fence> fences() {
+    return fences.orElse(List.of());
   }
 
   /** The session that the client before this one had; 0: none. */
@@ -137,7 +159,9 @@ public final class Session {
     while (true) {
       long session = only == ANY || isCurrent(only) ? open(deadline) : only;
       if (only != ANY && !isCurrent(only)) {
-        throw lost();
+        PosixException lost = lost();
+        lost.initCause(new PosixException(Errno.SESSION_EXPIRED, "the command was not applied"));
+        throw lost;
       }
       if (numbers.areFull(asked) && !deadline.passed()) {
         host.clock().sleep(RETRY);
@@ -154,11 +178,8 @@ public final class Session {
         Outcome outcome = send(request, deadline);
         if (outcome.getFault().getErrno() == Errno.SESSION_EXPIRED) {
           forget(session);
-          if (only != ANY) {
-            throw lost();
-          }
           if (number.isEarlier() || !sent.isLessAgoThan(KNOWN_FOR)) {
-            throw unknown();
+            throw only == ANY ? unknown() : lost();
           }
           continue;
         }
@@ -191,6 +212,11 @@ public final class Session {
   /** Why nothing is done any more under a lock: others may have it by now. */
   public static PosixException lost() {
     return new PosixException(Errno.ESTALE, "the lock was lost: the client's session expired");
+  }
+
+  /** Returns true if a command is known to have had no effect, because its session had expired. */
+  public static boolean wasFencedOff(PosixException e) {
+    return e.getCause() instanceof PosixException cause && cause.errno() == Errno.SESSION_EXPIRED;
   }
 
   private void confirm(long session, Moment sent) {
@@ -325,12 +351,12 @@ public final class Session {
     }
   }
 
-  /** It is gone, as the cluster says. */
+  /** Records that a session has expired. The next one reuses its nonce to reclaim the locks. */
   public void forget(long session) {
     try (var _ = opening.hold()) {
       if (id == session) {
+        expiryListener.run();
         id = 0;
-        nonce = 0;
         confirmed = null;
         note();
       }

@@ -215,9 +215,12 @@ class SessionTest {
     apply();
     assertThat(numbers()).containsExactly("1/1", "2/2");
     assertThat(
-            asked.stream().filter(Command::hasOpenSession).map(c -> c.getOpenSession().getNonce()))
-        .as("another session has another nonce")
-        .doesNotHaveDuplicates()
+            asked.stream()
+                .filter(Command::hasOpenSession)
+                .map(c -> c.getOpenSession().getNonce())
+                .distinct())
+        .as("the same nonce reclaims the locks")
+        .hasSize(1)
         .doesNotContain(0L);
   }
 

@@ -8,7 +8,6 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +26,8 @@ public final class OpenFile {
   /** Marks a second one of the same file, with the first one's id. */
   private static final long OTHER = 2;
 
+  public static final int UNKNOWN_PROCESS = -1;
+
   private final SandFile file;
   private final boolean appends;
   private final @Nullable SandstoreClient opener;
@@ -41,6 +42,11 @@ public final class OpenFile {
 
   /** Whether it has ever written into the buffer of another open file. */
   private volatile boolean borrowed;
+
+  private volatile int process = UNKNOWN_PROCESS;
+
+  /** Null until the kernel has written mapped pages through it. */
+  private volatile @Nullable SandstoreClient pageWriter;
 
   /** The others that have the file open know of its loss, or will. */
   private final AtomicBoolean spread = new AtomicBoolean();
@@ -67,13 +73,56 @@ public final class OpenFile {
     return file;
   }
 
+  /** Returns the process that opened it. */
+  public int process() {
+    return process;
+  }
+
+  public void setProcess(int opening) {
+    process = opening;
+  }
+
+  /** Records that the kernel writes mapped pages through it, for a mount with this client. */
+  public void setMapped(SandstoreClient client) {
+    pageWriter = client;
+  }
+
+  public boolean isMapped() {
+    return pageWriter != null;
+  }
+
+  /**
+   * Precedes a flush that no program waits for. The kernel writes the pages of an idle program at
+   * any time, and a commit that starts during a long outage would lose them.
+   */
+  void awaitCluster() throws IOException {
+    SandstoreClient client = pageWriter;
+    if (client != null) {
+      client.statfs();
+    }
+  }
+
+  /** Accepts mapped pages, even while the cluster is unreachable. */
+  public void writePages(ByteBuffer from, long offset) throws IOException {
+    if (appends) {
+      write(from, offset, false);
+      return;
+    }
+    int bytes = from.remaining();
+    try {
+      afterOther().writeUnconfirmed(from, offset);
+    } finally {
+      taken.addAndGet(bytes);
+    }
+  }
+
   boolean isDirty() {
     return taken.get() != durable.get();
   }
 
   /** Returns true if closing a descriptor has something to commit or to report. */
   public boolean needsFlush() {
-    return isDirty() || borrowed || hasFailed();
+    return isDirty() || borrowed || (hasFailed() && file.isWritable());
   }
 
   /** Returns the bytes that its buffer has ever accepted. */
@@ -139,7 +188,10 @@ public final class OpenFile {
    */
   boolean hasLoss() throws IOException {
     SandFile opened = other;
-    return hasFailed() || file.hasLoss() || (opened != null && opened.hasLoss());
+    return file.hasLostWrites()
+        || (opened != null && opened.hasLostWrites())
+        || file.hasLoss()
+        || (opened != null && opened.hasLoss());
   }
 
   /** True the first time that others are to be told of its loss. */
@@ -250,10 +302,6 @@ public final class OpenFile {
       durable.accumulateAndGet(before, Math::max);
     }
     return stat;
-  }
-
-  public boolean flock(boolean shared, boolean wait) throws IOException {
-    return file.flock(shared, wait ? SandFile.FOREVER : Duration.ZERO);
   }
 
   public synchronized void close() throws IOException {

@@ -130,13 +130,38 @@ public final class OpenFiles {
    * @param except whoever asks, who sees its own writes as they are
    */
   public void settle(long inode, @Nullable OpenFile except) {
+    trySettle(inode, except);
+  }
+
+  /**
+   * As {@link #settle}. Returns false if data is still buffered because the cluster is unreachable.
+   */
+  public boolean trySettle(long inode, @Nullable OpenFile except) {
+    boolean settled = true;
     for (OpenFile file : byInode.getOrDefault(inode, Set.of())) {
       if (file != except && file.isUnseen()) {
         try {
           file.flush();
         } catch (IOException e) {
           tell(file, e);
+          settled &= !file.isUnseen() || !file.file().isOpen();
         }
+      }
+    }
+    return settled;
+  }
+
+  /** Returns a live view of an inode's open files. */
+  public Set<OpenFile> of(long inode) {
+    return byInode.getOrDefault(inode, Set.of());
+  }
+
+  /** Records that a program was told of an inode's loss, so that it does not fail a later open. */
+  public void lossReported(long inode) {
+    for (OpenFile file : of(inode)) {
+      if (file.hasFailed()) {
+        file.spreadsLoss();
+        lost.remove(inode);
       }
     }
   }
@@ -255,12 +280,22 @@ public final class OpenFiles {
         Thread.sleep(VISIBLE_AFTER);
         for (OpenFile file : byHandle.values()) {
           if (file.isUnseen() && flushing.add(file)) {
-            Thread.startVirtualThread(() -> flushOne(file));
+            Thread.startVirtualThread(() -> flushInBackground(file));
           }
         }
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the end
+    }
+  }
+
+  private void flushInBackground(OpenFile file) {
+    try {
+      file.awaitCluster();
+      flushOne(file);
+    } catch (IOException e) {
+      tell(file, e);
+      flushing.remove(file);
     }
   }
 

@@ -69,7 +69,9 @@ final class SessionOperations {
     public Outcome apply(Effects effects) {
       NamespaceState state = effects.state();
       int owner = Callers.sessionOwner(state, command);
-      return Outcomes.value(state.sessions.open(op.getNonce(), owner, state.time.ageMs()));
+      long session = state.sessions.open(op.getNonce(), owner, state.time.ageMs());
+      effects.locks().reclaim(session, op.getNonce());
+      return Outcomes.value(session);
     }
   }
 

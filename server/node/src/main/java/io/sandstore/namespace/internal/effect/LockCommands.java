@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.effect;
 import io.sandstore.lock.internal.FileLocks;
 import io.sandstore.lock.internal.FileLocks.Delegation;
 import io.sandstore.lock.internal.FileLocks.Held;
+import io.sandstore.lock.internal.FileLocks.Lapsed;
 import io.sandstore.lock.internal.FileLocks.Owner;
 import io.sandstore.lock.internal.FileLocks.Waiter;
 import io.sandstore.lock.internal.LockMessages;
@@ -11,6 +12,7 @@ import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Locks;
 import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CancelLock;
 import io.sandstore.wire.Command;
@@ -20,12 +22,15 @@ import io.sandstore.wire.ExpireLocks;
 import io.sandstore.wire.FileLock;
 import io.sandstore.wire.FileLocksRecord;
 import io.sandstore.wire.GetLock;
+import io.sandstore.wire.LapsedLocksRecord;
 import io.sandstore.wire.LockFile;
 import io.sandstore.wire.LockState;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.ReturnLocks;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /** Commands and questions about locks, between the wire and {@link Locks}. */
@@ -125,8 +130,28 @@ public record LockCommands(NamespaceState namespace) {
   }
 
   public Outcome expire(ExpireLocks op) {
-    namespace.sessions.expire(op.getUnusedSinceMs(), namespace.locks::isUsedBy);
+    Map<Long, Long> nonces = new TreeMap<>();
+    namespace.sessions.sessions.live.forEach(
+        (id, session) -> {
+          if (session.usedMs() < op.getUnusedSinceMs() && namespace.locks.isUsedBy(id)) {
+            nonces.put(id, session.nonce());
+          }
+        });
+    if (namespace.level.includes(FeatureLevel.RELEASE_0_5)) {
+      nonces.forEach((id, nonce) -> namespace.locks.lapsed.lapse(id, nonce, this::ctimeOf));
+    }
+    namespace.sessions.expire(op.getUnusedSinceMs(), nonces::containsKey);
     return Outcome.getDefaultInstance();
+  }
+
+  /** Gives a new session what remains of the locks of its client's expired session. */
+  public void reclaim(long session, long nonce) {
+    namespace.locks.lapsed.reclaim(session, nonce, this::ctimeOf);
+  }
+
+  private long ctimeOf(long id) {
+    Inode inode = namespace.tree.inodes.get(id);
+    return inode == null ? 0 : inode.ctimeMs();
   }
 
   public Answer answer(GetLock op) {
@@ -189,20 +214,38 @@ public record LockCommands(NamespaceState namespace) {
   public static FileLocksRecord record(long inode, FileLocks locks) {
     FileLocksRecord.Builder record = FileLocksRecord.newBuilder().setInode(inode);
     all(locks, LockMessages.range(0, 0)).forEach(record::addLocks);
+    for (Lapsed lapsed : locks.lapsed()) {
+      record.addLapsed(
+          LapsedLocksRecord.newBuilder()
+              .setSession(lapsed.session())
+              .setNonce(lapsed.nonce())
+              .setCtimeMs(lapsed.ctimeMs())
+              .addAllLocks(all(lapsed.locks(), LockMessages.range(0, 0)).toList()));
+    }
     return record.build();
   }
 
   public static FileLocks of(FileLocksRecord record) {
+    return of(record.getLocksList())
+        .withLapsed(record.getLapsedList().stream().map(LockCommands::lapsed).toList());
+  }
+
+  private static Lapsed lapsed(LapsedLocksRecord record) {
+    return new Lapsed(
+        record.getSession(), record.getNonce(), record.getCtimeMs(), of(record.getLocksList()));
+  }
+
+  private static FileLocks of(List<FileLock> locks) {
     return new FileLocks(
-        record.getLocksList().stream()
+        locks.stream()
             .filter(lock -> !lock.getWaiting() && !lock.getDelegated())
             .map(LockMessages::held)
             .toList(),
-        record.getLocksList().stream()
+        locks.stream()
             .filter(FileLock::getWaiting)
             .map(lock -> new Waiter(LockMessages.held(lock), lock.getTicket()))
             .toList(),
-        record.getLocksList().stream()
+        locks.stream()
             .filter(FileLock::getDelegated)
             .map(lock -> new Delegation(lock.getSession(), lock.getTicket(), lock.getShared()))
             .toList());

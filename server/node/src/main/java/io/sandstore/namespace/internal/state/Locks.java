@@ -66,6 +66,8 @@ public final class Locks {
 
   public final FrozenMap<Long, FileLocks> files = new FrozenMap<>(Weights::locks);
 
+  public final LapsedLocks lapsed = new LapsedLocks(this);
+
   // What follows from the files.
 
   /** Locks and waits of a session on a file. */
@@ -206,16 +208,19 @@ public final class Locks {
         .findFirst();
   }
 
+  /** Returns the files on which a session has locks, waiters or a delegation. */
+  List<Long> filesOf(long session) {
+    return uses
+        .subMap(new Keys.Request(session, 0), new Keys.Request(session, Long.MAX_VALUE))
+        .keySet()
+        .stream()
+        .map(Keys.Request::sequence)
+        .toList();
+  }
+
   /** A session ended. */
   void endSession(long session) {
-    List<Long> inodes =
-        uses
-            .subMap(new Keys.Request(session, 0), new Keys.Request(session, Long.MAX_VALUE))
-            .keySet()
-            .stream()
-            .map(Keys.Request::sequence)
-            .toList();
-    for (long inode : inodes) {
+    for (long inode : filesOf(session)) {
       FileLocks before = of(inode);
       replace(inode, before, before.withoutThoseOf(session, id -> true).withoutDelegation(session));
     }
@@ -297,11 +302,11 @@ public final class Locks {
 
   // --- Those that wait ---
 
-  private void replace(long inode, FileLocks before, FileLocks after) {
+  void replace(long inode, FileLocks before, FileLocks after) {
     if (before.equals(after)) {
       return;
     }
-    FileLocks settled = grant(after);
+    FileLocks settled = LapsedLocks.withoutContested(grant(after));
     if (settled.isEmpty()) {
       files.remove(inode);
     } else {
@@ -398,6 +403,7 @@ public final class Locks {
   // --- What follows from the files ---
 
   private void index(long inode, FileLocks before, FileLocks after) {
+    lapsed.index(inode, before, after);
     Map<Long, Integer> change = new TreeMap<>();
     count(before, -1, change);
     count(after, 1, change);

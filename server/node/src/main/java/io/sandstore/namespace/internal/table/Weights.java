@@ -113,12 +113,19 @@ public final class Weights {
 
   /** With what is noted of each beside it. */
   public static long locks(Long inode, FileLocks locks) {
-    return ENTRY
-        + LONG
-        + 72
-        + 168L * locks.held().size()
-        + 392L * locks.waiters().size()
-        + DELEGATION * locks.delegations().size();
+    return ENTRY + LONG + 72 + lockEntries(locks);
+  }
+
+  /** Lapsed locks keep their weight, so that a full cluster can expire and reclaim them. */
+  private static long lockEntries(FileLocks locks) {
+    long bytes =
+        168L * locks.held().size()
+            + 392L * locks.waiters().size()
+            + DELEGATION * locks.delegations().size();
+    for (FileLocks.Lapsed lapsed : locks.lapsed()) {
+      bytes += lockEntries(lapsed.locks());
+    }
+    return bytes;
   }
 
   /** One byte a character while all fit into it, as most names do; else two. */
