@@ -56,9 +56,10 @@ public final class PromotedOwners implements OwnerTracking {
     }
     Inode directory = state.tree.inode(present.parent());
     boolean sameOwner = owner(wanted, directory, present).equals(Owner.of(present));
-    return isPrivate(ours) || isPrivate(present)
-        ? sameOwner && ours.mode() == present.mode()
-        : sameOwner || !rules.equals(CopyRules.ADOPT);
+    if (isPrivate(ours) || isPrivate(present)) {
+      return sameOwner && ours.mode() == present.mode();
+    }
+    return sameOwner || !rules.equals(CopyRules.ADOPT);
   }
 
   @Override
