@@ -2,14 +2,15 @@ package io.sandstore.client.internal.writeback;
 
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
+import io.sandstore.host.Telemetry;
 import io.sandstore.wire.JournalHeader;
 import io.sandstore.wire.JournalRecord;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -108,9 +109,7 @@ public final class JournalFile {
   }
 
   private int checksum(ByteBuffer body) {
-    CRC32C crc = new CRC32C();
-    crc.update(body.duplicate());
-    return (int) crc.getValue() ^ salt;
+    return Crc32c.of(body, Telemetry.NONE) ^ salt;
   }
 
   /** Replaces the file's contents. Nothing may be pending. */
