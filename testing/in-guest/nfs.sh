@@ -208,11 +208,26 @@ user_certificate() {
   [ "$(stat -c %u $point/shared/anns)" = 2001 ] || fail "the user's file has another owner in the cluster"
 }
 
+# The kill follows the copy at once, so its last changes are usually only in the journal.
+write_back() {
+  local server
+  remount --writeback
+  server=$(pgrep -P "$supervisor" java)
+  mkdir $point/saved
+  cp -Rp docs/guides $point/saved/before-kill
+  kill -KILL "$server"
+  cp -Rp docs/guides $point/saved/temporary
+  mv $point/saved/temporary $point/saved/after-kill
+  remount
+  diff -r docs/guides $point/saved/before-kill
+  diff -r docs/guides $point/saved/after-kill
+}
+
 start_node "$1"
 step "mounting"
 shift
 [ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_during_writes other_user port_after_kill \
-  full_quota read_only user_certificate unreserved_ports unmounting check_mount
+  write_back full_quota read_only user_certificate unreserved_ports unmounting check_mount
 start_mount
 for name in "$@"; do
   step "$name"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The NFS mount with the kernel's client in a guest: the file exerciser, git, SQLite, rm -r, a killed server, quotas and users (PROFILE=raft).
+# The NFS mount with the kernel's client in a guest: the file exerciser, git, SQLite, rm -r, a killed server, write-back, quotas and users (PROFILE=raft).
 # Needs: root linux.uml modprobe ip mkfs.ext4 git sqlite3 perl pgrep setpriv
 . testing/suites/lib.sh
 
