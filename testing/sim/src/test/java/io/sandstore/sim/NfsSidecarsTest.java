@@ -3,7 +3,9 @@ package io.sandstore.sim;
 import static io.sandstore.sim.SimulatedNfs.assertStatus;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.Snapshots;
 import io.sandstore.testkit.NfsClient.Handle;
 import java.io.IOException;
 import java.util.Arrays;
@@ -130,6 +132,97 @@ class NfsSidecarsTest {
           nfs.admin.xattrs("/a").set("user.macos.appledouble", value);
           assertThat(read(nfs, "._a")).isEqualTo(DATA);
           assertThat(nfs.client.stat(nfs.client.lookup(nfs.root, "._a")).mtime()).isEqualTo(1);
+        });
+  }
+
+  @Test
+  void handleOfARenamedSidecarDoesNotReachItsSuccessor() throws Exception {
+    onMacOs(
+        nfs -> {
+          Handle old = write(nfs, ".DS_Store", DATA);
+          nfs.client.rename(nfs.root, ".DS_Store", nfs.root, "kept");
+          write(nfs, ".DS_Store", new byte[] {9});
+          nfs.client.store(old, 3, DATA);
+          assertThat(read(nfs, ".DS_Store")).containsExactly(9);
+          assertThat(read(nfs, "kept")).containsExactly(1, 2, 3, 1, 2, 3);
+          assertThat(names(nfs)).containsExactly("kept");
+        });
+  }
+
+  @Test
+  void growingSidecarDoesNotReplaceTheFileOfAnotherClient() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.put("/a", DATA);
+          Handle hidden = write(nfs, "._a", new byte[3]);
+          nfs.put("/._a", DATA);
+          assertStatus(SimulatedNfs.STALE, () -> nfs.client.store(hidden, 1 << 20, DATA));
+          assertThat(nfs.admin.readAll("/._a")).isEqualTo(DATA);
+
+          nfs.put("/._a", new byte[3]); // As a kill in the middle of the move leaves it.
+          nfs.client.store(hidden, 1 << 20, DATA);
+          assertThat(nfs.admin.stat("/._a").size()).isEqualTo((1 << 20) + 3);
+        });
+  }
+
+  @Test
+  void replacedSidecarDoesNotReturn() throws Exception {
+    onMacOs(
+        nfs -> {
+          write(nfs, ".DS_Store", new byte[9]);
+          write(nfs, "new", DATA);
+          nfs.client.rename(nfs.root, "new", nfs.root, ".DS_Store");
+          nfs.client.rename(nfs.root, ".DS_Store", nfs.root, "moved");
+          assertStatus(SimulatedNfs.NOENT, () -> read(nfs, ".DS_Store"));
+        });
+  }
+
+  @Test
+  void sidecarOfAnUnreadableFileIsNotOverwritten() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.put("/a", DATA);
+          write(nfs, "._a", DATA);
+          byte[] value = nfs.admin.xattrs("/a").get("user.macos.appledouble");
+          nfs.admin.setattr("/a", AttributeChange.NONE.withMode(0622));
+          nfs.restartAsUser(1000);
+          write(nfs, "._a", new byte[] {9});
+          assertThat(read(nfs, "._a")).containsExactly(9);
+          assertThat(nfs.admin.xattrs("/a").get("user.macos.appledouble")).isEqualTo(value);
+        });
+  }
+
+  @Test
+  void deniedChangeOfAnotherUsersSidecarLeavesNoCopy() throws Exception {
+    onMacOs(
+        nfs -> {
+          nfs.put("/a", DATA);
+          Handle hidden = write(nfs, "._a", DATA);
+          nfs.restartAsUser(1000);
+          assertStatus(SimulatedNfs.ACCES, () -> nfs.client.setMtime(hidden, 5));
+          assertThat(names(nfs)).containsExactly("a");
+
+          nfs.put("/._a", new byte[9]);
+          nfs.client.remove(nfs.root, "._a");
+          assertThat(read(nfs, "._a")).isEqualTo(DATA);
+        });
+  }
+
+  @Test
+  void snapshotKeepsItsSidecars() throws Exception {
+    onMacOs(
+        nfs -> {
+          Handle directory = nfs.client.mkdir(nfs.root, "d");
+          nfs.client.create(directory, "a", 0644);
+          Handle live = nfs.client.create(directory, "._a", 0644);
+          nfs.client.store(live, 0, DATA);
+          new Snapshots(nfs.admin).create("/d", "s");
+          nfs.client.store(live, 0, new byte[9]);
+          Handle snapshots = nfs.client.lookup(directory, ".snapshots");
+          assertStatus(SimulatedNfs.NOENT, () -> nfs.client.lookup(snapshots, ".DS_Store"));
+          Handle frozen = nfs.client.lookup(nfs.client.lookup(snapshots, "s"), "._a");
+          assertThat(nfs.client.read(frozen, 0, 100)).isEqualTo(DATA);
+          assertStatus(SimulatedNfs.ROFS, () -> nfs.client.store(frozen, 0, DATA));
         });
   }
 

@@ -58,7 +58,7 @@ final class EntryProcedures {
     Names.Entry entry = names.read(in);
     if (!sidecars.remove(entry)) {
       directoryOf(entry).unlink(entry.name());
-      sidecars.remove(entry); // One that the file has shadowed must not appear in its place.
+      sidecars.removeShadowed(entry);
     }
     export.writeChange(out, entry.directory());
   }

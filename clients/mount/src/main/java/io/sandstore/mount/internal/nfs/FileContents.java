@@ -113,7 +113,8 @@ final class FileContents {
     long inode = file.inode();
     if (file instanceof Sidecar sidecar) {
       try (var _ = sidecars.lock(sidecar)) {
-        Optional<Contents> contents = store.load(sidecar);
+        Optional<Contents> contents =
+            sidecars.isSpilled(sidecar) ? Optional.empty() : store.load(sidecar);
         if (contents.isEmpty()) {
           inode = sidecars.spilledInto(sidecar);
         } else {

@@ -21,7 +21,7 @@ final class FileHandles {
   static final FileId ROOT_ID = new FileId.Ordinary(ROOT);
 
   private static final int ORDINARY_BYTES = 2 * Long.BYTES;
-  private static final int SIDECAR_BYTES = ORDINARY_BYTES + Long.BYTES + Integer.BYTES;
+  private static final int SIDECAR_BYTES = ORDINARY_BYTES + Long.BYTES + 2 * Integer.BYTES;
   private static final int MAC_BYTES = 16;
   private static final int WIRE_BYTES_MAX = 64;
   private static final String ALGORITHM = "HmacSHA256";
@@ -51,7 +51,10 @@ final class FileHandles {
     ByteBuffer fields = ByteBuffer.wrap(handle);
     fields.putLong(file.equals(ROOT_ID) ? 0 : clusterTag).putLong(file.inode());
     if (file instanceof Sidecar sidecar) {
-      fields.putLong(sidecar.directory()).putInt(sidecar.kind().ordinal());
+      fields
+          .putLong(sidecar.directory())
+          .putInt(sidecar.kind().ordinal())
+          .putInt(sidecar.generation());
     }
     fields.put(macOf(handle, signed));
     return handle;
@@ -83,7 +86,7 @@ final class FileHandles {
       return new Handle(clusterTag, new FileId.Ordinary(inode));
     }
     long directory = field.getLong();
-    return new Handle(
-        clusterTag, new Sidecar(Sidecar.Kind.values()[field.getInt()], inode, directory));
+    Sidecar.Kind kind = Sidecar.Kind.values()[field.getInt()];
+    return new Handle(clusterTag, new Sidecar(kind, inode, directory, field.getInt()));
   }
 }

@@ -6,8 +6,9 @@ package io.sandstore.mount.internal.nfs;
  *
  * @param inode the described file or directory
  * @param directory where the client sees the sidecar
+ * @param generation distinguishes it from earlier ones that have become ordinary files
  */
-record Sidecar(Kind kind, long inode, long directory) implements FileId {
+record Sidecar(Kind kind, long inode, long directory, int generation) implements FileId {
 
   static final String PREFIX = "._";
   static final String DS_STORE = ".DS_Store";
@@ -28,6 +29,14 @@ record Sidecar(Kind kind, long inode, long directory) implements FileId {
     Kind(String xattr) {
       this.xattr = xattr;
     }
+  }
+
+  Sidecar(Kind kind, long inode, long directory) {
+    this(kind, inode, directory, 0);
+  }
+
+  Sidecar withGeneration(int other) {
+    return new Sidecar(kind, inode, directory, other);
   }
 
   /** Returns the inode number that the client sees. Those of the cluster are positive. */

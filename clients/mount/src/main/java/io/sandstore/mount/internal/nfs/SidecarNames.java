@@ -59,7 +59,8 @@ final class SidecarNames {
    *
    * @throws NfsException STALE if the described file has left the directory
    */
-  Names.Entry entryOf(Sidecar sidecar) throws IOException {
+  Names.Entry entryOf(Sidecar ofAnyGeneration) throws IOException {
+    Sidecar sidecar = ofAnyGeneration.withGeneration(0);
     Optional<Names.Entry> known = recent.get(sidecar);
     if (known.isPresent() && sidecarAt(known.get()).equals(Optional.of(sidecar))) {
       return known.get();

@@ -2,6 +2,7 @@ package io.sandstore.mount.internal.nfs;
 
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -78,6 +79,8 @@ final class SidecarStore {
     }
     cache.remove(new Key(sidecar));
     try {
+      // A caller who may only write would replace contents that seem absent.
+      export.caller().inode(sidecar.inode()).access(SandstoreClient.READ);
       xattrs(sidecar).set(sidecar.kind().xattr, value);
       return true;
     } catch (PosixException e) {

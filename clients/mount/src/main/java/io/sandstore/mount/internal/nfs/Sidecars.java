@@ -5,11 +5,14 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.mount.internal.nfs.SidecarStore.Contents;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -88,6 +91,16 @@ final class Sidecars {
     return sidecar.isPresent();
   }
 
+  /** Removes the sidecar that an ordinary file has replaced, if the caller may do so. */
+  void removeShadowed(Names.Entry entry) throws IOException {
+    Optional<Sidecar> sidecar = at(entry);
+    if (sidecar.isPresent() && isStored(sidecar.get())) {
+      try (var _ = lock(sidecar.get())) {
+        Attempts.run(() -> store.remove(sidecar.get()), Errno.EACCES, Errno.EPERM);
+      }
+    }
+  }
+
   /** Records a new ordinary file or directory. */
   void created(Names.Entry entry, FileStat file) throws IOException {
     if (enabled && file.isFile() && entry.name().startsWith(".")) {
@@ -125,6 +138,7 @@ final class Sidecars {
     Optional<Long> candidate = candidates.get(from);
     candidates.remove(from);
     candidate.filter(_ -> to.name().startsWith(".")).ifPresent(inode -> candidates.put(to, inode));
+    removeShadowed(to);
     absorb(to);
     // A sidecar that came with the inode must not give way to that of a replaced file.
     Names.Entry beside = SidecarNames.beside(to);
@@ -135,7 +149,16 @@ final class Sidecars {
   }
 
   private Optional<Sidecar> at(Names.Entry entry) throws IOException {
-    return enabled ? sidecarNames.sidecarAt(entry) : Optional.empty();
+    return enabled ? sidecarNames.sidecarAt(entry).map(this::current) : Optional.empty();
+  }
+
+  /** Skips the generations whose handles now stand for ordinary files. */
+  private Sidecar current(Sidecar first) {
+    Sidecar sidecar = first;
+    while (isSpilled(sidecar)) {
+      sidecar = sidecar.withGeneration(sidecar.generation() + 1);
+    }
+    return sidecar;
   }
 
   private Optional<Sidecar> unshadowed(Names.Entry entry) throws IOException {
@@ -154,18 +177,45 @@ final class Sidecars {
   /** Turns a sidecar into an ordinary file, and returns its inode. The caller holds the lock. */
   long spill(Sidecar sidecar, Contents contents) throws IOException {
     Names.Entry entry = sidecarNames.entryOf(sidecar);
-    SandDirectory directory = export.caller().directory(entry.directory());
-    long inode;
-    try (SandFile file = directory.createUnnamed(store.stat(sidecar, contents).mode())) {
-      file.write(ByteBuffer.wrap(contents.bytes()));
-      file.setattr(AttributeChange.NONE.withMtime(contents.mtime()));
-      // It replaces what an interrupted attempt has left.
-      inode = directory.publish(entry.name(), file, WholeFiles.ANYTHING).inode();
+    if (!store.trySave(sidecar, contents)) { // Otherwise the copy would stay beside the attribute.
+      throw new NfsException(Status.ACCES, "the sidecar belongs to another user");
     }
+    Optional<FileStat> existing = names.find(entry);
+    if (existing.isPresent() && !isCopy(existing.get(), contents)) {
+      throw new NfsException(Status.STALE, "another file has replaced the sidecar");
+    }
+    long inode = existing.isPresent() ? existing.get().inode() : publish(entry, sidecar, contents);
     store.remove(sidecar);
     spilled.put(sidecar, inode);
     candidates.put(entry, inode);
     return inode;
+  }
+
+  private long publish(Names.Entry entry, Sidecar sidecar, Contents contents) throws IOException {
+    SandDirectory directory = export.caller().directory(entry.directory());
+    try (SandFile file = directory.createUnnamed(store.stat(sidecar, contents).mode())) {
+      file.write(ByteBuffer.wrap(contents.bytes()));
+      file.setattr(AttributeChange.NONE.withMtime(contents.mtime()));
+      return directory.publish(entry.name(), file, WholeFiles.NOTHING).inode();
+    }
+  }
+
+  /** Recognizes the file that an interrupted spill has left. */
+  private boolean isCopy(FileStat file, Contents contents) throws IOException {
+    return file.isFile()
+        && export.owners().owns(file)
+        && file.size() == contents.bytes().length
+        && Arrays.equals(read(file), contents.bytes());
+  }
+
+  private byte[] read(FileStat file) throws IOException {
+    byte[] bytes = new byte[(int) file.size()];
+    export.read(file.inode(), ByteBuffer.wrap(bytes), 0);
+    return bytes;
+  }
+
+  boolean isSpilled(Sidecar sidecar) {
+    return spilled.get(sidecar).isPresent();
   }
 
   /** Returns the ordinary file that has replaced a sidecar, or fails with STALE. */
@@ -221,9 +271,7 @@ final class Sidecars {
         || file.size() > SidecarStore.CONTENT_BYTES_MAX) {
       return false;
     }
-    byte[] bytes = new byte[(int) file.size()];
-    export.read(inode, ByteBuffer.wrap(bytes), 0);
-    if (!store.trySave(sidecar, new Contents(bytes, file.mtime()))) {
+    if (!store.trySave(sidecar, new Contents(read(file), file.mtime()))) {
       return false;
     }
     export.caller().directory(entry.directory()).unlink(entry.name());
