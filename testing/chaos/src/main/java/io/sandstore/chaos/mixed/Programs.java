@@ -102,11 +102,13 @@ final class Programs {
     }
   }
 
-  /** Adds each program's completed steps to the journal's counts. */
+  /** Adds each program's acknowledged writes to the journal's counts. */
   void count() throws IOException {
     for (File ledger : ledgers()) {
-      String program = ledger.getName().substring(0, ledger.getName().indexOf('.'));
-      Files.readAllLines(ledger.toPath()).forEach(_ -> journal.count(program));
+      if (ledger.getName().contains(".writer")) {
+        String program = ledger.getName().substring(0, ledger.getName().indexOf('.'));
+        Files.readAllLines(ledger.toPath()).forEach(_ -> journal.count(program));
+      }
     }
   }
 
