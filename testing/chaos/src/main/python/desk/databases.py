@@ -49,8 +49,10 @@ class Sqlite(Database):
     def connection(self) -> sqlite3.Connection:
         connection = sqlite3.connect(self.uri(), uri=True, isolation_level=None)
         try:
-            # With a small cache, a small transaction writes before its commit, as a large one does.
-            connection.executescript(f"pragma synchronous = {self.synchronous}; pragma cache_size = 10")
+            connection.execute(f"pragma synchronous = {self.synchronous}")
+            if self.journal_mode != "wal":
+                # A small transaction then changes the database before its commit, as a large one does.
+                connection.execute("pragma cache_size = 10")
         except sqlite3.Error:
             connection.close()
             raise

@@ -12,6 +12,7 @@ class Flag(Enum):
     HOLD = "hold"  # stay inside a transaction, because a fault is coming
     FAULT = "fault"  # a fault is in effect
     DISTURBED = "disturbed"  # the round's first fault has started
+    WAITING = "waiting"  # the driver waits until each worker has completed a step
     STOP = "stop"
 
 
@@ -31,6 +32,14 @@ class Round:
 
     def ledger(self, job: str, worker: str) -> Path:
         return self.local / "ledgers" / f"{job}.{worker}"
+
+    def is_ahead(self, job: str, worker: str) -> bool:
+        """Returns true if the driver is waiting, but no longer for this worker."""
+        try:
+            since = (self.local / Flag.WAITING.value).stat().st_mtime_ns
+        except FileNotFoundError:
+            return False
+        return self.ledger(job, worker).stat().st_mtime_ns > since
 
     def acknowledge(self, job: str, worker: str, key: str) -> None:
         _append(self.ledger(job, worker), key)

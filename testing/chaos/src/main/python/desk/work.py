@@ -7,8 +7,11 @@ from contextlib import closing
 from multiprocessing import get_context
 
 from .jobs import Job, Worker
-from .program import Program, Violation
+from .program import Violation
 from .rounds import Flag, Round, log
+
+# Bounded, because another worker may be waiting for this one to close a failed connection.
+YIELD_SECONDS = 10
 
 
 def supervise(round: Round, job: Job, worker: Worker) -> None:
@@ -21,7 +24,7 @@ def supervise(round: Round, job: Job, worker: Worker) -> None:
         process.join()
         if process.exitcode:
             log(f"{job.name}.{worker.name}", f"exited with {process.exitcode}")
-        _pause(worker.program)
+        _pause(round, job, worker)
 
 
 def _live(round: Round, job: Job, worker: Worker, life: int) -> None:
@@ -29,13 +32,16 @@ def _live(round: Round, job: Job, worker: Worker, life: int) -> None:
     subject = f"{job.name}.{worker.name}"
     random.seed(f"{round.seed} {subject} {life}")
     # Only one mount at a time can use shared memory, so competitors must close it to take turns.
-    steps = random.randint(1, 3) if job.shared and worker.program.shares_memory else random.randint(10, 60)
+    takes_turns = job.shared and worker.program.shares_memory
+    steps = random.randint(1, 3) if takes_turns else random.randint(10, 60)
     errors = 0
     with closing(worker.program(round, round.on(worker.mount) / job.name)) as program:
         for number in range(steps):
             if number:
-                _pause(worker.program)
-            if errors == 2 or round.has(Flag.STOP):
+                if takes_turns and round.is_ahead(job.name, worker.name):
+                    return
+                _pause(round, job, worker)
+            if round.has(Flag.STOP):
                 return
             key = f"{worker.name}-{life}-{number}"
             try:
@@ -45,9 +51,15 @@ def _live(round: Round, job: Job, worker: Worker, life: int) -> None:
             except Exception as error:
                 log(subject, f"{key}: {error!r} {getattr(error, 'sqlite_errorname', '')}")
                 errors += 1
+                if errors == 2:
+                    return
             else:
                 round.acknowledge(job.name, worker.name, key)
 
 
-def _pause(program: type[Program]) -> None:
-    time.sleep(random.uniform(0, 2 * program.pause_seconds))
+def _pause(round: Round, job: Job, worker: Worker) -> None:
+    """Also leaves locks and CPU time to workers that are behind, which could otherwise starve."""
+    deadline = time.monotonic() + YIELD_SECONDS
+    while round.is_ahead(job.name, worker.name) and time.monotonic() < deadline:
+        time.sleep(0.2)
+    time.sleep(random.uniform(0, 2 * worker.program.pause_seconds))

@@ -103,10 +103,13 @@ final class Desk {
     // The first pass aims at open transactions. The next leaves the moment to chance.
     boolean aimed = number / ROUNDS.size() % 2 == 0;
     programs.awaitProgress();
+    Duration workTime = Duration.ofSeconds(number == 0 ? 1 : 8);
+    Thread.sleep(workTime);
     for (DeskFault fault : faults) {
       inject(fault, programs, aimed);
       programs.awaitProgress();
     }
+    Thread.sleep(workTime);
     programs.copyLedgers();
     snapshots.create(directory, "busy");
     programs.stop();
@@ -124,7 +127,7 @@ final class Desk {
     if (aimed && fault.expiresLocks()) {
       programs.holdTransactions();
     }
-    Thread.sleep(random.nextInt(500));
+    Thread.sleep(random.nextInt(700, 2000));
     String name = fault.name().toLowerCase(Locale.ROOT);
     journal.log("fault " + name);
     journal.count(name);

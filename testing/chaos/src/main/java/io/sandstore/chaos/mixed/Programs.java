@@ -82,6 +82,7 @@ final class Programs {
     Map<File, Long> waiting = new TreeMap<>();
     ledgers().forEach(ledger -> waiting.put(ledger, ledger.length()));
     stuck.forEach(waiting::remove);
+    raise("waiting");
     List<String> slowest = List.of();
     long endNanos = System.nanoTime() + options.patience().toNanos();
     while (!waiting.isEmpty() && System.nanoTime() - endNanos < 0) {
@@ -90,6 +91,7 @@ final class Programs {
       journal.progress();
       waiting.entrySet().removeIf(before -> before.getKey().length() > before.getValue());
     }
+    Files.delete(directory.resolve("waiting"));
     journal.log("the slowest were " + slowest);
     stuck.addAll(waiting.keySet());
   }
