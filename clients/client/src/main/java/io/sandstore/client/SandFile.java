@@ -657,7 +657,7 @@ public final class SandFile implements Closeable {
 
   /**
    * Announces that the handle may be closed in a moment. With an {@link InodeCache}, a conflicting
-   * lock request of any client then waits up to 250 ms for that before it is refused.
+   * lock request of any client then waits up to a second for that before it is refused.
    */
   public void expectClose() throws IOException {
     locks.expectRelease();

@@ -39,6 +39,11 @@ final class FileOperations {
   private static final Set<Errno> LOSSES =
       EnumSet.of(Errno.EIO, Errno.ESTALE, Errno.ENOSPC, Errno.EDQUOT);
 
+  /** Requests that start with a handle. */
+  private static final Set<Integer> ON_DESCRIPTOR =
+      Set.of(
+          Fuse.READ, Fuse.FSYNC, Fuse.FALLOCATE, Fuse.GETLK, Fuse.SETLK, Fuse.SETLKW, Fuse.WRITE);
+
   private final SandstoreClient client;
   private final Callers callers;
   private final NodeIds ids;
@@ -141,13 +146,17 @@ final class FileOperations {
   }
 
   /** Records that a request has failed. Programs often ignore the errors of close, or get none. */
-  void failed(FuseRequest request, PosixException error) {
+  void failed(FuseRequest request, PosixException error) throws IOException {
     boolean heard =
         request.opcode() != Fuse.FLUSH
             && request.opcode() != Fuse.RELEASE
             && !(request.opcode() == Fuse.WRITE && request.transfersPages());
     if (heard && LOSSES.contains(error.errno())) {
-      fences.failed(request);
+      // The kernel repeats a call by path after ESTALE, so the program does not see that error.
+      fences.failed(
+          request,
+          ON_DESCRIPTOR.contains(request.opcode())
+              && files.get(request.rewind().nextLong()).hasFailed());
       files.lossReported(request.node());
     }
   }

@@ -218,10 +218,14 @@ final class LockOperations {
   }
 
   /**
-   * Precedes an unlink: a journal must not vanish unless the locked database has all its writes.
+   * Precedes an unlink, rename or truncation: a journal must not vanish unless the locked database
+   * has all its writes.
    */
   void flushLocked(FuseRequest request) throws IOException {
     for (SandFile holder : fences.rangeHolders(request)) {
+      if (holder.inode() == request.node()) {
+        continue;
+      }
       files.settle(holder.inode(), null);
       try {
         holder.checkLocks();

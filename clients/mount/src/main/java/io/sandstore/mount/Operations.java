@@ -314,6 +314,7 @@ final class Operations implements FuseSession.Handler {
     SandDirectory to = caller.directory(toDirectory);
     String name = request.nextName();
     String newName = request.nextName();
+    files.locks().flushLocked(request);
     try {
       unflushed.flushEntry(caller, request.node(), name);
       if (flags == Fuse.RENAME_EXCHANGE) {
@@ -430,6 +431,7 @@ final class Operations implements FuseSession.Handler {
     } else {
       caller.inode(request.node()).access(SandstoreClient.WRITE);
     }
+    files.locks().flushLocked(request);
     FileStat stat = unflushed.resize(caller, request.node(), change, size);
     kernel.pages().truncated(stat.inode(), stat.size());
     return Replies.attributes(attributes(stat, 0));

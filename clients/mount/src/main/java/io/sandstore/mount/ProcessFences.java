@@ -42,12 +42,22 @@ final class ProcessFences {
     /** Whether it has used flock, whose locks its children inherit. */
     volatile boolean flocks;
 
-    /** Whether a call has failed since the fence was lost. */
-    volatile boolean told;
+    /** The inodes with lost locks on which a call of this process has failed. */
+    final Set<Long> told = ConcurrentHashMap.newKeySet();
+
+    volatile boolean logged;
 
     Locker(int process, LockFence fence) {
       this.process = process;
       this.fence = fence;
+    }
+
+    boolean mayChangeAgain(long inode) {
+      return told.contains(inode) && hasLost(inode);
+    }
+
+    boolean hasIntactClaim(long inode) {
+      return claims.keySet().stream().anyMatch(file -> file.inode() == inode && !file.hasFailed());
     }
 
     boolean hasLost(long inode) {
@@ -81,13 +91,20 @@ final class ProcessFences {
   /** Records, before a lock is requested, that a process relies on the locks of a handle. */
   void claim(int process, SandFile holder, boolean whole) throws IOException {
     Locker known = lockers.get(process);
-    if (known == null || !known.claims.containsKey(holder)) {
+    if ((known == null || !known.claims.containsKey(holder)) && !(whole && isOrphaned(holder))) {
       SandFile record = holder.duplicate();
       Marks.set(record, Marks.CLAIM, process, holder.id());
       if (!add(process, holder, whole, record)) {
         record.close();
       }
     }
+  }
+
+  /** The claim of a process that has exited already covers all that have the file open. */
+  private synchronized boolean isOrphaned(SandFile file) {
+    Holder holder = holders.get(file);
+    return holder != null
+        && holder.lockers.stream().anyMatch(locker -> processes.hasExited(locker.process));
   }
 
   void inherit(SandFile record, SandFile holder) throws IOException {
@@ -163,15 +180,18 @@ final class ProcessFences {
       if (locker.claims.isEmpty()) {
         lockers.remove(locker.process);
       } else if (locker.fence.isLost()) {
-        LockFence rest = new LockFence(client); // What is buffered under the old one still fails.
-        locker.claims.keySet().forEach(rest::add);
-        locker.fence = rest;
-        if (!rest.isLost()) {
-          locker.told = false;
-        }
+        locker.told.remove(file.inode());
+        renewFence(locker);
       }
     }
     return records;
+  }
+
+  /** Replaces a lost fence with one of the current claims. Writes buffered under it still fail. */
+  private synchronized void renewFence(Locker locker) {
+    LockFence rest = new LockFence(client);
+    locker.claims.keySet().forEach(rest::add);
+    locker.fence = rest;
   }
 
   /** Ends the lost claims of a process on a file that it has opened and locked again. */
@@ -200,7 +220,7 @@ final class ProcessFences {
 
   // --- Fencing ---
 
-  /** Returns the process, and the ancestors whose locked descriptors it has, if they hold locks. */
+  /** Returns the process, and the ancestors or exited processes whose flocked files it has open. */
   private List<Locker> lockersOf(int thread) {
     if (lockers.isEmpty()) {
       return List.of();
@@ -211,12 +231,17 @@ final class ProcessFences {
     if (own != null && own.fence.isActive()) {
       found.add(own);
     }
-    for (int ancestor : processes.ancestors(process)) {
-      Locker locker = lockers.get(ancestor);
-      if (locker != null && locker.flocks && locker.fence.isActive()) {
+    for (Locker locker : lockers.values()) {
+      if (locker != own
+          && locker.flocks
+          && locker.fence.isActive()
+          && (isAncestor(locker.process, process) || processes.hasExited(locker.process))) {
         Set<Long> open = processes.openInodes(process);
         if (locker.claims.keySet().stream()
-            .anyMatch(file -> isFlocked(file) && open.contains(file.inode()))) {
+            .filter(this::isFlocked)
+            .map(SandFile::inode)
+            .anyMatch(
+                inode -> open.contains(inode) && (own == null || !own.hasIntactClaim(inode)))) {
           found.add(locker);
         }
       }
@@ -240,12 +265,20 @@ final class ProcessFences {
   }
 
   /**
-   * Records that a process gets an error. It may then reopen and change a file whose lock it lost.
+   * Records that a process gets an error. If it lost that file's lock, it may now reopen and change
+   * it.
    */
-  void failed(FuseRequest request) {
+  void failed(FuseRequest request, boolean throughFailedDescriptor) {
     Locker locker = lockers.isEmpty() ? null : lockers.get(processOf(request));
-    if (locker != null && locker.fence.isLost() && !locker.told) {
-      locker.told = true;
+    if (locker == null || !locker.fence.isLost()) {
+      return;
+    }
+    renewFence(locker); // The lost lock may be one that it closed during the outage.
+    if (throughFailedDescriptor && locker.hasLost(request.node())) {
+      locker.told.add(request.node());
+    }
+    if (!locker.logged) {
+      locker.logged = true;
       LOG.warn(
           "process {} lost a lock while this mount was out of contact: its changes fail until it closes the locked file",
           locker.process);
@@ -261,7 +294,7 @@ final class ProcessFences {
       throws IOException {
     LockFence.Action<T> fenced = action;
     for (Locker locker : lockersOf(request.pid())) {
-      if (!(locker.told && locker.hasLost(request.node()))) {
+      if (!locker.mayChangeAgain(request.node())) {
         locker.fence.check();
         fenced = under(locker, target, fenced);
       }
@@ -272,10 +305,9 @@ final class ProcessFences {
   /** Writes mapped pages under the locks of the file's opener, or of all if that is unknown. */
   <T> T writePages(OpenFile target, LockFence.Action<T> action) throws IOException {
     LockFence.Action<T> fenced = action;
-    for (Locker locker : lockers.values()) {
-      boolean opener =
-          target.process() == OpenFile.UNKNOWN_PROCESS || target.process() == locker.process;
-      if (opener && !(locker.told && locker.hasLost(target.inode()))) {
+    boolean unknown = target.process() == OpenFile.UNKNOWN_PROCESS;
+    for (Locker locker : unknown ? lockers.values() : lockersOf(target.process())) {
+      if (!locker.mayChangeAgain(target.inode())) {
         fenced = under(locker, target, fenced);
       }
     }

@@ -24,9 +24,11 @@ final class Processes {
     final long readNanos = System.nanoTime();
     final int process;
     final int parent;
+    final boolean exited;
     volatile @Nullable Set<Long> openInodes;
 
-    Task(int process, int parent) {
+    Task(int process, int parent, boolean exited) {
+      this.exited = exited;
       this.process = process;
       this.parent = parent;
     }
@@ -37,6 +39,10 @@ final class Processes {
   /** Returns a thread's process. All threads outside this PID namespace count as process 0. */
   int of(int thread) {
     return task(thread).process;
+  }
+
+  boolean hasExited(int process) {
+    return process != 0 && task(process).exited;
   }
 
   /** Returns the nearest {@value #ANCESTORS_MAX} ancestors. */
@@ -90,7 +96,11 @@ final class Processes {
         tasks.clear();
       }
       List<String> status = lines(thread + "/status");
-      task = new Task((int) field(status, "Tgid:", thread), (int) field(status, "PPid:", 0));
+      task =
+          new Task(
+              (int) field(status, "Tgid:", thread),
+              (int) field(status, "PPid:", 0),
+              status.isEmpty());
       tasks.put(thread, task);
     }
     return task;

@@ -38,8 +38,6 @@ final class SharedMemory {
   /** A smaller file cannot hold LMDB's header, so it is an ordinary lock file. */
   private static final int LMDB_BYTES_MIN = 128;
 
-  private static final int WAL_FRAME_HEADER_BYTES = 24;
-
   /** A name is needed only from its lookup to the first lock, which follows immediately. */
   private static final int NAMES_MAX = 4096;
 
@@ -81,8 +79,7 @@ final class SharedMemory {
   /** The regions by the inodes of their databases and logs. */
   private final Map<Long, Region> byCompanion = new ConcurrentHashMap<>();
 
-  /** For each write-ahead log, whether the last write was the header of a commit frame. */
-  private final Map<Long, Boolean> logs = new ConcurrentHashMap<>();
+  private final Map<Long, WalCommits> logs = new ConcurrentHashMap<>();
 
   /** When the last user left each region that was intact, for {@link #TURN_LIMIT}. */
   private final Map<Long, Long> leftNanos = new ConcurrentHashMap<>();
@@ -334,7 +331,7 @@ final class SharedMemory {
     region.companions.put(kind, companion);
     byCompanion.put(companion.inode(), region);
     if (kind == Marks.WAL) {
-      logs.put(companion.inode(), false);
+      logs.put(companion.inode(), new WalCommits());
     }
   }
 
@@ -369,16 +366,11 @@ final class SharedMemory {
 
   /**
    * Returns true if a write completes a transaction in SQLite's log, and must be flushed. Unless it
-   * syncs, SQLite makes no later call whose error would fail the commit. It writes each frame's
-   * header, whose second number is nonzero for a commit, and then the page.
+   * syncs, SQLite makes no later call whose error would fail the commit.
    */
   boolean completesTransaction(long inode, ByteBuffer data) {
-    return !logs.isEmpty()
-        && Boolean.TRUE.equals(
-            logs.replace(
-                inode,
-                data.remaining() == WAL_FRAME_HEADER_BYTES
-                    && data.getInt(data.position() + Integer.BYTES) != 0));
+    WalCommits log = logs.get(inode);
+    return log != null && log.isCompletedBy(data);
   }
 
   /** Records the lock holders of a predecessor whose release made no reservations. */
@@ -402,7 +394,6 @@ final class SharedMemory {
         kind == Marks.DATABASE || kind == Marks.WAL ? regions.get(file.markedValue()) : null;
     if (region != null) {
       add(region, kind, file);
-      logs.replace(file.inode(), true); // The last write is unknown.
     }
     return region != null;
   }

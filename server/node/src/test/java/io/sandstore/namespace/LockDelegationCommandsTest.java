@@ -214,6 +214,28 @@ class LockDelegationCommandsTest {
   }
 
   @Test
+  void lapsedLocksOfASnapshotAreReclaimed() throws IOException {
+    send(1, READ);
+    send(1, SHARED);
+    apply("expire_locks { unused_since_ms: 1000000 }");
+    Path file = Path.of("src/test/resources/formats/namespace-level12-lapsed");
+    if (Boolean.getBoolean("formats.write")) {
+      try (var frozen = namespace.freeze();
+          var out = Files.newOutputStream(file, StandardOpenOption.CREATE_NEW)) {
+        frozen.writeTo(out);
+      }
+    }
+    var written = namespace.state.locks.of(2);
+    namespace = TestNamespace.empty();
+    namespace.restore(new ByteArrayInputStream(Files.readAllBytes(file)));
+
+    assertThat(namespace.state.locks.of(2)).isEqualTo(written);
+    assertThat(namespace.delegations(2)).isEmpty();
+    apply("open_session { nonce: 1 }");
+    assertThat(state(2, WRITE)).isEqualTo(LOCK_DELEGATED);
+  }
+
+  @Test
   void levelTenRejectsDelegations() throws IOException {
     namespace = TestNamespace.empty(FeatureLevel.newest(), FeatureLevel.RELEASE_0_3);
     createFilesAndSessions();

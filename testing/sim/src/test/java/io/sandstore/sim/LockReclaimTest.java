@@ -121,28 +121,37 @@ class LockReclaimTest {
   }
 
   @Test
-  void lockThatWasClosedDuringTheOutageIsReleased() {
+  void lockThatWasClosedDuringTheOutageIsReleasedAndFailsNoOtherHandle() {
     Handle file = locked(mount, "/f");
+    Handle sibling = await(mount.open("/f"));
     expire();
     await(file.call(LockReclaimTest::close));
     reconnect();
     locked(mount, "/keeps-the-session");
+    await(sibling.call(LockReclaimTest::write));
 
     assertThat(await(await(other.open("/f")).lock(0, 0, false))).isTrue();
   }
 
-  @Test
-  void requestWaitsForAnAnnouncedClose() {
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1500})
+  void requestWaitsForAnAnnouncedClose(int stallMillis) {
     Handle theirs = await(other.open("/f"));
     Handle file = locked(mount, "/f");
-    await(
+    if (stallMillis > 0) {
+      mount.cutOff(); // Long enough to lose the leases.
+    }
+    CompletableFuture<Boolean> announced =
         file.call(
             open -> {
               open.expectClose();
               return true;
-            }));
+            });
+    pass(Duration.ofMillis(stallMillis));
+    cluster.network.heal();
+    await(announced);
     CompletableFuture<Boolean> attempt = theirs.tryLock(0, 0, false);
-    pass(Duration.ofMillis(100));
+    pass(Duration.ofMillis(400));
     await(file.call(LockReclaimTest::close));
 
     assertThat(await(attempt)).isTrue();

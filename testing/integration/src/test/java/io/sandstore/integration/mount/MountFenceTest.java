@@ -256,6 +256,7 @@ class MountFenceTest {
               "os.write(data, b'x')",
               "os.ftruncate(data, 0)",
               "os.posix_fallocate(data, 0, 9)",
+              "open(A + '.lock', 'w')",
               "os.read(second, 1)",
               "pages[:] = b'stale'; pages.flush()");
           rival.run(

@@ -173,6 +173,10 @@ public final class HandleLocks {
     }
   }
 
+  boolean isClosed() {
+    return closed;
+  }
+
   long owner() {
     return owner;
   }
@@ -525,7 +529,9 @@ public final class HandleLocks {
         return; // The locks end with the session, and fence the other handles until then.
       }
       Deadline deadline = host.clock().deadline(RELEASE_LIMIT);
-      confirmOrLose(deadline);
+      if (!confirm(deadline)) {
+        return; // The keeper closes it again when the cluster responds.
+      }
       long holds = session;
       setHeld(false);
       session = 0;
@@ -537,14 +543,15 @@ public final class HandleLocks {
   }
 
   /** Other handles may still buffer what was written under these locks. */
-  private void confirmOrLose(Deadline deadline) {
+  private boolean confirm(Deadline deadline) {
     try {
       if (held && !clientSession.isConfirmed(session)) {
         Uninterrupted.finish(host, () -> keeper.keep(session, deadline));
         reclaim(deadline);
       }
+      return true;
     } catch (IOException e) {
-      lose();
+      return false;
     }
   }
 }

@@ -538,7 +538,11 @@ public final class HandleWriter {
 
   private @Nullable IOException failure() {
     IOException own = failure;
-    return own != null ? own : committer.writeBackLoss();
+    IOException writtenBack = own == null ? committer.writeBackLoss() : null;
+    if (writtenBack != null) {
+      committer.dataLost(writtenBack);
+    }
+    return own != null ? own : writtenBack;
   }
 
   /** Discards unflushed data. If there was any, later writes and flushes report the cause. */

@@ -57,7 +57,7 @@ public final class LockDelegations {
   private static final Duration RETURN_PAUSE = Duration.ofMillis(500);
 
   /** How long a request waits for a release that was announced, but may never come. */
-  private static final Duration RELEASE_WAIT = Duration.ofMillis(250);
+  private static final Duration RELEASE_WAIT = Duration.ofSeconds(1);
 
   private static final Duration RELEASE_POLL = Duration.ofMillis(2);
 
@@ -162,13 +162,10 @@ public final class LockDelegations {
   /** Applies a lock command under a delegation if possible, and otherwise runs {@code remote}. */
   Outcome apply(LockFile op, long session, Deadline deadline, Uninterrupted.Action<Outcome> remote)
       throws IOException {
-    WriteBackCache writeBack = metadata.writeBack();
-    if (writeBack != null) {
-      writeBack.drain(); // As before any command, so that a lock is released after its changes.
-    }
     if (op.getHow() == LockFile.How.RELEASE) {
       return release(op, session, deadline, remote);
     }
+    drainWriteBack();
     boolean acquires = op.getHow() == LockFile.How.TRY || op.getHow() == LockFile.How.WAIT;
     Need need = !acquires ? Need.ANY : op.getShared() ? Need.SHARED : Need.EXCLUSIVE;
     return run(
@@ -181,12 +178,27 @@ public final class LockDelegations {
         .orElseThrow();
   }
 
+  /** As before any command, so that a lock is released after its changes. */
+  private void drainWriteBack() throws IOException {
+    WriteBackCache writeBack = metadata.writeBack();
+    if (writeBack != null) {
+      writeBack.drain();
+    }
+  }
+
+  private synchronized boolean isAnnounced(File file, long owner) {
+    return expectsRelease(file.inode) && file.releasing.containsKey(owner);
+  }
+
   /** A release also applies to a recalled delegation, so that its return lacks those locks. */
   private Outcome release(
       LockFile op, long session, Deadline deadline, Uninterrupted.Action<Outcome> remote)
       throws IOException {
     File file = enter(op.getInode());
     try {
+      if (!isAnnounced(file, op.getOwner())) {
+        drainWriteBack();
+      }
       if (file.delegation != null) {
         file.gate.writeLock().lock();
         try {
@@ -213,13 +225,14 @@ public final class LockDelegations {
    */
   void expectRelease(long inode, long owner, long session, boolean shared, Deadline deadline)
       throws IOException {
+    drainWriteBack(); // Now, because others wait only briefly for the release.
     Need need = shared ? Need.SHARED : Need.EXCLUSIVE;
     File file = enter(inode);
     file.gate.writeLock().lock();
     try {
       recordUse(file, need);
       if (usable(file, session, need, deadline) == null && supportsDelegations()) {
-        Uninterrupted.finish(host, () -> request(file, session, deadline));
+        Uninterrupted.finish(host, () -> request(file, session, cache.leasedEpoch(), deadline));
       }
       synchronized (this) {
         file.releasing.put(owner, host.clock().nanos() + RELEASE_WAIT.toNanos());
@@ -402,7 +415,19 @@ public final class LockDelegations {
           Errno.ESTALE,
           Errno.EACCES);
     }
-    LockDelegation requested = begin(file, session, cache.leasedEpoch());
+    long epoch = cache.leasedEpoch();
+    if (epoch == 0) {
+      backOff(file);
+    } else {
+      request(file, session, epoch, deadline);
+    }
+  }
+
+  /**
+   * Without a lease, as epoch 0, no recall arrives, so the delegation is only held for a release.
+   */
+  private void request(File file, long session, long epoch, Deadline deadline) throws IOException {
+    LockDelegation requested = begin(file, session, epoch);
     if (requested == null) {
       backOff(file);
       return;
@@ -425,17 +450,17 @@ public final class LockDelegations {
       }
       end(file, requested); // If the error applies to the lock too, its own command reports it.
     } finally {
-      if (!granted) {
+      if (!granted || epoch == 0) {
         requested.recall();
         backOff(file);
       }
     }
   }
 
-  /** Returns null without a lease or a free slot. */
+  /** Returns null without a free slot. */
   private synchronized @Nullable LockDelegation begin(File file, long session, long epoch) {
     int slot = slots.nextClearBit(0);
-    if (epoch == 0 || slot == LockRecord.SLOTS) {
+    if (slot == LockRecord.SLOTS) {
       return null;
     }
     slots.set(slot);
@@ -513,7 +538,7 @@ public final class LockDelegations {
       Deadline deadline = host.clock().deadline(RETURN_LIMIT);
       if (unknown && file.delegation == null) {
         commit(ReturnLocks.newBuilder().setInode(file.inode).build(), deadline);
-      } else {
+      } else if (!expectsRelease(file.inode)) { // Otherwise the monitor tries again.
         var _ = usable(file, Session.ANY, Need.ANY, deadline);
       }
       return true;

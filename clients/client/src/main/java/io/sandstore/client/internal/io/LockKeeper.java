@@ -141,10 +141,13 @@ public final class LockKeeper {
       for (long session : sessions) {
         expired |= !keep(session, host.clock().deadline(EVERY));
       }
-      if (expired) {
-        for (HandleLocks handle :
-            handles.stream().sorted(Comparator.comparingLong(HandleLocks::owner)).toList()) {
+      for (HandleLocks handle :
+          handles.stream().sorted(Comparator.comparingLong(HandleLocks::owner)).toList()) {
+        if (expired) {
           handle.reclaim(host.clock().deadline(EVERY));
+        }
+        if (handle.isClosed()) {
+          handle.close();
         }
       }
     } catch (IOException e) {

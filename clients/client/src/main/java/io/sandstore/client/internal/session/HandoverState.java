@@ -284,8 +284,8 @@ public final class HandoverState {
       return is(LOCKED);
     }
 
-    public void setLocked(boolean locked) {
-      if (locked != isLocked()) {
+    public synchronized void setLocked(boolean locked) {
+      if (!closed && locked != isLocked()) {
         set(LOCKED, locked);
       }
     }
