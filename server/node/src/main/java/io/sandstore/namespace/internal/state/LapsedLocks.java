@@ -29,7 +29,19 @@ public final class LapsedLocks {
   private static final Comparator<Entry> OLDEST_FIRST =
       Comparator.comparingLong(Entry::session).thenComparingLong(Entry::inode);
 
-  private final Locks locks;
+  /** The lock table, which stores the lapsed locks with their files. */
+  interface Table {
+    FileLocks of(long inode);
+
+    /** Returns the files on which a session has locks, waiters or a delegation. */
+    List<Long> filesOf(long session);
+
+    boolean isWithinBounds(FileLocks file);
+
+    void replace(long inode, FileLocks before, FileLocks after);
+  }
+
+  private final Table locks;
 
   // Derived from the lock table.
   private final TreeSet<Entry> byAge = new TreeSet<>(OLDEST_FIRST);
@@ -37,7 +49,7 @@ public final class LapsedLocks {
       new TreeSet<>(Comparator.comparingLong(Entry::nonce).thenComparing(OLDEST_FIRST));
   private int count;
 
-  LapsedLocks(Locks locks) {
+  LapsedLocks(Table locks) {
     this.locks = locks;
   }
 
@@ -83,9 +95,7 @@ public final class LapsedLocks {
       for (Delegation old : lapsed.locks().delegations()) {
         after = after.withDelegation(new Delegation(session, old.id(), old.shared()));
       }
-      if (lapsed.ctimeMs() == ctimeOf.applyAsLong(entry.inode)
-          && after.held().size() <= Locks.FILE_MAX
-          && after.delegations().size() <= Locks.DELEGATIONS_MAX) {
+      if (lapsed.ctimeMs() == ctimeOf.applyAsLong(entry.inode) && locks.isWithinBounds(after)) {
         locks.replace(entry.inode, before, after);
       }
     }

@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * delegation counts as {@link Delegation#LOCKS_MAX} locks of its session, and its return may exceed
  * the file's bound by as many.
  */
-public final class Locks {
+public final class Locks implements LapsedLocks.Table {
 
   /** Locks of one file. */
   static final int FILE_MAX = 4096;
@@ -84,6 +84,7 @@ public final class Locks {
   /** Waits and delegations that ended since they were taken: by (session, ticket). */
   private List<Keys.Request> ended = new ArrayList<>();
 
+  @Override
   public FileLocks of(long inode) {
     FileLocks found = files.get(inode);
     return found == null ? FileLocks.NONE : found;
@@ -208,8 +209,13 @@ public final class Locks {
         .findFirst();
   }
 
-  /** Returns the files on which a session has locks, waiters or a delegation. */
-  List<Long> filesOf(long session) {
+  @Override
+  public boolean isWithinBounds(FileLocks file) {
+    return file.held().size() <= FILE_MAX && file.delegations().size() <= DELEGATIONS_MAX;
+  }
+
+  @Override
+  public List<Long> filesOf(long session) {
     return uses
         .subMap(new Keys.Request(session, 0), new Keys.Request(session, Long.MAX_VALUE))
         .keySet()
@@ -302,7 +308,8 @@ public final class Locks {
 
   // --- Those that wait ---
 
-  void replace(long inode, FileLocks before, FileLocks after) {
+  @Override
+  public void replace(long inode, FileLocks before, FileLocks after) {
     if (before.equals(after)) {
       return;
     }
