@@ -208,6 +208,130 @@ class PromotedOwnersTest {
     assertOwner(AGENT, "/t/copy", "/t/copies", "/t/ann/key");
   }
 
+  private void save(String path) {
+    file(path + ".tmp", AGENT, 0600);
+    trees.ok(rename(path + ".tmp", path));
+  }
+
+  /** Ann has ann/key and a, and Bob has bob/key and b. */
+  private void cloneHomesAndSharedDirectory() {
+    createHomes();
+    file("/t/a", ANN, 0600);
+    file("/t/b", BOB, 0600);
+    cloneForAgent("/t", "/w");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "save move",
+        "move save",
+        "save exchange",
+        "exchange save",
+        "save swap",
+        "swap save",
+        "save link",
+        "link save"
+      })
+  void fileThatIsMovedAndSavedDoesNotPassToTheOwnerOfItsName(String steps, @TempDir Path disk)
+      throws IOException {
+    cloneHomesAndSharedDirectory();
+    for (String step : steps.split(" ", -1)) {
+      change(step, "/w/bob/key", "/w/ann/key");
+      change(step, "/w/b", "/w/a");
+    }
+    trees.ok(promotion(""));
+    assertOwner(AGENT, "/t/ann/key", "/t/a");
+    RandomTrees.assertSameOnDisk(trees, disk, trees.log.size() - 1);
+  }
+
+  private void change(String step, String from, String to) {
+    switch (step) {
+      case "move" -> trees.ok(rename(from, to));
+      case "exchange" -> trees.ok(exchange(from, to));
+      case "link" -> trees.ok(unlink(to), link(from, to), unlink(from));
+      case "swap" ->
+          trees.ok(
+              rename(from, from + "~"),
+              rename(to, to + "~"),
+              rename(from + "~", to),
+              rename(to + "~", from));
+      default -> List.of(from, to).forEach(this::save);
+    }
+  }
+
+  @Test
+  void filesOfSeveralUsersThatAreSavedInPlaceKeepTheirOwners() {
+    cloneHomesAndSharedDirectory();
+    for (int i = 0; i < 2; i++) {
+      save("/w/a");
+      save("/w/b");
+      trees.ok(rename("/w/ann/key", "/w/ann/key~"));
+      file("/w/ann/key", AGENT, 0600);
+      trees.ok(unlink("/w/ann/key~"));
+    }
+    trees.ok(rename("/w/bob/key", "/w/bob/key~"));
+    save("/w/bob/key");
+    trees.ok(promotion(""));
+    assertOwner(ANN, "/t/a", "/t/ann/key");
+    assertOwner(BOB, "/t/b", "/t/bob/key", "/t/bob/key~");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {4095, 4096})
+  void savedFileKeepsItsOwnerUntilTheMoveTargetsAreUsedUp(int moves) {
+    cloneHomesAndSharedDirectory();
+    for (int i = 0; i < moves; i++) {
+      trees.ok(rename(i == 0 ? "/w/b" : "/w/" + (i - 1), "/w/" + i));
+    }
+    save("/w/a");
+    trees.ok(promotion(""));
+    assertOwner(moves < 4096 ? ANN : AGENT, "/t/a");
+  }
+
+  private void recreateHome(String path) {
+    trees.ok(
+        unlink(path + "/key"),
+        mkdir(path + ".new"),
+        rename(path + ".new", path),
+        own(path, AGENT, 0700));
+    file(path + "/key", AGENT, 0600);
+    file(path + "/notes", AGENT, 0644);
+  }
+
+  @Test
+  void newPrivateDirectoryDoesNotPassToTheOwnerOfItsName() {
+    cloneHomesAndSharedDirectory();
+    recreateHome("/w/bob");
+    trees.ok(promotion(""));
+    assertOwner(AGENT, "/t/bob", "/t/bob/key", "/t/bob/notes");
+  }
+
+  @Test
+  void cloneOfACloneCannotMoveASavedFileOrReplaceAPrivateDirectory() {
+    cloneHomesAndSharedDirectory();
+    cloneForAgent("/w", "/v");
+    save("/v/a");
+    trees.ok(rename("/v/a", "/v/b"));
+    trees.fails(Errno.EPERM, promote("/v", "/w", false));
+    cloneForAgent("/w", "/u");
+    recreateHome("/u/bob");
+    trees.fails(Errno.EPERM, promote("/u", "/w", false));
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"RELEASE_0_3", "RELEASE_0_4"})
+  void userPromotesAMoveInItsOwnCloneOfAnEarlierLevel(FeatureLevel level) {
+    trees = new TestTrees(level);
+    directory("/t", AGENT, 0755);
+    file("/t/key", AGENT, 0640);
+    trees.ok(set("/", "mode: 0777"), set("/t/key", "gid: " + ANN));
+    trees.ok(as(AGENT, TestTrees.cloneOf("/t", "/w")), rename("/w/key", "/w/moved"));
+    trees.state.setLevel(FeatureLevel.RELEASE_0_5);
+    trees.ok(as(AGENT, promotion("")));
+    assertThat(describe("/t")).isEqualTo(Map.of("/moved", "9:9 600 1"));
+  }
+
   @Test
   void onlyOwnerOfATreeGetsTheAgentsNewPrivateFilesButNoOthers() {
     directory("/t", ANN, 0700);

@@ -362,6 +362,29 @@ class SnapshotFormatTest {
   }
 
   @Test
+  void storedCloneOfLevel12KeepsItsMoveTargets() throws IOException {
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_5);
+    Path file = Path.of("src/test/resources/formats/namespace-level12-moves");
+    if (Boolean.getBoolean("formats.write") && Files.notExists(file)) {
+      trees.ok(
+          TestTrees.mkdir("/t"),
+          TestTrees.put("/t/a", ""),
+          TestTrees.set("/t/a", "uid: 7 mode: 0600"),
+          TestTrees.put("/t/b", ""),
+          TestTrees.set("/t/b", "uid: 8 mode: 0600"),
+          TestTrees.command("clone_tree { source { path: '/t' } target { path: '/w' } uid: 9 }"),
+          TestTrees.rename("/w/b", "/w/a"));
+      Files.write(file, written(trees.namespace));
+    }
+    trees.namespace.restore(new ByteArrayInputStream(Files.readAllBytes(file)));
+    trees.ok(
+        TestTrees.put("/w/a", "saved"),
+        TestTrees.set("/w/a", "uid: 9 mode: 0600"),
+        TestTrees.promote("/w", "/t", false));
+    assertThat(trees.inode("/t/a").uid()).isEqualTo(9);
+  }
+
+  @Test
   void storedCloneOfLevel12KeepsItsOriginalOwners() throws IOException {
     TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_5);
     Path file = Path.of("src/test/resources/formats/namespace-level12-owners");

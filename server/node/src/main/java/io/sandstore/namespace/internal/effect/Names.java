@@ -221,6 +221,7 @@ public final class Names {
     Inode linked = Arrivals.record(namespace, withAnotherName(inode, place));
     namespace.requireQuota(inode, linked);
     addName(inode, linked, place);
+    MoveTargets.record(namespace, inode, null, place);
     return Outcomes.attributes(linked);
   }
 
@@ -259,6 +260,7 @@ public final class Names {
     }
     Inode named = published(op, file, place);
     addName(file, named, place);
+    MoveTargets.record(namespace, file, null, place);
     return op.hasKeep() && objects.inForce()
         ? ObjectRules.honored(named)
         : Outcomes.attributes(named);
@@ -541,6 +543,7 @@ public final class Names {
     to.inode().ifPresent(replaced -> remove(to, replaced));
     unlink(from, moved);
     link(to, moved);
+    MoveTargets.record(namespace, moved, from, to);
     Inode result = movedTo(moved, to);
     tree.inodes.put(moved.id(), result);
     int directory = moved.isDirectory() ? 1 : 0;
@@ -638,6 +641,8 @@ public final class Names {
     unlink(second, other);
     link(first, other);
     link(second, one);
+    MoveTargets.record(namespace, one, first, second);
+    MoveTargets.record(namespace, other, second, first);
     Inode moved = movedTo(one, second);
     tree.inodes.put(one.id(), moved);
     tree.inodes.put(other.id(), movedTo(other, first));

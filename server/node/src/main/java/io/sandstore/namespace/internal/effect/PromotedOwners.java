@@ -68,7 +68,8 @@ public final class PromotedOwners implements OwnerTracking {
     if (rules.owner() == CopyRules.Owner.PROMOTER && clone.getCreator() != rules.user().uid()) {
       requireReadOfOriginal(wanted);
     }
-    return owned(wanted, directory, replaced, copy);
+    Inode result = owned(wanted, directory, replaced, copy);
+    return hasLostOwner(wanted) ? result.withMode(CopyRules.forAnyGroup(result.mode())) : result;
   }
 
   /** Like {@link #copy}, but it rejects nothing and takes entries in any order. */
@@ -125,6 +126,9 @@ public final class PromotedOwners implements OwnerTracking {
   private boolean isNewVersion(
       TreeWalk.Entry wanted, @Nullable Inode before, @Nullable Inode replaced) {
     Inode ours = wanted.inode();
+    if (mayComeFromElsewhere(wanted)) {
+      return false;
+    }
     if (!runs.isComplete() && ours.has(Inode.CLONED) && !isOriginal(ours)) {
       return false; // A restore may have brought it from another path.
     }
@@ -132,16 +136,35 @@ public final class PromotedOwners implements OwnerTracking {
     if (before == null) {
       return replacesOriginal
           && isPrivate(Objects.requireNonNull(replaced))
-          && history.inSnapshot(clone.getStart(), wanted.key().parent()) == 0
+          && clone.getStart() == 0
           && !moved.contains(wanted.key().parent());
     }
     if (isSame(before, ours)) {
       return replacesOriginal;
     }
     Inode remaining = state.tree.inodes.get(history.original(before.id()));
-    return isPrivate(before)
-        && (remaining == null || remaining.links() < before.links())
-        && (replacesOriginal || recorded(before) != null);
+    boolean removedOrBackup =
+        remaining == null
+            || remaining.links() < before.links()
+            || remaining.parent() == history.original(wanted.key().parent());
+    return isPrivate(before) && removedOrBackup && (replacesOriginal || recorded(before) != null);
+  }
+
+  /** Returns true for a new inode whose name does not tell whose contents it has. */
+  private boolean mayComeFromElsewhere(TreeWalk.Entry wanted) {
+    return !isOriginal(wanted.inode())
+        && (wanted.inode().isDirectory()
+            || MoveTargets.contains(clone, history.original(wanted.key().parent()), wanted.name()));
+  }
+
+  /** Returns true for a private file of the source that was moved and has no recorded owner. */
+  private boolean hasLostOwner(TreeWalk.Entry wanted) {
+    Inode origin = clone.getReowned() && isPrivate(wanted.inode()) ? origin(wanted) : null;
+    return origin != null && recorded(origin) == null && isMoved(wanted);
+  }
+
+  private boolean isMoved(TreeWalk.Entry wanted) {
+    return moved.contains(wanted.key().parent()) || isRenamed(wanted);
   }
 
   /**
@@ -152,15 +175,20 @@ public final class PromotedOwners implements OwnerTracking {
   private boolean visit(TreeWalk.Entry wanted, @Nullable Inode present) {
     Inode ours = wanted.inode();
     Inode origin = origin(wanted);
-    boolean renamed = moved.contains(wanted.key().parent()) || isRenamed(wanted);
-    if (!renamed && (present == null || !isNewer(present))) {
+    boolean addsDirectory = ours.isDirectory() && present == null;
+    if (isPrivate(ours) && !addsDirectory && isNested() && mayComeFromElsewhere(wanted)) {
+      throw new Refused(Errno.EPERM, Reason.PROMOTE_OWNER_NESTED, wanted.name());
+    }
+    if (!isMoved(wanted) && (present == null || !isNewer(present))) {
       return false;
     }
     if (ours.isDirectory()) {
       moved.add(ours.id());
     }
     if (origin != null && isPrivate(ours)) {
-      if (renamed && clone.getReowned() && recorded(origin) == null) {
+      boolean byCreator =
+          rules.owner() == CopyRules.Owner.PROMOTER && clone.getCreator() == rules.user().uid();
+      if (!byCreator && hasLostOwner(wanted)) {
         throw new Refused(Errno.EPERM, Reason.PROMOTE_OWNER_UNKNOWN, wanted.name());
       }
       if (isNested()) {

@@ -80,7 +80,12 @@ public final class TreeQueries {
 
   private static TreeRecord.Builder forClients(NamespaceState state, TreeRecord record) {
     TreeRecord.Builder shown =
-        record.toBuilder().clearBindings().clearBase().clearStart().clearOwners();
+        record.toBuilder()
+            .clearBindings()
+            .clearBase()
+            .clearStart()
+            .clearOwners()
+            .clearMoveTargets();
     Moment moment = state.history.moments.of(record.getRoot());
     return moment == null
         ? shown
