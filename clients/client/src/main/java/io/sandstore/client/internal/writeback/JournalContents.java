@@ -19,7 +19,7 @@ import java.util.Set;
 public record JournalContents(
     JournalHeader header, List<JournalEntry> pending, long lastNumber, boolean corrupt) {
 
-  public static final JournalContents EMPTY =
+  static final JournalContents EMPTY =
       new JournalContents(JournalHeader.getDefaultInstance(), List.of(), 0, false);
 
   /** Applies records in order. */

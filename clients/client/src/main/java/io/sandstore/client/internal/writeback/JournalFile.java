@@ -11,6 +11,7 @@ import io.sandstore.wire.JournalRecord;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +36,7 @@ public final class JournalFile {
   private static final int RECORD_BYTES_MAX = 2 << 20;
 
   private final Disk disk;
+  private final String path;
 
   // Guarded by this.
   private @Nullable ByteBuffer buffer;
@@ -48,6 +50,12 @@ public final class JournalFile {
   private volatile boolean nameIsDurable;
 
   public JournalFile(Disk disk) {
+    this(disk, NAME);
+  }
+
+  /** For reading the journal at a path of the disk. */
+  public JournalFile(Disk disk, String path) {
+    this.path = path;
     this.disk = disk;
   }
 
@@ -57,11 +65,8 @@ public final class JournalFile {
    * @throws IOException also if a later release wrote it
    */
   public synchronized JournalContents read() throws IOException {
-    if (!disk.exists(NAME)) {
-      return JournalContents.EMPTY;
-    }
     JournalContents.Builder contents = new JournalContents.Builder();
-    try (DiskFile in = disk.open(NAME, false)) {
+    try (DiskFile in = disk.open(path, false)) {
       ByteBuffer prefix = read(in, 0, PREFIX_BYTES);
       if (prefix.getLong() != MAGIC) {
         return contents.build(true);
@@ -78,7 +83,7 @@ public final class JournalFile {
         headerEnd = headerEnd == 0 ? end : headerEnd;
       }
       return contents.build(true);
-    } catch (EOFException e) {
+    } catch (EOFException | NoSuchFileException e) {
       return contents.build(false);
     } catch (InvalidProtocolBufferException e) {
       return contents.build(true);
@@ -201,7 +206,7 @@ public final class JournalFile {
     }
     DiskFile open = file;
     if (open == null) {
-      open = disk.open(NAME, true);
+      open = disk.open(path, true);
       file = open;
       open.truncate(end);
     }

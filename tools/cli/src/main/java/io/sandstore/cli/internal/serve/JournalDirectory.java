@@ -90,10 +90,12 @@ final class JournalDirectory implements Closeable {
     }
   }
 
+  /**
+   * Reads through the parent, since {@link #disk} would recreate a directory that was just deleted.
+   */
   JournalContents contents() throws IOException {
-    return Files.exists(path.resolve(JournalFile.NAME))
-        ? new JournalFile(disk()).read()
-        : JournalContents.EMPTY;
+    Disk parent = new FileDisk(path.resolveSibling(""));
+    return new JournalFile(parent, path.getFileName() + "/" + JournalFile.NAME).read();
   }
 
   Path rescued() {

@@ -12,7 +12,6 @@ import io.sandstore.wire.JournalEntry;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,7 +101,7 @@ public final class MountJournals {
     int fewest = Integer.MAX_VALUE;
     long progress = System.nanoTime();
     while (fewest > 0 && System.nanoTime() - progress < STALL_LIMIT.toNanos()) {
-      int pending = countPending(journal);
+      int pending = journal.contents().pending().size();
       if (pending < fewest) {
         fewest = pending;
         progress = System.nanoTime();
@@ -111,14 +110,6 @@ public final class MountJournals {
       }
     }
     return fewest == 0 && !Files.exists(journal.rescued());
-  }
-
-  private static int countPending(JournalDirectory journal) throws IOException {
-    try {
-      return journal.contents().pending().size();
-    } catch (NoSuchFileException deleted) {
-      return 0;
-    }
   }
 
   /** Commits what earlier mounts on a directory have left, whatever the new mount's options are. */
