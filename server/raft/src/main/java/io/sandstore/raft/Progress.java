@@ -40,6 +40,9 @@ final class Progress {
   /** A probe is out; the next heartbeat's answer allows another. */
   private boolean probing;
 
+  /** Whether a reply has allowed another append since the last heartbeat was sent. */
+  private boolean resent;
+
   long heardAtNanos;
 
   /** The process that answers heartbeats; 0 for a release that does not say. */
@@ -167,8 +170,20 @@ final class Progress {
     }
   }
 
-  /** Heartbeats are answered in order with appends: what was lost must be sent again. */
+  void heartbeatSent() {
+    resent = false;
+  }
+
+  /**
+   * Heartbeats are answered in order with appends, so what was lost must be sent again. That
+   * happens once per heartbeat interval: after a stall, a member answers hundreds of heartbeats at
+   * once.
+   */
   void heartbeatAnswered() {
+    if (resent || maySend()) {
+      return;
+    }
+    resent = true;
     probing = false;
     if (state == State.REPLICATE && isFull()) {
       inFlightBytes -= inFlight.removeFirst().bytes;

@@ -166,6 +166,7 @@ final class Replication {
   void sendHeartbeats() {
     schedule.endBatch(); // The replies trigger the appends.
     for (var peer : peers.entrySet()) {
+      peer.getValue().heartbeatSent();
       long known = Math.min(commit.getAsLong(), peer.getValue().match);
       out.now(new Message.Heartbeat(self, peer.getKey(), term, known, rounds.current()));
     }

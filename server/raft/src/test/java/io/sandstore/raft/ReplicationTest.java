@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a leader sends whom, and what it believes of the answers. */
 class ReplicationTest extends CoreFixture {
@@ -72,6 +74,25 @@ class ReplicationTest extends CoreFixture {
             .mapToLong(Entry::bytes)
             .sum();
     assertThat(bytes).isBetween(1L, 5L << 20);
+  }
+
+  /** A member whose disk was stalled answers all the heartbeats of that time at once. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void backlogOfHeartbeatRepliesResendsOneAppend(boolean pipelined) {
+    RaftCore leader = leader();
+    drain(leader);
+    if (pipelined) {
+      leader.receive(new Message.AppendReply(2, 1, 2, true, 1, 0, 0, 1, 0), now);
+    }
+    for (int i = 0; i < 20; i++) {
+      leader.propose(List.of(new byte[1 << 20]), now);
+      drain(leader);
+    }
+    for (int i = 0; i < 800; i++) {
+      leader.receive(new Message.HeartbeatReply(2, 1, 2, 1, 0, 0), now);
+    }
+    assertThat(appends(drain(leader), 2).size()).isOne();
   }
 
   private static List<Message.Append> appends(List<Message> sent, long to) {
