@@ -30,7 +30,9 @@ public final class Kept {
 
   /**
    * Another release may inherit the state (decision 90). Raise this with every change to the layout
-   * or meaning of any part, including node IDs and file handles, which the kernel remembers.
+   * or meaning of any part, including node IDs and file handles, which the kernel remembers. New
+   * flags and kinds of handles that an earlier release may ignore keep the version, so that a mount
+   * pod can be rolled back.
    */
   private static final byte VERSION = 1;
 

@@ -33,7 +33,7 @@ class KeptTest {
           ShownPlaces.class,
           NodeIds.class,
           OpenFile.class,
-          RangeLocks.class);
+          Marks.class);
 
   private static final byte[] FIRST = {5, 0, 0, 0, 'a'};
   private static final byte[] SECOND = {6, 0, 0, 0, 'b', 'c'};
