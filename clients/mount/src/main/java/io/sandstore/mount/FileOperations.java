@@ -182,7 +182,7 @@ final class FileOperations {
         yield Replies.NOTHING;
       }
       case Fuse.RELEASE -> {
-        locks.release(files.get(request.nextLong()));
+        locks.release(request.nextLong());
         yield Replies.NOTHING;
       }
       case Fuse.FALLOCATE -> allocate(request);

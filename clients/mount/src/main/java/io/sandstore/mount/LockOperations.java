@@ -188,7 +188,7 @@ final class LockOperations {
     if (fences.isClaimed(file.file())) {
       expectClose(file.file());
     }
-    for (SandFile holder : ranges.lockedThrough(file, false)) {
+    for (SandFile holder : ranges.lockedThrough(file.file().id(), false)) {
       expectClose(holder);
     }
   }
@@ -202,7 +202,17 @@ final class LockOperations {
   }
 
   /** Closes an open file, and releases its flock and its OFD locks. */
-  void release(OpenFile file) throws IOException {
+  void release(long handle) throws IOException {
+    try {
+      release(files.get(handle));
+    } finally { // A killed predecessor may have closed the file but not these.
+      for (SandFile holder : ranges.lockedThrough(handle, true)) {
+        close(holder);
+      }
+    }
+  }
+
+  private void release(OpenFile file) throws IOException {
     if (fences.isClaimed(file.file())) {
       flushUnder(file.file(), LockRange.ALL);
     }
@@ -211,9 +221,6 @@ final class LockOperations {
     } finally {
       fences.closed(file);
       fences.release(file.file());
-      for (SandFile holder : ranges.lockedThrough(file, true)) {
-        close(holder);
-      }
     }
   }
 

@@ -88,11 +88,11 @@ final class RangeLocks {
    * Returns the handles that were last used through an open file. After its last descriptor was
    * closed these have its OFD locks: the kernel reports only processes when a descriptor is closed.
    */
-  List<SandFile> lockedThrough(OpenFile file, boolean remove) {
+  List<SandFile> lockedThrough(long handle, boolean remove) {
     List<SandFile> found = new ArrayList<>();
     holders.forEach(
         (owner, holder) -> {
-          if (holder.through == file.file().id() && (!remove || holders.remove(owner, holder))) {
+          if (holder.through == handle && (!remove || holders.remove(owner, holder))) {
             found.add(holder.file);
           }
         });

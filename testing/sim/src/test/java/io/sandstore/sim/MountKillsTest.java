@@ -56,7 +56,8 @@ class MountKillsTest {
           List<CompletableFuture<Integer>> programs = new ArrayList<>();
           for (int i = 0; i < PROGRAMS; i++) {
             SimulatedKernel.File file = kernel.create("file" + i);
-            FileExerciser exerciser = new FileExerciser(file, PROGRAMS * seed + i, true);
+            FileExerciser exerciser =
+                new FileExerciser(new ReopeningFile(file), PROGRAMS * seed + i, true);
             CompletableFuture<Integer> program = new CompletableFuture<>();
             programs.add(program);
             host.threads().start("program", () -> run(host, exerciser, new Random(seed), program));

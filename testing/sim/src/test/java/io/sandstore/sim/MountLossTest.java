@@ -2,7 +2,13 @@ package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.rpc.internal.Waits;
+import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** Who is told of bytes that were lost with the process that served a mount. */
@@ -25,22 +31,26 @@ class MountLossTest {
           kernel.kill();
           kernel.serve();
           assertThat(checkpointer.force()).as("another's loss").isFalse();
-          assertThat(checkpointer.force()).as("said once").isTrue();
+          assertThat(checkpointer.force()).as("again").isFalse();
           assertThat(writer.force()).as("its own loss").isFalse();
-          assertThat(writer.force()).as("said once").isTrue();
+          assertThat(writer.force()).as("again").isFalse();
+          writer.leave();
+          checkpointer.leave();
+          writer = writer.again();
+          checkpointer = writer.again();
 
           writer.write(new byte[100], 100);
           kernel.kill();
           kernel.serve();
           writer.leave();
           assertThat(checkpointer.force()).as("the loss of one that ended").isFalse();
-          assertThat(checkpointer.force()).as("said once").isTrue();
+          assertThat(checkpointer.again().force()).as("a new descriptor").isTrue();
         });
   }
 
   /** Whoever of them asks first, and whether the one that wrote is still there. */
   @Test
-  void eachThatHasTheFileOpenIsToldOnce() throws Exception {
+  void everyDescriptorThatWasOpenKeepsFailing() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of(), 1);
     cluster.run(
         host -> {
@@ -57,9 +67,30 @@ class MountLossTest {
           assertThat(first.force()).as("another's, which that one was told of").isFalse();
           writer.leave();
           assertThat(second.force()).as("of one that ended").isFalse();
-          assertThat(first.force()).as("said once").isTrue();
-          assertThat(second.force()).as("said once").isTrue();
+          assertThat(first.force()).as("again").isFalse();
+          assertThat(second.force()).as("again").isFalse();
           assertThat(first.again().force()).as("opened after all that").isTrue();
+        });
+  }
+
+  @Test
+  void killDuringAReleaseLeavesNoLockBehind() throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of(), 1);
+    cluster.run(
+        host -> {
+          SimulatedKernel kernel = new SimulatedKernel(cluster, host, 1);
+          kernel.serve();
+          SimulatedKernel.File file = kernel.create("file");
+          file.lock();
+          cluster.cutOff("mount", cluster.names());
+          CompletableFuture<Integer> released = Waits.start(host, "release", file::release);
+          host.clock().sleep(Duration.ofMillis(100));
+          kernel.kill();
+          cluster.heal();
+          kernel.serve();
+          released.get();
+          SandFile other = CalmCluster.client(host).open("/file", Set.of(OpenFlag.O_RDWR), 0);
+          assertThat(other.lock(0, 1, false, Duration.ofSeconds(5))).isTrue();
         });
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.Identity;
@@ -278,7 +279,8 @@ class SharedBufferTest {
           assertThat(first.flush()).isFalse();
           assertThat(second.flush()).isFalse();
           assertThat(second.force()).isFalse();
-          assertThat(second.flush()).isTrue();
+          assertThat(second.flush()).isFalse();
+          assertThat(second.again().flush()).isTrue();
         });
   }
 
@@ -306,7 +308,8 @@ class SharedBufferTest {
           second.write(new byte[1000], 1);
           assertThat(first.flush()).isFalse();
           assertThat(second.flush()).isFalse();
-          assertThat(second.read(0, 10)).isEmpty();
+          assertThatIOException().isThrownBy(() -> second.read(0, 10));
+          assertThat(second.again().read(0, 10)).isEmpty();
         });
   }
 

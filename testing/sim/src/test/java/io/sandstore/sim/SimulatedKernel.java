@@ -270,6 +270,16 @@ final class SimulatedKernel {
       return ask(25, node, 24, to -> to.putLong(handle)).error == 0;
     }
 
+    /** Takes an exclusive OFD lock on the first byte. */
+    void lock() throws IOException {
+      done(32, node, 48, to -> to.putLong(handle).putLong(77).putLong(0).putLong(0).putInt(1));
+    }
+
+    /** Reports that the last descriptor is closed, and returns the error number. */
+    int release() throws IOException {
+      return ask(18, node, 24, to -> to.putLong(handle)).error;
+    }
+
     /** As when a program ends: nobody listens to an error. */
     void leave() throws IOException {
       close(handle);
@@ -286,7 +296,7 @@ final class SimulatedKernel {
     /** False if it says that something is lost. */
     private boolean close(long opened) throws IOException {
       Answer flushed = ask(25, node, 24, to -> to.putLong(opened));
-      done(18, node, 24, to -> to.putLong(opened));
+      ask(18, node, 24, to -> to.putLong(opened)); // The kernel ignores the result of RELEASE.
       return flushed.error == 0;
     }
 
@@ -326,8 +336,11 @@ final class SimulatedKernel {
     @Override
     public void allocate(int mode, int at, int length) throws IOException {
       long other = open();
-      done(43, node, 32, to -> to.putLong(other).putLong(at).putLong(length).putInt(mode));
-      close(other);
+      try {
+        done(43, node, 32, to -> to.putLong(other).putLong(at).putLong(length).putInt(mode));
+      } finally {
+        close(other);
+      }
     }
 
     /** fallocate(2) on this descriptor. */
