@@ -402,7 +402,13 @@ public final class HandleWriter {
   /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
   private boolean writeBack(DirtyRanges rest) throws IOException {
     Write write = inline(rest, true).build();
-    Optional<Outcome> outcome = runOrFail(() -> committer.writeBack(write, rest.writtenBytes()));
+    Optional<Outcome> outcome;
+    try {
+      outcome = committer.writeBack(write, rest.writtenBytes());
+    } catch (IOException e) {
+      fail(e);
+      throw e;
+    }
     if (outcome.isPresent()) {
       committed(outcome.get(), rest.writtenBytes());
       releaseBuffer();

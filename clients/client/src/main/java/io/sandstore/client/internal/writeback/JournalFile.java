@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.writeback;
 
-import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
@@ -134,13 +133,9 @@ public final class JournalFile {
     if (buffer == null) {
       buffer = ByteBuffer.allocateDirect(FRAME_BYTES + RECORD_BYTES_MAX);
     }
-    int length = record.getSerializedSize();
-    ByteBuffer body = buffer.clear().slice(FRAME_BYTES, length);
-    CodedOutputStream encoder = CodedOutputStream.newInstance(body.duplicate());
-    record.writeTo(encoder);
-    encoder.flush();
-    buffer.putInt(length).putInt(~length).putInt(checksum(body));
-    write(buffer.position(0).limit(FRAME_BYTES + length));
+    byte[] body = record.toByteArray();
+    buffer.clear().putInt(body.length).putInt(~body.length).putInt(checksum(ByteBuffer.wrap(body)));
+    write(buffer.put(body).flip());
   }
 
   private void write(ByteBuffer bytes) throws IOException {

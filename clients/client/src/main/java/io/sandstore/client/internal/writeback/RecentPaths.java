@@ -18,10 +18,17 @@ final class RecentPaths {
   /** In the order of their use. */
   private final SequencedMap<Long, Location> names = new LinkedHashMap<>(16, 0.75f, true);
 
+  // Consecutive changes are mostly in one directory.
+  private long lastDirectory;
+  private String lastPath = "";
+
   synchronized void put(long inode, Location name) {
-    if (inode != 0 && CachedQueries.isOneName(name.getPath())) {
+    if (inode != 0 && name.getBase() != 0 && CachedQueries.isOneName(name.getPath())) {
       var _ = names.get(name.getBase()); // A directory outlasts its files.
-      names.put(inode, name);
+      Location previous = names.put(inode, name);
+      if (previous == null ? !lastPath.startsWith("/") : !previous.equals(name)) {
+        lastDirectory = 0;
+      }
       if (names.size() > INODES_MAX) {
         names.pollFirstEntry();
       }
@@ -30,6 +37,18 @@ final class RecentPaths {
 
   /** Returns a path. It starts with {@code inode-N} instead of the root if a name is unknown. */
   synchronized String of(long inode) {
+    Location name = names.get(inode);
+    if (name == null) {
+      return inode == ROOT ? "/" : "inode-" + inode;
+    }
+    if (name.getBase() != lastDirectory) {
+      lastDirectory = name.getBase();
+      lastPath = walk(lastDirectory) + "/";
+    }
+    return lastPath + name.getPath();
+  }
+
+  private String walk(long inode) {
     StringBuilder path = new StringBuilder();
     for (long at = inode; at != ROOT; ) {
       Location name = names.get(at);
@@ -39,6 +58,6 @@ final class RecentPaths {
       path.insert(0, name.getPath()).insert(0, '/');
       at = name.getBase();
     }
-    return path.isEmpty() ? "/" : path.toString();
+    return path.toString();
   }
 }

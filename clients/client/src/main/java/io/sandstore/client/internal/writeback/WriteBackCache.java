@@ -367,20 +367,29 @@ public final class WriteBackCache implements CacheSession.Owner {
           return append(caller, writer, change, file, bytes);
         }
       }
-      switch (attempt) {
-        case NeedsLease(long directory) -> acquire(caller, directory, tenure);
-        case NeedsCredit(QuotaCredits.Need need) ->
-            credits.renew(
-                caller, need, () -> !closed && leases.tenure() == tenure && !leases.isReturning());
-        case Obstacle.NO_RESERVATION -> numbers.renew(caller);
-        case Obstacle.NO_ROOM -> journal.awaitRoom();
-        case Obstacle.TOO_MANY_LEASES -> end(tenure);
-        default -> {
-          return Optional.empty();
-        }
+      if (attempt == Obstacle.NEEDS_CLUSTER) {
+        break;
+      }
+      if (command.hasWrite()) { // An interrupt would lose its data. Most writes never wait here.
+        Uninterrupted.finish(host, () -> remove(attempt, caller, tenure));
+      } else {
+        remove(attempt, caller, tenure);
       }
     }
     return Optional.empty();
+  }
+
+  private void remove(Attempt obstacle, Requester caller, long tenure) throws IOException {
+    switch (obstacle) {
+      case NeedsLease(long directory) -> acquire(caller, directory, tenure);
+      case NeedsCredit(QuotaCredits.Need need) ->
+          credits.renew(
+              caller, need, () -> !closed && leases.tenure() == tenure && !leases.isReturning());
+      case Obstacle.NO_RESERVATION -> numbers.renew(caller);
+      case Obstacle.NO_ROOM -> journal.awaitRoom();
+      case Obstacle.TOO_MANY_LEASES -> end(tenure);
+      default -> throw new IllegalArgumentException("cannot remove " + obstacle);
+    }
   }
 
   private Attempt attempt(Requester caller, Command command) {
