@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.sandstore</groupId>
   <artifactId>sandstore</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <packaging>pom</packaging>
   <name>Sand Store</name>
   <description>A distributed file store whose architecture is a choice.</description>

@@ -78,7 +78,7 @@ import org.slf4j.LoggerFactory;
 public final class Node implements Closeable {
 
   /** Release, as told in status. */
-  public static final String VERSION = "0.4.0";
+  public static final String VERSION = "0.5.0";
 
   private static final Logger log = LoggerFactory.getLogger(Node.class);
   private static final int SAFE_REPLICAS = 3;
