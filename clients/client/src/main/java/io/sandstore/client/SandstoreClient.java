@@ -17,6 +17,7 @@ import io.sandstore.client.internal.io.ReadAhead;
 import io.sandstore.client.internal.io.UnflushedView;
 import io.sandstore.client.internal.io.WriteBuffers;
 import io.sandstore.client.internal.io.WriteCommitter;
+import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
@@ -767,6 +768,15 @@ public final class SandstoreClient implements Closeable {
     List<SandFile> files = openFiles.reopenFiles(metadata);
     Optional.ofNullable(writeBack.get()).ifPresent(changes -> changes.journal().resume());
     return files;
+  }
+
+  /**
+   * Returns the components that Sand Store's own front ends pass to the tree layer. Not API.
+   *
+   * @hidden
+   */
+  public ClientParts parts() {
+    return new ClientParts(host, cluster, level, metadata);
   }
 
   // --- For the other entry points of this package ---

@@ -29,7 +29,7 @@ class PackagesTest {
    */
   @ParameterizedTest
   @CsvSource({
-    "clients/client, client, disk transport cache session commit writeback metadata io shard check",
+    "clients/client, client, disk transport cache session commit writeback metadata io shard tree check",
     "server/node, namespace, fault table state auth effect query command checkpoint check",
     "server/node, node, peer auth admission lease maintenance extent eviction membership request",
     "clients/s3, s3, protocol auth store bucket object multipart lifecycle origin extension server",

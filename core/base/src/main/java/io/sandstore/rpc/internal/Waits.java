@@ -2,6 +2,8 @@ package io.sandstore.rpc.internal;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
@@ -83,6 +85,25 @@ public final class Waits {
       return true;
     } catch (ExecutionException | TimeoutException _) {
       return false;
+    }
+  }
+
+  /** Waits for an action from {@link #start}, and returns or throws what it did. */
+  public static <T> T join(Clock clock, CompletableFuture<T> action, Duration limit)
+      throws IOException {
+    try {
+      return clock.await(action, limit);
+    } catch (ExecutionException e) {
+      switch (e.getCause()) {
+        case IOException failure -> throw failure;
+        case RuntimeException defect -> throw defect;
+        case Error error -> throw error;
+        case null, default -> throw new IllegalStateException(e);
+      }
+    } catch (TimeoutException e) {
+      throw new PosixException(Errno.ETIMEDOUT, "no result after " + limit.toSeconds() + " s");
+    } catch (InterruptedException e) {
+      throw interrupted(e);
     }
   }
 }

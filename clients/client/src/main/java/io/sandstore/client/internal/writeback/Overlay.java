@@ -97,6 +97,7 @@ final class Overlay {
           DIFF_TREES,
           LIST_QUOTAS,
           LOOKUP_RANGES,
+          READ_TREE,
           GET_LOCK,
           WATCH,
           OP_NOT_SET ->

@@ -216,7 +216,8 @@ public final class Confined implements Access {
       case GET_LOCK -> requireOpen(query.getGetLock().getInode(), 0);
       case LIST_SCHEDULES, GET_HELD_SPACE, GET_GRANTS -> {}
       case STAT_FS -> requireOpen(query.getStatFs().getInode(), 0);
-      case READ_DIRECTORY, LOOKUP_RANGES, WATCH, LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES -> {}
+      case READ_DIRECTORY, READ_TREE -> {}
+      case LOOKUP_RANGES, WATCH, LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES -> {}
       default -> throw notForUsers();
     }
   }

@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.rpc.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Location;
@@ -30,7 +31,9 @@ public final class Consulted {
   public static Set<Long> by(Query query, Answer answer, Tree tree) {
     Consulted consulted = new Consulted(tree);
     consulted.subject(query);
-    answer.getEntriesList().forEach(entry -> consulted.inode(entry.getAttributes().getInode()));
+    consulted.entries(answer);
+    consulted.directories.addAll(TreeListings.directories(query.getReadTree(), answer));
+    answer.getListingsList().forEach(consulted::entries);
     return consulted.directories;
   }
 
@@ -66,6 +69,10 @@ public final class Consulted {
       }
     }
     return tops;
+  }
+
+  private void entries(Answer listing) {
+    listing.getEntriesList().forEach(entry -> inode(entry.getAttributes().getInode()));
   }
 
   private void subject(Query query) {
@@ -104,7 +111,7 @@ public final class Consulted {
       }
       case LIST_SCHEDULES -> file(0, query.getListSchedules().getDirectory(), true);
       case GET_GRANTS -> file(0, query.getGetGrants().getLocation(), true);
-      case GET_HELD_SPACE, INSPECT -> {}
+      case READ_TREE, GET_HELD_SPACE, INSPECT -> {}
       case LIST_QUOTAS, WATCH, GET_LOCK, GET_ACCOUNTS, OP_NOT_SET -> {}
     }
   }

@@ -11,17 +11,12 @@ import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
-import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.namespace.internal.table.Inode;
-import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
-import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Credentials;
-import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Extent;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.GetXattr;
 import io.sandstore.wire.Layout;
@@ -29,27 +24,13 @@ import io.sandstore.wire.ListXattrs;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.LookupRanges;
 import io.sandstore.wire.Query;
-import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.ReadLink;
 import io.sandstore.wire.StatFs;
-import io.sandstore.wire.Xattr;
-import java.util.List;
-import java.util.Map;
 
 /** Reads of the namespace. Every answer is bounded; longer ones come in pages. */
 public final class Queries {
 
-  private static final int ENTRIES_MAX = 1000;
   private static final int EXTENTS_MAX = 1000;
-
-  /** Extended attributes that may be asked for with others. */
-  private static final int XATTRS_MAX = 4;
-
-  /** After so many bytes of what entries have beside names and attributes a page ends. */
-  private static final long BESIDE_BYTES_MAX = 1 << 20;
-
-  /** Of each entry of a directory whose contents are asked for. */
-  private static final int ENTRY_EXTENTS_MAX = 100;
 
   /** Of each range of a {@code LookupRanges} query. */
   private static final int RANGE_EXTENTS_MAX = 8;
@@ -73,7 +54,12 @@ public final class Queries {
       return switch (query.getOpCase()) {
         case LOOKUP -> withHoles(ask, lookup(ask, caller));
         case LOOKUP_RANGES -> lookupRanges(query.getLookupRanges(), caller);
-        case READ_DIRECTORY -> readDirectory(query.getReadDirectory(), caller);
+        case READ_DIRECTORY ->
+            new DirectoryQueries(namespace, caller).answer(query.getReadDirectory());
+        case READ_TREE -> {
+          requireLevel(FeatureLevel.RELEASE_0_5);
+          yield new DirectoryQueries(namespace, caller).answer(query.getReadTree());
+        }
         case LAYOUT -> withHoles(ask, layout(query.getLayout()));
         case READ_LINK -> readLink(query.getReadLink(), caller);
         case STAT_FS -> statFs(query.getStatFs(), caller);
@@ -126,7 +112,8 @@ public final class Queries {
     }
     Answer.Builder described =
         answer.toBuilder()
-            .addAllXattrs(namespace.xattrs.among(inode, wanted(op.getXattrsList()), caller));
+            .addAllXattrs(
+                namespace.xattrs.among(inode, DirectoryQueries.wanted(op.getXattrsList()), caller));
     if (op.getInode() == 0 && op.getXattrsList().contains(Arrivals.XATTR)) {
       long pathMs = Arrivals.along(namespace.tree, op.getLocation(), !op.getNoFollow());
       described.addXattrs(Arrivals.xattr(inode, pathMs));
@@ -160,15 +147,8 @@ public final class Queries {
       throw new Refused(Errno.EINVAL, Reason.RANGE_NEGATIVE);
     }
     long offset = Math.min(range.getOffset(), file.size());
-    Answer found = extents(file, offset, range.getLength(), RANGE_EXTENTS_MAX);
+    Answer found = Layouts.of(namespace, file, offset, range.getLength(), RANGE_EXTENTS_MAX);
     return found.getMore() ? found.toBuilder().clearExtents().build() : found;
-  }
-
-  private static List<String> wanted(List<String> names) {
-    if (names.size() > XATTRS_MAX) {
-      throw new Refused(Errno.EINVAL, Reason.TOO_MANY_XATTRS, XATTRS_MAX);
-    }
-    return names;
   }
 
   private Answer access(io.sandstore.wire.Access op, Access caller) {
@@ -184,93 +164,6 @@ public final class Queries {
     return Answer.newBuilder().setAttributes(inode.attributes()).build();
   }
 
-  private Answer readDirectory(ReadDirectory op, Access caller) {
-    Tree tree = namespace.tree;
-    Tree.Place place = tree.look(op.getLocation(), true, caller);
-    Inode directory = place.require();
-    if (!directory.isDirectory()) {
-      throw new Refused(Errno.ENOTDIR, Reason.NOT_DIRECTORY);
-    }
-    caller.require(directory, Access.READ, place.name());
-    boolean searchable = caller.may(directory, Access.EXECUTE);
-    if (op.getContents() && !caller.isRoot()) {
-      throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_CONTENTS);
-    }
-    int limit = op.getLimit() <= 0 ? ENTRIES_MAX : Math.min(op.getLimit(), ENTRIES_MAX);
-    Answer.Builder answer = Answer.newBuilder().setAttributes(directory.attributes());
-    boolean arrivals = searchable && op.getXattrsList().contains(Arrivals.XATTR);
-    long pathMs = arrivals ? Arrivals.along(tree, op.getLocation(), true) : 0;
-    long besideBytes = 0;
-    Keys.Dentry after = new Keys.Dentry(directory.id(), op.getAfter());
-    for (Map.Entry<Keys.Dentry, Long> entry : tree.entriesAfter(after).entrySet()) {
-      Inode inode = tree.inode(entry.getValue());
-      if (inode.isHiddenIn(directory)) {
-        continue;
-      }
-      if (answer.getEntriesCount() == limit || besideBytes > BESIDE_BYTES_MAX) {
-        return answer.setMore(true).build();
-      }
-      Attributes attributes = inode.attributes();
-      if (op.getContents()) {
-        DirectoryEntry whole =
-            contents(inode, entry.getKey().name()).setUnchanged(isUnchanged(inode, op)).build();
-        besideBytes += whole.getSerializedSize();
-        answer.addEntries(whole);
-        continue;
-      }
-      List<Xattr> xattrs =
-          searchable
-              ? namespace.xattrs.among(inode, wanted(op.getXattrsList()), caller)
-              : List.of();
-      besideBytes += xattrs.stream().mapToLong(Xattrs::bytes).sum();
-      DirectoryEntry.Builder listed =
-          DirectoryEntry.newBuilder()
-              .setName(entry.getKey().name())
-              .setAttributes(searchable ? attributes : numberAndType(attributes))
-              .setUnchanged(searchable && isUnchanged(inode, op))
-              .addAllXattrs(xattrs);
-      answer.addEntries(arrivals ? listed.addXattrs(Arrivals.xattr(inode, pathMs)) : listed);
-    }
-    return answer.build();
-  }
-
-  private boolean isUnchanged(Inode inode, ReadDirectory op) {
-    long other = op.getSince() == 0 ? 0 : namespace.history.inSnapshot(op.getSince(), inode.id());
-    return other != 0 && namespace.history.areSame(other, inode.id());
-  }
-
-  private DirectoryEntry.Builder contents(Inode inode, String name) {
-    DirectoryEntry.Builder entry =
-        DirectoryEntry.newBuilder()
-            .setName(name)
-            .setAttributes(inode.attributes())
-            .setTarget(inode.target());
-    namespace
-        .xattrs
-        .of(inode.id())
-        .forEach(
-            (key, value) ->
-                entry.addXattrs(Xattr.newBuilder().setName(key.name()).setValue(value)));
-    if (inode.isRegular()) {
-      for (Map.Entry<Keys.Offset, Keys.Run> run :
-          namespace.extents.touching(inode.id(), 0, inode.size()).entrySet()) {
-        if (entry.getExtentsCount() == ENTRY_EXTENTS_MAX) {
-          return entry.setMoreExtents(true);
-        }
-        entry.addExtents(extent(run.getKey().offset(), run.getValue()));
-      }
-    }
-    return entry;
-  }
-
-  /** What readdir(3) tells: the rest is for those who may search the directory. */
-  private static Attributes numberAndType(Attributes attributes) {
-    return Attributes.newBuilder()
-        .setInode(attributes.getInode())
-        .setType(attributes.getType())
-        .build();
-  }
-
   private Answer layout(Layout op) {
     Inode inode = namespace.tree.open(op.getInode());
     if (op.getOffset() < 0 || op.getLength() < 0) {
@@ -280,33 +173,7 @@ public final class Queries {
   }
 
   Answer extents(Inode inode, long offset, long length) {
-    return extents(inode, offset, length, EXTENTS_MAX);
-  }
-
-  private Answer extents(Inode inode, long offset, long length, int limit) {
-    long end = Math.min(inode.size(), offset + Math.min(length, inode.size()));
-    Answer.Builder answer = Answer.newBuilder().setAttributes(inode.attributes());
-    for (Map.Entry<Keys.Offset, Keys.Run> entry :
-        namespace.extents.touching(inode.id(), offset, end).entrySet()) {
-      if (answer.getExtentsCount() == limit) {
-        return answer.setMore(true).build();
-      }
-      answer.addExtents(extent(entry.getKey().offset(), entry.getValue()));
-    }
-    return answer.build();
-  }
-
-  private Extent extent(long offset, Keys.Run run) {
-    Keys.Block block = namespace.blocks.require(run.block());
-    Extent.Builder extent =
-        Extent.newBuilder()
-            .setOffset(offset)
-            .setLength(run.length())
-            .setBlock(run.block())
-            .setBlockOffset(run.blockOffset())
-            .setBlockLength(block.length());
-    namespace.blocks.holders(block).forEach(member -> extent.addHolders(member.getName()));
-    return extent.build();
+    return Layouts.of(namespace, inode, offset, length, EXTENTS_MAX);
   }
 
   private Answer readLink(ReadLink op, Access caller) {

@@ -8,6 +8,7 @@ import io.sandstore.namespace.Steps;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.rpc.Caller;
+import io.sandstore.rpc.internal.TreeListings;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
@@ -135,8 +136,21 @@ public final class AuditLog {
     }
   }
 
-  /** Logs each denied item of a batch read like the lookup of that file. */
-  public static void deniedRanges(Caller caller, String from, Header request, List<Answer> files) {
+  /** Logs each denied item of a batch read or tree listing like a query for that item alone. */
+  public static void deniedItems(Caller caller, String from, Header request, Answer answer) {
+    deniedRanges(caller, from, request, answer.getFilesList());
+    List<Long> directories =
+        TreeListings.directories(request.getAsk().getQuery().getReadTree(), answer);
+    for (int i = 0; i < directories.size(); i++) {
+      if (answer.getListings(i).getFault().getErrno() == Errno.EACCES) {
+        Query.Builder listing = Query.newBuilder();
+        listing.getReadDirectoryBuilder().getLocationBuilder().setBase(directories.get(i));
+        logRequest(caller, from, request, "read_directory", listing.build(), Errno.EACCES.name());
+      }
+    }
+  }
+
+  private static void deniedRanges(Caller caller, String from, Header request, List<Answer> files) {
     for (int i = 0; i < files.size() && log.isInfoEnabled(); i++) {
       if (files.get(i).getFault().getErrno() == Errno.EACCES) {
         Location file = request.getAsk().getQuery().getLookupRanges().getRanges(i).getLocation();

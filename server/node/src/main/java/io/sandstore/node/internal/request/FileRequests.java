@@ -19,6 +19,7 @@ import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
+import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.GetLock;
@@ -146,7 +147,8 @@ public final class FileRequests {
     if (answer.getCacheUpdate().hasExclusive()) {
       writeBack.monitor();
     }
-    if (answer.getAnswer().getExtentsCount() + answer.getAnswer().getFilesCount() > 0) {
+    if (answer.getAnswer().getExtentsCount() + answer.getAnswer().getFilesCount() > 0
+        || ask.getQuery().getReadTree().getLayoutBytes() != 0) {
       capabilities(principal).ifPresent(issuer -> issue(issuer, answer.getAnswerBuilder()));
     }
     if (ask.hasCredentials() && !effective.getCredentials().equals(ask.getCredentials())) {
@@ -161,6 +163,11 @@ public final class FileRequests {
   private static void issue(Capabilities issuer, Answer.Builder answer) {
     answer.getExtentsBuilderList().forEach(issuer::issue);
     answer.getFilesBuilderList().forEach(file -> issue(issuer, file));
+    for (Answer.Builder listing : answer.getListingsBuilderList()) {
+      for (DirectoryEntry.Builder entry : listing.getEntriesBuilderList()) {
+        entry.getExtentsBuilderList().forEach(issuer::issue);
+      }
+    }
   }
 
   /**

@@ -22,7 +22,6 @@ import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -109,7 +108,7 @@ public final class RequestHandler implements RpcServer.Handler {
       long begin = host.clock().nanos();
       String outcome = "error";
       Outcome applied = Outcome.getDefaultInstance();
-      List<Answer> files = List.of();
+      Answer answered = Answer.getDefaultInstance();
       Caller as = caller;
       try {
         Principal principal = authenticate(deadline);
@@ -124,7 +123,7 @@ public final class RequestHandler implements RpcServer.Handler {
         Reply answer = dispatcher.dispatch(principal, request, payload, deadline);
         outcome = RequestLabels.outcome(answer.header());
         applied = answer.header().getOutcome();
-        files = answer.header().getAnswer().getFilesList();
+        answered = answer.header().getAnswer();
         return answer;
       } catch (PosixException e) {
         outcome = (revoked ? Errno.EACCES : e.errno()).name();
@@ -139,7 +138,7 @@ public final class RequestHandler implements RpcServer.Handler {
         if (!(caller instanceof Caller.Node)) { // A forwarding node has audited it already.
           AuditLog.answered(as, from, request, outcome);
           AuditLog.steps(as, from, request, outcome, applied);
-          AuditLog.deniedRanges(as, from, request, files);
+          AuditLog.deniedItems(as, from, request, answered);
         }
       }
     }
