@@ -26,7 +26,7 @@ public final class CompoundPacker {
   private static final int DIRECT_BUFFERS = 2;
 
   /** Leaves room for inline data and credentials in a command of 256 KiB. */
-  private static final int STEP_BYTES_MAX = 160 << 10;
+  public static final int STEP_BYTES_MAX = 160 << 10;
 
   /** Leaves room for credentials in a command of 256 KiB. */
   public static final int COMMAND_BYTES_MAX = 240 << 10;

@@ -1,0 +1,212 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.KeptXattrs;
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes a file that gets its name only when its contents and attributes are complete and durable.
+ * Until then it has no name, so a killed writer leaves nothing to list. Only below feature level 6
+ * does it need a temporary name.
+ *
+ * <p>Set the options, then call {@code write}, {@link #publish} or {@link #renameFrom}. A symbolic
+ * link at the path is replaced, not followed. Not thread-safe.
+ */
+public final class AtomicFile {
+  /** The mode of a file until it has its final group. */
+  public static final int PRIVATE = 0600;
+
+  private static final int PUBLISH_LEVEL = 6;
+
+  /** The cluster's limit for one publish command. */
+  private static final int PUBLISHED_XATTRS_MAX = 16;
+
+  /** Writes the contents, and leaves the file open. */
+  public interface Content {
+    void writeTo(SandFile file) throws IOException;
+  }
+
+  private final SandstoreClient client;
+  private final String path;
+  private final Map<String, byte[]> xattrs = new TreeMap<>();
+  private WholeFiles files;
+  private WholeFiles.Condition condition = WholeFiles.ANYTHING;
+  private AttributeChange attributes = AttributeChange.NONE;
+  private @Nullable FileStat old;
+  private int mode = 0644;
+
+  public AtomicFile(SandstoreClient client, String path) {
+    this.client = client;
+    this.path = path;
+    this.files = new WholeFiles(client);
+  }
+
+  /** Sets the mode of a file that replaces none, 644 by default. The client's umask applies. */
+  public AtomicFile mode(int newMode) {
+    mode = newMode;
+    return this;
+  }
+
+  /** Sets attributes exactly. They take precedence over those of a replaced file. */
+  public AtomicFile attributes(AttributeChange change) {
+    attributes = change;
+    return this;
+  }
+
+  public AtomicFile xattrs(Map<String, byte[]> added) {
+    xattrs.putAll(added);
+    return this;
+  }
+
+  /** Makes the write fail with EEXIST if the path exists. */
+  public AtomicFile exclusive() {
+    condition = WholeFiles.NOTHING;
+    return this;
+  }
+
+  /** Makes the write fail unless the path still has this version of a file. */
+  public AtomicFile ifUnchanged(FileStat file, long overwrites) {
+    condition = new WholeFiles.Condition.Unchanged(file);
+    files = files.expectingOverwrites(overwrites);
+    return this;
+  }
+
+  /**
+   * Keeps the owner, group, mode and {@link KeptXattrs} of the file at the path. If the caller may
+   * not keep the group, no group gains access.
+   *
+   * @param present ignored unless it is a regular file
+   */
+  public AtomicFile replacing(@Nullable FileStat present) {
+    old = present != null && present.isFile() ? present : null;
+    return this;
+  }
+
+  /** Writes a small file without explicit attributes with one command. */
+  public FileStat write(byte[] bytes) throws IOException {
+    if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX
+        && attributes.equals(AttributeChange.NONE)
+        && publishes()) {
+      Map<String, byte[]> all = allXattrs();
+      if (all.size() <= PUBLISHED_XATTRS_MAX) {
+        return publisher(old != null).publish(path, bytes, initialMode(), all, condition);
+      }
+    }
+    return write(file -> file.write(ByteBuffer.wrap(bytes)));
+  }
+
+  /** Returns the attributes of the new file. */
+  public FileStat write(Content content) throws IOException {
+    String directory = path.substring(0, path.lastIndexOf('/') + 1);
+    if (!publishes()) {
+      long random = client.parts().host().random().nextLong();
+      return writeNamed(directory + ".sandstore-put-%016x".formatted(random), content);
+    }
+    try (SandFile file = client.createUnnamed(directory, initialMode())) {
+      content.writeTo(file);
+      return publish(file);
+    }
+  }
+
+  /** Names an unnamed file that has its contents, and leaves it open. Needs feature level 6. */
+  public FileStat publish(SandFile file) throws IOException {
+    // The cluster keeps the owner, group and mode only together.
+    boolean keptByCluster =
+        old != null
+            && attributes.mode().isEmpty()
+            && attributes.uid().isEmpty()
+            && attributes.gid().isEmpty();
+    prepare(file, keptByCluster ? null : old);
+    return publisher(keptByCluster).publish(file, path, Map.of(), condition);
+  }
+
+  /**
+   * Completes a resumable copy, whose contents have a name of their own. {@link #ifUnchanged} does
+   * not apply.
+   *
+   * @param file open at the path {@code temporary}
+   */
+  public FileStat renameFrom(String temporary, SandFile file) throws IOException {
+    prepare(file, old);
+    FileStat complete = file.stat();
+    client.rename(temporary, path, condition.equals(WholeFiles.NOTHING));
+    return complete;
+  }
+
+  private FileStat writeNamed(String temporary, Content content) throws IOException {
+    Set<OpenFlag> create = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
+    try (SandFile file = client.open(temporary, create, initialMode())) {
+      content.writeTo(file);
+      return renameFrom(temporary, file);
+    } catch (IOException | RuntimeException e) {
+      try {
+        Uninterrupted.finish(client.parts().host(), () -> client.unlink(temporary));
+      } catch (IOException notRemoved) {
+        e.addSuppressed(notRemoved);
+      }
+      throw e;
+    }
+  }
+
+  /** A rename cannot check a version, so an old cluster rejects such a write. */
+  private boolean publishes() throws IOException {
+    return condition instanceof WholeFiles.Condition.Unchanged
+        || client.parts().level().includes(PUBLISH_LEVEL);
+  }
+
+  private WholeFiles publisher(boolean keepPermissions) {
+    return keepPermissions ? files.keepingPermissions(0777, "") : files;
+  }
+
+  private int initialMode() {
+    return old != null || attributes.mode().isPresent() ? PRIVATE : mode;
+  }
+
+  private Map<String, byte[]> allXattrs() throws IOException {
+    Map<String, byte[]> all = old == null ? new TreeMap<>() : KeptXattrs.of(client.lxattrs(path));
+    all.putAll(xattrs);
+    return all;
+  }
+
+  private void prepare(SandFile file, @Nullable FileStat replaced) throws IOException {
+    file.fsync();
+    for (Map.Entry<String, byte[]> xattr : allXattrs().entrySet()) {
+      file.xattrs().set(xattr.getKey(), xattr.getValue());
+    }
+    AttributeChange change = attributes;
+    if (replaced != null) {
+      int kept = attributes.mode().orElse(replaced.mode() & 0777);
+      if (attributes.gid().isEmpty() && !keepGroup(file, replaced)) {
+        int everyone = kept >> 3 & kept & 7;
+        kept = (kept & ~077) | everyone << 3 | everyone;
+      }
+      change = attributes.withMode(kept);
+    }
+    if (!change.equals(AttributeChange.NONE)) {
+      file.setattr(change);
+    }
+  }
+
+  /** Sets the old owner and group, or only the group. Returns false if neither is allowed. */
+  private static boolean keepGroup(SandFile file, FileStat replaced) throws IOException {
+    FileStat created = file.statWhenOpened();
+    AttributeChange group = AttributeChange.NONE.withGid(replaced.gid());
+    return (created.uid() == replaced.uid() && created.gid() == replaced.gid())
+        || Attempts.run(() -> file.setattr(group.withUid(replaced.uid())), Errno.EPERM)
+        || Attempts.run(() -> file.setattr(group), Errno.EPERM);
+  }
+}
