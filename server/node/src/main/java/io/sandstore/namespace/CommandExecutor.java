@@ -16,7 +16,6 @@ import io.sandstore.namespace.internal.effect.Names;
 import io.sandstore.namespace.internal.effect.OrphanReaper;
 import io.sandstore.namespace.internal.effect.Outcomes;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
-import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.fault.StoredFaults;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -56,7 +55,7 @@ final class CommandExecutor {
             state,
             names,
             contents,
-            new CacheEviction(state, names, new TreeCopies(state)),
+            new CacheEviction(state, names),
             new LockCommands(state),
             new OrphanReaper(state, names),
             new SnapshotCommands(state, names),

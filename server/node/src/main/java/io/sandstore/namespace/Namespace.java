@@ -18,7 +18,6 @@ import io.sandstore.namespace.internal.command.SavingCost;
 import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
-import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.effect.WriteBackQuotas;
 import io.sandstore.namespace.internal.fault.Reason;
@@ -305,7 +304,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
    * #affectedBytes}.
    */
   public Cost cost(Command command) {
-    if (command.hasCreateSnapshot() && level().includes(FeatureLevel.RELEASE_0_4)) {
+    if (command.hasCreateSnapshot() && state.semantics().copiesOnWrite()) {
       return Cost.ofCopyOnWrite(command);
     }
     Cost own = isOnDisk() ? Cost.onDisk(command) : Cost.of(command);
@@ -795,7 +794,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
 
   /** Returns true if the file is part of a tree copy, whose readers rely on its block ids. */
   public boolean isKeptAsItWas(long inode) {
-    return reading(n -> new TreeCopies(n).isFileInCopy(inode));
+    return reading(n -> n.isFileInUnnamedTree(inode));
   }
 
   /** Returns one page of the blocks with too few replicas after the given one, in order. */

@@ -103,7 +103,7 @@ class PlantedBugsTest {
         edit(
             "node",
             "namespace/internal/command/WorkspaceOperations",
-            "TreeCopies.peakBytes(op.getBytesMax())",
+            "TreeOperation.peakBytes(op.getBytesMax())",
             "0")),
     MERGE_PROPOSED_BELOW_ITS_LEVEL(
         edit(

@@ -6,7 +6,6 @@ import io.sandstore.namespace.internal.checkpoint.DiskTable;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.effect.CacheDirectories;
 import io.sandstore.namespace.internal.effect.CacheEviction;
-import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
@@ -231,7 +230,7 @@ public final class CacheSpace {
           return new Footprint(
               isOnDisk()
                   ? 0
-                  : TreeCopies.weight(state, inode)
+                  : state.copyWeight(inode)
                       + Weights.dentry(new Keys.Dentry(0, name), id)
                       + (long) Weights.BLOCK * extents,
               extents);

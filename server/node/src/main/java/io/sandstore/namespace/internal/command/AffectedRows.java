@@ -1,10 +1,8 @@
 package io.sandstore.namespace.internal.command;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.ProjectWalk;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
-import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.effect.WriteRanges;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -100,7 +98,7 @@ public final class AffectedRows {
   }
 
   long ofInode(Location location) {
-    return TreeCopies.weight(state, find(location));
+    return state.copyWeight(find(location));
   }
 
   long ofDeletedTree(Location top) {
@@ -110,7 +108,7 @@ public final class AffectedRows {
 
   /** As {@link #ofDeletedTree}, for a tree that goes as a whole. A large one is only detached. */
   long ofDiscardedTree(Location top) {
-    boolean detaches = state.level.includes(FeatureLevel.RELEASE_0_4);
+    boolean detaches = state.semantics().handlesLargeTrees();
     Inode inode = find(top);
     boolean large =
         detaches && (TreeWalk.isLargeClone(state, inode) || TreeWalk.isLarge(tree, inode));
@@ -230,7 +228,7 @@ public final class AffectedRows {
     }
     long loaded = Weights.inode(0L, inode);
     // A regular file keeps its extents and attributes until it is reaped.
-    long changed = inode.isRegular() ? loaded : TreeCopies.weight(state, inode);
+    long changed = inode.isRegular() ? loaded : state.copyWeight(inode);
     return planned + loaded + changed + Weights.dentry(entry.key(), 0L);
   }
 

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.command;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.Touched.Name;
 import io.sandstore.namespace.internal.effect.TreeReaper;
@@ -78,7 +77,7 @@ final class CommandFootprint {
     try {
       Inode top = tree.find(location, true, Access.unchecked());
       wholeDirectory(top);
-      if (state.level.includes(FeatureLevel.RELEASE_0_4)
+      if (state.semantics().handlesLargeTrees()
           && (everything || TreeWalk.isLargeClone(state, top) || TreeWalk.isLarge(tree, top))) {
         everything();
         return;

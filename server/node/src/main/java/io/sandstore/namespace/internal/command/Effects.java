@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.effect.LockCommands;
 import io.sandstore.namespace.internal.effect.Names;
 import io.sandstore.namespace.internal.effect.OrphanReaper;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
+import io.sandstore.namespace.internal.effect.TreeCapture;
 import io.sandstore.namespace.internal.state.NamespaceState;
 
 /** The state, and the classes through which commands change it. For the applying thread only. */
@@ -19,4 +20,9 @@ public record Effects(
     OrphanReaper reaper,
     SnapshotCommands snapshots,
     CloneCommands clones,
-    CompoundCommands compounds) {}
+    CompoundCommands compounds) {
+
+  TreeCapture capture() {
+    return TreeCapture.of(state, names);
+  }
+}

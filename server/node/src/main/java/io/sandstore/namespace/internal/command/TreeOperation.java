@@ -7,7 +7,6 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.command.Charge.Growth;
-import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeSync;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -25,6 +24,9 @@ import java.util.Set;
 
 /** A command that can walk a whole tree, or changes a directory's snapshots. */
 abstract class TreeOperation<T> extends Operation<T> {
+  /** The most heap for one copy, because all other commands wait for it. */
+  static final long COPY_BYTES_MAX = 256L << 20;
+
   /** The tops of the trees that the command reads or changes. */
   final List<Location> trees;
 
@@ -42,7 +44,13 @@ abstract class TreeOperation<T> extends Operation<T> {
 
   /** Returns the cost of copying a tree, within {@code Command.heap_bytes_max}. */
   static Charge copies(Command command) {
-    return grows(TreeCopies.peakBytes(command.getHeapBytesMax()));
+    return grows(peakBytes(command.getHeapBytesMax()));
+  }
+
+  /** Returns the most heap that a copy takes, including its plan, which is a quarter at most. */
+  static long peakBytes(long bytesMax) {
+    long bytes = Math.clamp(bytesMax, 0, COPY_BYTES_MAX);
+    return bytes + bytes / 4;
   }
 
   /** Trees are given by path. */

@@ -8,7 +8,6 @@ import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Promotions;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
-import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeVersion;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Reason;
@@ -63,7 +62,7 @@ final class WorkspaceOperations {
 
     @Override
     public Outcome apply(Effects effects) {
-      return effects.snapshots().create(op, command.getHeapBytesMax());
+      return effects.capture().createSnapshot(op, command.getHeapBytesMax());
     }
   }
 
@@ -272,15 +271,16 @@ final class WorkspaceOperations {
 
   static final class CopyTreeOp extends Operation<CopyTree> {
     CopyTreeOp(Command command, CopyTree op) {
-      Charge cost = grows(TreeCopies.peakBytes(op.getBytesMax()));
+      Charge cost = grows(TreeOperation.peakBytes(op.getBytesMax()));
       super(command, op, FeatureLevel.TREE_COPIES, ADMINS, cost, Trait.GLOBAL);
     }
 
     @Override
     public void validate() {
       checkLocation(op.getLocation());
-      if (op.getBytesMax() <= 0 || op.getBytesMax() > TreeCopies.BYTES_MAX) {
-        throw new Refused(Errno.EINVAL, Reason.TREE_COPY_LIMIT_INVALID, TreeCopies.BYTES_MAX);
+      if (op.getBytesMax() <= 0 || op.getBytesMax() > TreeOperation.COPY_BYTES_MAX) {
+        throw new Refused(
+            Errno.EINVAL, Reason.TREE_COPY_LIMIT_INVALID, TreeOperation.COPY_BYTES_MAX);
       }
     }
 
@@ -296,7 +296,7 @@ final class WorkspaceOperations {
 
     @Override
     public Outcome apply(Effects effects) {
-      return new TreeCopies(effects.state()).copy(op);
+      return effects.capture().createUnnamedCopy(op);
     }
 
     @Override

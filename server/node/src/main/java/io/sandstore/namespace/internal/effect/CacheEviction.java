@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * are below a directory that has it. {@link CacheRules} decides which mark applies, when a file is
  * chosen and again when it is evicted.
  */
-public record CacheEviction(NamespaceState namespace, Names names, TreeCopies treeCopies) {
+public record CacheEviction(NamespaceState namespace, Names names) {
 
   private static final int MARKS_CHECKED_MAX = 256;
 
@@ -109,7 +109,7 @@ public record CacheEviction(NamespaceState namespace, Names names, TreeCopies tr
 
   /** False in a copy of a moment, whose marks say what those of the copied files said. */
   private boolean hasCaches(long directory) {
-    return !namespace.xattrs.marked.isEmpty() && !treeCopies.isInCopy(directory);
+    return !namespace.xattrs.marked.isEmpty() && !namespace.isInUnnamedTree(directory);
   }
 
   public Outcome evict(Evict op) {

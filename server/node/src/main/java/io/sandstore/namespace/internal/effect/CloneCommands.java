@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -42,9 +41,7 @@ public final class CloneCommands {
     if (op.hasUid() && !state.caller.isRoot()) {
       throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_CLONE_OWNER);
     }
-    if (!op.getInSteps()
-        || !state.level.includes(FeatureLevel.RELEASE_0_4)
-        || holdsSnapshots(source)) {
+    if (!op.getInSteps() || !state.semantics().handlesLargeTrees() || holdsSnapshots(source)) {
       return copy(op, source, place, heapBytesMax);
     }
     if (TreeWalk.count(tree, source, AT_ONCE_ENTRIES_MAX) <= AT_ONCE_ENTRIES_MAX) {
@@ -75,7 +72,7 @@ public final class CloneCommands {
             .setReowned(!rules.preserves())
             .mergeFrom(origin(source, op.getSource()))
             .build();
-    boolean tracked = state.level.includes(FeatureLevel.RELEASE_0_4);
+    boolean tracked = state.semantics().tracksClones();
     CloneBases bases = new CloneBases(state);
     sync.reserve(Weights.message(0L, clone) + (tracked ? CloneBases.HEAP_BYTES : 0));
     sync.demand.require();
@@ -102,8 +99,7 @@ public final class CloneCommands {
             .setSource(snapshot.getSource())
             .setSourcePath(snapshot.getSourcePath())
             .setSourceVersion(snapshot.getSourceVersion())
-            .setSourceMs(
-                state.level.includes(FeatureLevel.RELEASE_0_4) ? snapshot.getCreatedMs() : 0)
+            .setSourceMs(state.semantics().tracksClones() ? snapshot.getCreatedMs() : 0)
             .build();
   }
 

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -85,7 +84,7 @@ final class CloneStep {
     this.target = tree.inode(clone.getDirectory());
     this.originalOwners = new OwnerRuns(record.getOwners());
     this.promotion =
-        progress.getSince() != 0 && state.level.includes(FeatureLevel.RELEASE_0_5)
+        progress.getSince() != 0 && state.semantics().recordsOwners()
             ? promotionOf(state, progress.getTop())
             : null;
   }
@@ -96,7 +95,7 @@ final class CloneStep {
       throw new Refused(Errno.ESTALE, Reason.PROMOTE_COPY_OUTDATED);
     }
     return new PromotedOwners(
-        state, clone, CopyRules.ofPromotion(state.level, state.caller, clone));
+        state, clone, CopyRules.ofPromotion(state.semantics(), state.caller, clone));
   }
 
   /**
@@ -131,7 +130,7 @@ final class CloneStep {
   private void requireSource() {
     long directory = progress.getDirectory();
     if (progress.getSnapshot() == 0
-        && (tree.inodes.get(directory) == null || new TreeCopies(state).isInCopy(directory))) {
+        && (tree.inodes.get(directory) == null || state.isInUnnamedTree(directory))) {
       throw new Refused(Errno.ESTALE, Reason.CLONE_SOURCE_DELETED);
     }
   }

@@ -1,9 +1,9 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.TreeSemantics;
 import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.namespace.internal.table.CacheMark;
 import io.sandstore.namespace.internal.table.Inode;
@@ -70,16 +70,18 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
     return xattr.startsWith("system.") || xattr.equals(Keys.CACHE_MARK);
   }
 
-  static CopyRules ofRestore(FeatureLevel level, Access caller) {
-    return replacing(level, caller, Owner.RESTORER);
+  static CopyRules ofRestore(TreeSemantics semantics, Access caller) {
+    return replacing(semantics, caller, Owner.RESTORER);
   }
 
-  public static CopyRules ofPromotion(FeatureLevel level, Access caller, TreeRecord clone) {
-    return caller.isRoot() && clone.getReowned() ? ADOPT : replacing(level, caller, Owner.PROMOTER);
+  public static CopyRules ofPromotion(TreeSemantics semantics, Access caller, TreeRecord clone) {
+    return caller.isRoot() && clone.getReowned()
+        ? ADOPT
+        : replacing(semantics, caller, Owner.PROMOTER);
   }
 
-  private static CopyRules replacing(FeatureLevel level, Access caller, Owner owner) {
-    return caller.isRoot() || !level.includes(FeatureLevel.RELEASE_0_4)
+  private static CopyRules replacing(TreeSemantics semantics, Access caller, Owner owner) {
+    return caller.isRoot() || !semantics.distinguishesReplacements()
         ? of(caller)
         : new CopyRules(owner, Callers.ids(caller));
   }

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
@@ -26,7 +25,7 @@ final class MoveTargets {
    * @param from null for a link
    */
   static void record(NamespaceState state, Inode file, Tree.@Nullable Place from, Tree.Place to) {
-    if (!state.level.includes(FeatureLevel.RELEASE_0_5)
+    if (!state.semantics().recordsOwners()
         || file.isDirectory()
         || file.links() == 0
         || !OwnerRuns.isPrivate(file)) {

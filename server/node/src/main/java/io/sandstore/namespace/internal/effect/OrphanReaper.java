@@ -61,7 +61,7 @@ public final class OrphanReaper {
   }
 
   private boolean mayRetain(Inode inode) {
-    boolean isCopy = inode.isDirectory() && state.level.includes(FeatureLevel.RELEASE_0_4);
+    boolean isCopy = inode.isDirectory() && state.semantics().retainsReadOnlyCopies();
     return (isCopy || !inode.has(Inode.READ_ONLY))
         && (!(state.caller instanceof Confined user) || user.mayHaveOpen(inode));
   }

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -72,8 +71,8 @@ public final class Promotions {
       return prepare(clone, source, heapBytesMax);
     }
 
-    CopyRules rules = CopyRules.ofPromotion(state.level, state.caller, clone);
-    boolean saves = op.getForce() && state.level.includes(FeatureLevel.RELEASE_0_4);
+    CopyRules rules = CopyRules.ofPromotion(state.semantics(), state.caller, clone);
+    boolean saves = op.getForce() && state.semantics().savesBeforeForcedPromotion();
     long number = saves ? unusedNumber(source) : 0;
     SnapshotCommands.Planned saved =
         saves ? planSnapshot(op, workspace, number, heapBytesMax) : null;
@@ -113,7 +112,7 @@ public final class Promotions {
       throw new Refused(Errno.E2BIG, Reason.TOO_MANY_ENTRIES, tree.walkLimit);
     }
     CloneTree.Builder request = CloneTree.newBuilder();
-    if (CopyRules.ofPromotion(state.level, state.caller, clone).equals(CopyRules.ADOPT)) {
+    if (CopyRules.ofPromotion(state.semantics(), state.caller, clone).equals(CopyRules.ADOPT)) {
       request.setUid(source.uid()).setGid(source.gid());
     }
     Inode top = tree.inode(clone.getRoot());
@@ -178,8 +177,7 @@ public final class Promotions {
     if (base != null && state.history.original(base.id()) == source.id()) {
       return TreeVersion.isUnchanged(state, base, source);
     }
-    boolean tooLarge =
-        state.level.includes(FeatureLevel.RELEASE_0_4) && TreeWalk.isLarge(tree, source);
+    boolean tooLarge = state.semantics().handlesLargeTrees() && TreeWalk.isLarge(tree, source);
     return !tooLarge
         && TreeVersion.of(state, source, state.caller).equals(clone.getSourceVersion());
   }

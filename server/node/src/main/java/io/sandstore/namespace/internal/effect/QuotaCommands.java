@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -58,7 +57,7 @@ public final class QuotaCommands {
 
   /** Returns true if a large tree is left to {@link #advance}. */
   public static boolean isInSteps(NamespaceState state, SetQuota op) {
-    return op.getInSteps() && state.level.includes(FeatureLevel.RELEASE_0_4);
+    return op.getInSteps() && state.semantics().handlesLargeTrees();
   }
 
   private Outcome setForDirectory(Inode directory, QuotaRecord.Builder quota, boolean inSteps) {

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -55,12 +54,6 @@ public final class SnapshotCommands {
     }
   }
 
-  public Outcome create(CreateSnapshot op, long heapBytesMax) {
-    return state.level.includes(FeatureLevel.RELEASE_0_4)
-        ? apply(plan(op, heapBytesMax))
-        : createCopy(op, heapBytesMax);
-  }
-
   /** Checks a copy-on-write snapshot. Its bindings name live directories until it is applied. */
   Planned plan(CreateSnapshot op, long heapBytesMax) {
     return plan(op, heapBytesMax, PER_DIRECTORY_MAX);
@@ -95,24 +88,6 @@ public final class SnapshotCommands {
     return Outcomes.attributes(tree.inode(moment.root()));
   }
 
-  /** Below feature level 11 a snapshot is a read-only copy of the tree. */
-  private Outcome createCopy(CreateSnapshot op, long heapBytesMax) {
-    Inode directory = TreeWalk.directoryToChange(state, op.getDirectory(), state.caller);
-    Inode hidden = hiddenDirectoryFor(directory, op.getName(), PER_DIRECTORY_MAX);
-    TreeSync sync =
-        new TreeSync(state, names, CopyRules.PRESERVE, heapBytesMax, tree.nextInode + 1);
-    TreeRecord snapshot =
-        sync.planCopy(directory, hidden, op.getName())
-            .mergeFrom(described(op, directory).build())
-            .build();
-    sync.reserve(Weights.message(0L, snapshot));
-    new SnapshotAllowance(state).requireCopy(directory, snapshot);
-    addHiddenDirectory(hidden);
-    sync.apply();
-    state.copies.put(snapshot.getRoot(), snapshot);
-    return Outcomes.attributes(tree.inode(snapshot.getRoot()));
-  }
-
   /**
    * Takes a snapshot of a live directory that has no name and does not prevent its removal. The
    * caller reserves {@link Weights#MOMENT}, and must delete it.
@@ -128,7 +103,7 @@ public final class SnapshotCommands {
     state.history.deleteHidden(root);
   }
 
-  private TreeRecord.Builder described(CreateSnapshot op, Inode directory) {
+  TreeRecord.Builder described(CreateSnapshot op, Inode directory) {
     return TreeRecord.newBuilder()
         .setSource(directory.id())
         .setSourcePath(op.getDirectory().getPath())
@@ -145,7 +120,7 @@ public final class SnapshotCommands {
   }
 
   /** Returns the directory, stored or not, in which a new snapshot can have a name. */
-  private Inode hiddenDirectoryFor(Inode directory, String name, int countMax) {
+  Inode hiddenDirectoryFor(Inode directory, String name, int countMax) {
     Optional<Inode> present = tree.snapshotsOf(directory);
     Keys.Dentry hiddenName = new Keys.Dentry(directory.id(), Tree.SNAPSHOTS);
     if (present.isEmpty() && tree.dentries.get(hiddenName) != null) {
@@ -161,7 +136,7 @@ public final class SnapshotCommands {
     return hidden;
   }
 
-  private void addHiddenDirectory(Inode hidden) {
+  void addHiddenDirectory(Inode hidden) {
     if (tree.inodes.get(hidden.id()) == null) {
       tree.inodes.put(hidden.id(), hidden);
       tree.link(new Keys.Dentry(hidden.parent(), Tree.SNAPSHOTS), hidden.id());
@@ -183,12 +158,12 @@ public final class SnapshotCommands {
         new TreeSync(
             state,
             names,
-            CopyRules.ofRestore(state.level, state.caller),
+            CopyRules.ofRestore(state.semantics(), state.caller),
             heapBytesMax,
             tree.nextInode);
     Inode top = tree.inode(snapshot.getRoot());
     // A non-owner restores the contents alone, unless that would expose them.
-    if (state.level.includes(FeatureLevel.RELEASE_0_4)
+    if (state.semantics().restoresTop()
         && (state.caller.owns(directory) || Access.hidesMore(top, directory))) {
       sync.planTop(top, directory);
     }

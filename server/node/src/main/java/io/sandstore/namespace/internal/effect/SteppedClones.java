@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -52,9 +51,7 @@ public record SteppedClones(NamespaceState state, Names names) {
             .setReowned(!rules.preserves())
             .setFiles(1);
     long heapBytes =
-        TreeCopies.weight(state, source)
-            + 2 * Weights.message(0L, record.build())
-            + CloneBases.HEAP_BYTES;
+        state.copyWeight(source) + 2 * Weights.message(0L, record.build()) + CloneBases.HEAP_BYTES;
     if (heapBytes > heapBytesMax) {
       throw new Refused(Errno.E2BIG, Reason.TREE_TOO_LARGE, heapBytesMax);
     }
@@ -79,7 +76,7 @@ public record SteppedClones(NamespaceState state, Names names) {
                 state.xattrs.keep(new Keys.Xattr(top.id(), name), value);
               }
             });
-    if (!rules.preserves() && state.level.includes(FeatureLevel.RELEASE_0_5)) {
+    if (!rules.preserves() && state.semantics().recordsOwners()) {
       OwnerRuns owners = new OwnerRuns(ByteString.EMPTY);
       owners.add(top.id(), source, true);
       record.setOwners(owners.toBytes());

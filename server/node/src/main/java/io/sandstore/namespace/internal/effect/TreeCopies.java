@@ -1,7 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -23,15 +21,12 @@ import org.jspecify.annotations.Nullable;
  * name: it is an orphan, reached by its number, and goes when nobody says any more that it is in
  * use. Its files share their blocks with those that were copied, so that these blocks stay.
  */
-public final class TreeCopies {
-
-  /** Of the heap that one copy may take: it is made by one command, for which everybody waits. */
-  public static final long BYTES_MAX = 256L << 20;
+final class TreeCopies {
 
   private final NamespaceState namespace;
   private final Tree tree;
 
-  public TreeCopies(NamespaceState namespace) {
+  TreeCopies(NamespaceState namespace) {
     this.namespace = namespace;
     this.tree = namespace.tree;
   }
@@ -51,13 +46,7 @@ public final class TreeCopies {
     final List<Name> names = new ArrayList<>();
   }
 
-  /** Returns the most heap that a copy takes, including its plan, which is a quarter at most. */
-  public static long peakBytes(long bytesMax) {
-    long bytes = Math.clamp(bytesMax, 0, BYTES_MAX);
-    return bytes + bytes / 4;
-  }
-
-  public Outcome copy(CopyTree op) {
+  Outcome copy(CopyTree op) {
     Inode directory = tree.find(op.getLocation(), true, namespace.caller);
     if (!directory.isDirectory()) {
       throw new Refused(Errno.ENOTDIR, Reason.TREE_COPY_OF_FILE);
@@ -73,9 +62,9 @@ public final class TreeCopies {
     Plan plan = new Plan();
     Map<Long, Integer> linked = new HashMap<>();
     plan.found.add(new Found(directory, 0));
-    long bytes = weight(namespace, directory);
-    if (namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
-      requireWithin(bytes, bytesMax); // Release 0.2.0 copies an empty directory of any weight.
+    long bytes = namespace.copyWeight(directory);
+    if (namespace.semantics().limitsEmptyCopies()) {
+      requireWithin(bytes, bytesMax);
     }
     for (int number = 0; number < plan.found.size(); number++) {
       Inode at = plan.found.get(number).inode;
@@ -90,7 +79,7 @@ public final class TreeCopies {
         @Nullable Integer known = linked.get(entry.getValue());
         if (known == null) {
           Inode inode = tree.inode(entry.getValue());
-          bytes += weight(namespace, inode);
+          bytes += namespace.copyWeight(inode);
           known = plan.found.size();
           plan.found.add(new Found(inode, number));
           if (!inode.isDirectory() && inode.links() > 1) {
@@ -110,24 +99,10 @@ public final class TreeCopies {
     }
   }
 
-  /** Returns the heap that a copy of an inode takes, without its names. */
-  public static long weight(NamespaceState namespace, Inode inode) {
-    long bytes = Weights.inode(inode.id(), inode);
-    if (inode.isRegular()) {
-      bytes += (long) Weights.EXTENT * namespace.extents.extentsOf(inode).size();
-    }
-    for (Map.Entry<Keys.Xattr, ByteString> xattr : namespace.xattrs.of(inode.id()).entrySet()) {
-      bytes += Weights.xattr(xattr.getKey(), xattr.getValue());
-    }
-    return bytes;
-  }
-
   private Inode make(Plan plan) {
     int[] links = new int[plan.found.size()]; // names elsewhere are not copied
     plan.names.forEach(name -> links[name.inode]++);
-    int flags = namespace.level.includes(FeatureLevel.RELEASE_0_3) ? Inode.EXEMPT : 0;
-    // Its top has the root as its parent, but must not become part of the snapshots of the root.
-    flags |= namespace.level.includes(FeatureLevel.RELEASE_0_4) ? Inode.READ_ONLY : 0;
+    int flags = namespace.semantics().unnamedCopyFlags();
     long first = tree.nextInode;
     tree.nextInode += plan.found.size();
     for (int number = 0; number < plan.found.size(); number++) {
@@ -150,23 +125,5 @@ public final class TreeCopies {
     }
     namespace.orphans.put(first, namespace.time.ageMs());
     return tree.inode(first);
-  }
-
-  /** True of a directory that is, or is below, one without a name. */
-  boolean isInCopy(long directory) {
-    @Nullable Inode here = tree.inodes.get(directory);
-    while (here != null && here.id() != Inode.ROOT) {
-      if (namespace.orphans.get(here.id()) != null) {
-        return true;
-      }
-      here = tree.inodes.get(here.parent());
-    }
-    return false;
-  }
-
-  /** True of a file that was made in a copy. */
-  public boolean isFileInCopy(long file) {
-    @Nullable Inode inode = tree.inodes.get(file);
-    return inode != null && isInCopy(inode.parent());
   }
 }

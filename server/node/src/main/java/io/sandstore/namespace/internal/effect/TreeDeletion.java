@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.QuotaTable;
@@ -64,7 +63,7 @@ final class TreeDeletion {
     this.tree = state.tree;
     this.names = names;
     this.demand = demand;
-    this.detaches = state.level.includes(FeatureLevel.RELEASE_0_4);
+    this.detaches = state.semantics().handlesLargeTrees();
     this.walk = detaches ? new TreeWalk(tree, state.caller) : walk;
     this.large = new LargeTrees(state);
     this.saving = new SavedWeights(state);

@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -137,14 +136,14 @@ public final class TreeSync {
 
   private ByteString originalOwners() {
     OwnerRuns runs = new OwnerRuns(ByteString.EMPTY);
-    if (!rules.preserves() && state.level.includes(FeatureLevel.RELEASE_0_5)) {
+    if (!rules.preserves() && state.semantics().recordsOwners()) {
       copies.forEach(copy -> runs.add(copy.result.id(), copy.source, true));
     }
     return runs.toBytes();
   }
 
   private List<Binding> bindings(Inode top) {
-    if (!state.level.includes(FeatureLevel.RELEASE_0_4)) {
+    if (!state.semantics().rebindsDirectories()) {
       return List.of();
     }
     Map<Long, Inode> subdirectories = new LinkedHashMap<>();
@@ -165,7 +164,7 @@ public final class TreeSync {
   /** Plans changes from a snapshot or clone that the caller selects through the methods below. */
   void planChanges(TreeRecord applied, Runnable selection) {
     rebinding.load(applied);
-    if (state.level.includes(FeatureLevel.RELEASE_0_5)) {
+    if (state.semantics().recordsOwners()) {
       owners =
           applied.getName().isEmpty()
               ? new PromotedOwners(state, applied, rules)
@@ -174,7 +173,7 @@ public final class TreeSync {
     selection.run();
     planPending(_ -> {});
     owners.changedRecords().forEach(record -> reserve(Weights.message(0L, record)));
-    if (state.level.includes(FeatureLevel.RELEASE_0_4)) {
+    if (state.semantics().rebindsDirectories()) {
       rebinding.finish(deletion.directories(), this::reserve);
       reserve(deletion.savedBytes());
     }
@@ -304,7 +303,7 @@ public final class TreeSync {
       state.caller.requireOwner(target, name);
       Inode result = applied.updated(source, target, state.time.dateMs());
       long saved = saving.ofInode(target.id());
-      reserve(saved + (saved == 0 ? 1 : 3) * TreeCopies.weight(state, source));
+      reserve(saved + (saved == 0 ? 1 : 3) * state.copyWeight(source));
       demand.change(target, result);
       updates.add(new Update(applied, source, result));
     }
@@ -352,7 +351,7 @@ public final class TreeSync {
       result = rebinding.bind(source, result, name);
     }
     Keys.Dentry key = new Keys.Dentry(directory.id(), name);
-    reserve(Weights.dentry(key, 0L) + TreeCopies.weight(state, source));
+    reserve(Weights.dentry(key, 0L) + state.copyWeight(source));
     if (prepared != null && prepared.planMove(source, result, key)) {
       reserve(Weights.pin(Cover.NONE));
       return;
@@ -434,7 +433,7 @@ public final class TreeSync {
     Inode file = tree.inode(link.inode);
     state.linked.follow(file);
     state.linked.count(file.id(), link.name.parent(), 1);
-    boolean dated = !isNew(file.id()) && state.level.includes(FeatureLevel.RELEASE_0_4);
+    boolean dated = !isNew(file.id()) && state.semantics().datesRestoredLinks();
     Inode linked = file.withLinks(file.links() + 1, dated ? state.time.dateMs() : file.ctimeMs());
     tree.inodes.put(file.id(), Arrivals.record(state, linked));
     link(link.name, file);

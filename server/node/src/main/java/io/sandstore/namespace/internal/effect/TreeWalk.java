@@ -51,7 +51,7 @@ public final class TreeWalk {
     if (!inode.isDirectory()) {
       throw new Refused(Errno.ENOTDIR, Reason.NAME_NOT_DIRECTORY, location.getPath());
     }
-    if (new TreeCopies(state).isInCopy(inode.id())) {
+    if (state.isInUnnamedTree(inode.id())) {
       throw new Refused(Errno.ESTALE, Reason.DIRECTORY_UNNAMED);
     }
     return inode;

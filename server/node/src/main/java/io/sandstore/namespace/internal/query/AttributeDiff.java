@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.query;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.CopyRules;
 import io.sandstore.namespace.internal.effect.PromotedOwners;
@@ -55,11 +54,11 @@ final class AttributeDiff {
     this.history = original(oldTop) == original(newTop);
     TreeRecord clone = state.copies.get(original(newTop));
     if (clone != null && clone.getSource() == original(oldTop)) {
-      promotions.add(CopyRules.ofPromotion(state.level, Callers.ROOT, clone));
+      promotions.add(CopyRules.ofPromotion(state.semantics(), Callers.ROOT, clone));
       if (!caller.isRoot() && (caller.owns(oldTop) || caller.may(oldTop, Access.WRITE))) {
-        promotions.add(CopyRules.ofPromotion(state.level, caller, clone));
+        promotions.add(CopyRules.ofPromotion(state.semantics(), caller, clone));
       }
-      if (state.level.includes(FeatureLevel.RELEASE_0_5)) {
+      if (state.semantics().recordsOwners()) {
         promotions.forEach(rules -> owners.put(rules, new PromotedOwners(state, clone, rules)));
       }
     }
@@ -78,7 +77,7 @@ final class AttributeDiff {
   /** Compares the top directories, if a restore would change them. */
   Set<String> ofTops() {
     Set<String> found = new TreeSet<>();
-    if (history && state.level.includes(FeatureLevel.RELEASE_0_4)) {
+    if (history && state.semantics().restoresTop()) {
       CopyRules rules = CopyRules.PRESERVE.forTop();
       addPermissions(found, oldTop, newTop);
       addXattrs(found, rules.xattrs(state.xattrs, oldTop), rules.xattrs(state.xattrs, newTop));

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.query;
 
-import io.sandstore.namespace.internal.effect.TreeCopies;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -175,7 +174,7 @@ final class DiffQuery {
 
   /** The extents and attributes of a file with hard links are compared for each of its names. */
   private int repeatedWork(@Nullable Inode inode) {
-    return inode == null || inode.links() == 1 ? 0 : (int) (TreeCopies.weight(state, inode) >> 10);
+    return inode == null || inode.links() == 1 ? 0 : (int) (state.copyWeight(inode) >> 10);
   }
 
   private @Nullable String nextName(@Nullable Inode directory, String after) {

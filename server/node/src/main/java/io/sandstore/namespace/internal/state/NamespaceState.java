@@ -91,6 +91,10 @@ public final class NamespaceState {
     return level.includes(FeatureLevel.POSIX);
   }
 
+  public TreeSemantics semantics() {
+    return TreeSemantics.of(level);
+  }
+
   public void advanceTime(Batch batch) {
     ClusterTime before = time;
     time = before.after(batch);
@@ -126,6 +130,35 @@ public final class NamespaceState {
     }
     Inode found = tree.inodes.get(inode);
     return orphans.get(inode) != null && found != null && !found.isGoing();
+  }
+
+  /** Returns true if a directory or one of its ancestors has no name. */
+  public boolean isInUnnamedTree(long directory) {
+    Inode at = tree.inodes.get(directory);
+    while (at != null && at.id() != Inode.ROOT) {
+      if (orphans.get(at.id()) != null) {
+        return true;
+      }
+      at = tree.inodes.get(at.parent());
+    }
+    return false;
+  }
+
+  public boolean isFileInUnnamedTree(long file) {
+    Inode inode = tree.inodes.get(file);
+    return inode != null && isInUnnamedTree(inode.parent());
+  }
+
+  /** Returns the heap that a copy of an inode takes, without its names. */
+  public long copyWeight(Inode inode) {
+    long bytes = Weights.inode(inode.id(), inode);
+    if (inode.isRegular()) {
+      bytes += (long) Weights.EXTENT * extents.extentsOf(inode).size();
+    }
+    for (var xattr : xattrs.of(inode.id()).entrySet()) {
+      bytes += Weights.xattr(xattr.getKey(), xattr.getValue());
+    }
+    return bytes;
   }
 
   /** Rejects the change of one inode, or its creation, if that exceeds a quota. */
