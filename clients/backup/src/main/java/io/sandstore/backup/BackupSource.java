@@ -2,12 +2,14 @@ package io.sandstore.backup;
 
 import io.sandstore.client.FrozenTree;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeReader;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Duration;
@@ -33,7 +35,7 @@ final class BackupSource implements AutoCloseable {
   /** Long enough for a weekly backup to find the previous one's snapshot. */
   private static final Duration SNAPSHOT_TTL = Duration.ofDays(8);
 
-  private static final String PREFIX = "backup-";
+  private static final String PREFIX = SnapshotPurposes.prefix(SnapshotPurpose.BACKUP);
 
   /** The cluster is full, the directory has too many snapshots, or a file has their name. */
   private static final Set<Errno> READ_LIVE_AFTER =
@@ -84,7 +86,7 @@ final class BackupSource implements AutoCloseable {
     named = client.supportsLargeSnapshots();
     try {
       if (named) {
-        takeSnapshot(snapshotName(backup));
+        takeSnapshot(backup);
       } else {
         takeCopy(large, directories);
       }
@@ -107,11 +109,15 @@ final class BackupSource implements AutoCloseable {
     }
   }
 
-  private void takeSnapshot(String name) throws IOException {
+  private void takeSnapshot(String backup) throws IOException {
+    String name = snapshotName(backup);
     liveTree.root(); // Fails unless the caller is root.
     unfinished = name;
     // A directory that is read-only is in a snapshot already.
-    if (Attempts.run(() -> new Snapshots(client).create(path, name, SNAPSHOT_TTL), Errno.EROFS)) {
+    if (Attempts.run(
+        () ->
+            new AutomaticSnapshots(client).take(path, SnapshotPurpose.BACKUP, backup, SNAPSHOT_TTL),
+        Errno.EROFS)) {
       TreeRecord taken =
           findSnapshot(record -> record.getName().equals(name)).orElseThrow(this::gone);
       snapshot = taken;
@@ -208,10 +214,14 @@ final class BackupSource implements AutoCloseable {
    */
   void deleteSnapshots(Set<String> backups, boolean keepLatest) throws IOException {
     if (named) {
-      snapshotsOf(backups).stream()
+      List<TreeRecord> complete = snapshotsOf(backups);
+      complete.stream()
           .skip(keepLatest ? 1 : 0)
           .forEach(record -> delete(record.getName(), warnings));
       unfinished = null;
+      if (keepLatest && !complete.isEmpty()) {
+        new AutomaticSnapshots(client).keepAsBase(complete.getFirst());
+      }
     }
   }
 

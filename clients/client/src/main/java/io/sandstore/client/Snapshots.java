@@ -5,6 +5,8 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 import io.sandstore.client.internal.cache.CachedNames;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
@@ -15,7 +17,7 @@ import io.sandstore.wire.GetHeldSpace;
 import io.sandstore.wire.HeldSpace;
 import io.sandstore.wire.ListSnapshots;
 import io.sandstore.wire.Query;
-import io.sandstore.wire.RestoreSnapshot;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Duration;
@@ -85,10 +87,12 @@ public final class Snapshots {
   /** A snapshot, by its path, and its part of {@link Held}. */
   public record Holder(String path, long bytes) {}
 
+  private final SandstoreClient client;
   private final MetadataClient metadata;
   private final ClusterLevel level;
 
   public Snapshots(SandstoreClient client) {
+    this.client = client;
     this.metadata = client.metadata();
     this.level = client.level;
   }
@@ -119,7 +123,9 @@ public final class Snapshots {
 
   private void create(String directory, String name, long ttlMs) throws IOException {
     var op = CreateSnapshot.newBuilder().setDirectory(location(directory)).setName(name);
-    metadata.copyTree(Command.newBuilder().setCreateSnapshot(op.setTtlMs(ttlMs)));
+    metadata.copyTree(
+        Command.newBuilder()
+            .setCreateSnapshot(op.setTtlMs(ttlMs).setPurpose(SnapshotPurpose.NAMED)));
   }
 
   /** Returns the snapshots of a directory, oldest first. */
@@ -196,6 +202,7 @@ public final class Snapshots {
   /**
    * Makes a directory, with its own mode and owner, equal to a snapshot, which remains. Unchanged
    * files and directories keep their inodes. The caller needs the permissions for each change.
+   * Under a schedule, the present state is saved in a snapshot first.
    *
    * <p>Above 100,000 changed entries or 64 MiB of metadata it takes several commands, and is not
    * atomic. Hard links between files that different commands restore become separate files. If it
@@ -205,31 +212,7 @@ public final class Snapshots {
    *     a subdirectory would lose a grant or quota
    */
   public void restore(String directory, String name) throws IOException {
-    var op = RestoreSnapshot.newBuilder().setDirectory(location(directory)).setName(name);
-    try {
-      metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op));
-    } catch (PosixException e) {
-      if (e.errno() != Errno.E2BIG || !level.includes(ClusterLevel.RELEASE_0_4)) {
-        throw e;
-      }
-      restoreInParts(op.setAfter(""));
-    }
-  }
-
-  private void restoreInParts(RestoreSnapshot.Builder op) throws IOException {
-    try {
-      do {
-        op.setAfter(
-            metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op)).getResumeAfter());
-      } while (!op.getAfter().isEmpty());
-    } catch (PosixException e) {
-      throw op.getAfter().isEmpty()
-          ? e
-          : new PosixException(
-              e.errno(),
-              "%s; restored only the paths up to %s: run the restore again to complete it"
-                  .formatted(e.getMessage(), op.getAfter()));
-    }
+    new SnapshotRestore(client, new Protection(client)).run(directory, name);
   }
 
   /**

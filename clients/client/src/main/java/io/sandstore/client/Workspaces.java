@@ -7,7 +7,10 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.Command;
@@ -18,6 +21,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Instant;
@@ -220,7 +224,9 @@ public final class Workspaces {
   public Optional<String> forcePromote(String workspace, String source, Optional<String> version)
       throws IOException {
     long number = sendPromotion(promotion(workspace, source).setForce(true), version).getValue();
-    return number == 0 ? Optional.empty() : Optional.of("before-promote-" + number);
+    return number == 0
+        ? Optional.empty()
+        : Optional.of(SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_PROMOTION) + number);
   }
 
   private static PromoteClone.Builder promotion(String workspace, String source) {
@@ -266,7 +272,7 @@ public final class Workspaces {
       for (Snapshots.Snapshot snapshot : snapshots.list(workspace)) {
         snapshots.delete(workspace, snapshot.name());
       }
-      TreeRemoval.remove(client, workspace);
+      new TreeDelete(client, Protection.none(client)).remove(workspace);
     }
   }
 }

@@ -119,7 +119,7 @@ final class InlineVolumes implements AutoCloseable {
 
   private void delete(String key) {
     try {
-      store.current().delete(path(key));
+      store.current().deleteEphemeral(path(key));
       synchronized (this) {
         Files.delete(released.resolve(key));
         fsync(released); // Before the key is reused: a revived marker would delete the new volume.

@@ -4,22 +4,16 @@ import io.grpc.Status.Code;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
-import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.Schedules;
-import io.sandstore.client.Snapshots;
-import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.DirectoryCursor;
+import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -150,54 +144,30 @@ final class VolumeStore {
 
   /** Deletes a directory if it exists. A partly deleted one cannot be published or cloned. */
   void delete(String path) throws IOException {
+    delete(path, new Protection(client));
+  }
+
+  private void delete(String path, Protection protection) throws IOException {
     String trash = layout.trash(path);
     purge(trash);
     if (!exists(path)) {
       return;
     }
-    for (SandDirectory directory : withScheduledSnapshots(path)) {
-      new Schedules(client).purge(directory);
-    }
+    new TreeDelete(client, protection).prepare(path);
     createParent(trash);
     client.rename(path, trash, true);
     purge(trash);
     LOG.info("deleted {}", path);
   }
 
-  /**
-   * Returns the directories that have scheduled snapshots, and fails if one has any other. Goes by
-   * inode, because a pod can create directories deeper than a path reaches.
-   */
-  private List<SandDirectory> withScheduledSnapshots(String path) throws IOException {
-    List<SandDirectory> found = new ArrayList<>();
-    ArrayDeque<SandDirectory> pending = new ArrayDeque<>(List.of(client.openDirectory(path)));
-    while (!pending.isEmpty()) {
-      SandDirectory directory = pending.removeLast();
-      List<Snapshots.Details> snapshots = new Snapshots(client).listWithoutSizes(directory);
-      if (!snapshots.stream().allMatch(Snapshots.Details::scheduled)) {
-        throw Errors.of(
-            Code.FAILED_PRECONDITION,
-            "cannot delete %s: remove the snapshots in it with 'sandstore snapshot delete'",
-            path);
-      }
-      if (!snapshots.isEmpty()) {
-        found.add(directory);
-      }
-      DirectoryCursor entries = new DirectoryCursor(directory::readdir);
-      for (var entry = entries.next(); entry != null; entry = entries.next()) {
-        if (entry.stat().isDirectory()) {
-          pending.add(client.directory(entry.stat().inode()));
-        }
-      }
-    }
-    return found;
+  /** Takes no snapshot: every pod that ends would use up one of those that a schedule allows. */
+  void deleteEphemeral(String path) throws IOException {
+    delete(path, Protection.none(client));
   }
 
-  private void purge(String path) throws IOException {
-    if (origin(path).isPresent()) {
-      workspaces.discard(path);
-    } else if (exists(path)) {
-      TreeRemoval.remove(client, path);
+  private void purge(String trash) throws IOException {
+    if (exists(trash)) {
+      new TreeDelete(client, Protection.none(client)).remove(trash);
     }
   }
 

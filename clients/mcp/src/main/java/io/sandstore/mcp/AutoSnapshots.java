@@ -3,8 +3,13 @@ package io.sandstore.mcp;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.SnapshotPurpose;
+import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -14,12 +19,12 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.stream.Collectors;
 
-/** Takes and rotates the expiring snapshots that precede destructive changes. Not thread-safe. */
+/** Chooses where the snapshot before a tool call is taken, and rotates those. Not thread-safe. */
 final class AutoSnapshots {
-  static final String PREFIX = "mcp-auto-";
+  static final SnapshotPurpose PURPOSE = SnapshotPurpose.BEFORE_TOOL_CALL;
+  static final String PREFIX = SnapshotPurposes.prefix(PURPOSE);
 
   /** Half of the eight full copies that a quota allows, which leaves space for named snapshots. */
   private static final int PER_DIRECTORY_MAX = 4;
@@ -63,10 +68,6 @@ final class AutoSnapshots {
     this.ttl = ttl;
   }
 
-  static boolean isAutomatic(Snapshots.Details snapshot) {
-    return snapshot.name().startsWith(PREFIX) && snapshot.expires().isPresent();
-  }
-
   /** Takes a snapshot and runs an action. Without a snapshot the action does not run. */
   Taken around(Scope scope, Attempts.Task action) throws IOException {
     Taken taken = take(scope);
@@ -86,15 +87,14 @@ final class AutoSnapshots {
   }
 
   private Taken take(Scope scope) throws IOException {
-    String name =
-        PREFIX + System.currentTimeMillis() + "-" + UUID.randomUUID().toString().substring(0, 8);
     Deque<String> candidates = candidates(scope);
     while (true) {
       String directory = candidates.getFirst();
       try {
-        withSpace(
-            directory, scope.needed(), () -> cluster.snapshots().create(directory, name, ttl));
-        return new Taken(directory, name);
+        AutomaticSnapshots snapshots = new AutomaticSnapshots(cluster.client());
+        return new Taken(
+            directory,
+            withSpace(directory, scope.needed(), () -> snapshots.take(directory, PURPOSE, ttl)));
       } catch (PosixException e) {
         candidates.removeFirst();
         if (candidates.isEmpty()
@@ -127,11 +127,11 @@ final class AutoSnapshots {
   }
 
   /** Creates a snapshot, deleting automatic ones other than {@code needed} until it fits. */
-  void withSpace(String directory, String needed, Attempts.Task creation) throws IOException {
+  <T> T withSpace(String directory, String needed, Uninterrupted.Action<T> creation)
+      throws IOException {
     while (true) {
       try {
-        creation.run();
-        return;
+        return creation.run();
       } catch (PosixException e) {
         if (!List.of(Errno.EDQUOT, Errno.ENOSPC, Errno.EMLINK).contains(e.errno())
             || !evictOldest(directory, needed)) {
@@ -143,7 +143,7 @@ final class AutoSnapshots {
 
   private boolean evictOldest(String directory, String needed) throws IOException {
     List<Taken> victims = new ArrayList<>();
-    automatic(directory).forEach(snapshot -> victims.add(new Taken(directory, snapshot.name())));
+    automatic(directory).forEach(snapshot -> victims.add(new Taken(directory, snapshot.getName())));
     // Deleting snapshots under other quotas would make no room.
     Set<Long> limits = quotasAt(directory);
     for (Taken other : recent) {
@@ -184,12 +184,12 @@ final class AutoSnapshots {
     try {
       int count = 0;
       long files = 0;
-      for (Snapshots.Details snapshot : automatic(newest.directory()).reversed()) {
+      for (TreeRecord snapshot : automatic(newest.directory()).reversed()) {
         count++;
-        files += snapshot.files();
+        files += snapshot.getFiles();
         if ((count > PER_DIRECTORY_MAX || files > FILES_MAX)
-            && !snapshot.name().equals(newest.name())) {
-          delete(new Taken(newest.directory(), snapshot.name()));
+            && !snapshot.getName().equals(newest.name())) {
+          delete(new Taken(newest.directory(), snapshot.getName()));
         }
       }
       while (recent.size() > PER_SERVER_MAX) {
@@ -200,21 +200,12 @@ final class AutoSnapshots {
     }
   }
 
-  /** Deletes the automatic snapshots of a directory that is about to be removed. */
-  void clear(String directory) throws IOException {
-    for (Snapshots.Details snapshot : automatic(directory)) {
-      delete(new Taken(directory, snapshot.name()));
-    }
-  }
-
-  private List<Snapshots.Details> automatic(String directory) throws IOException {
-    return cluster.snapshots().listWithoutSizes(directory).stream()
-        .filter(AutoSnapshots::isAutomatic)
-        .toList();
+  private List<TreeRecord> automatic(String directory) throws IOException {
+    return new AutomaticSnapshots(cluster.client()).list(directory, PURPOSE);
   }
 
   /** Returns false if the snapshot is gone or belongs to another user. */
-  private boolean delete(Taken taken) throws IOException {
+  boolean delete(Taken taken) throws IOException {
     recent.remove(taken);
     Attempts.Task deletion = () -> cluster.snapshots().delete(taken.directory(), taken.name());
     return Attempts.run(deletion, Errno.ENOENT, Errno.ENOTDIR, Errno.EPERM, Errno.EACCES);

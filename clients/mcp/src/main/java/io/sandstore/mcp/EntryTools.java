@@ -1,22 +1,20 @@
 package io.sandstore.mcp;
 
-import io.sandstore.client.Snapshots;
-import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.tree.TreeDelete;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 
 /** The tools {@code move} and {@code delete}. They act on a link itself, not on its target. */
 final class EntryTools {
   private final Cluster cluster;
-  private final AutoSnapshots snapshots;
 
-  EntryTools(Cluster cluster, AutoSnapshots snapshots) {
+  EntryTools(Cluster cluster) {
     this.cluster = cluster;
-    this.snapshots = snapshots;
   }
 
   List<Tool> tools(Planner planner) {
@@ -86,53 +84,36 @@ final class EntryTools {
       throw new PosixException(
           Errno.ENOTEMPTY, path + " is not empty: set recursive to delete its contents");
     }
-    // The survey is slow, so it precedes the version that is checked.
-    Survey survey = survey(path);
+    // These are slow, so they precede the version that is checked.
+    int snapshots = new TreeDelete(cluster.client()).check(path);
+    Size size = size(entry);
+    String also = snapshots == 0 ? "" : ", with %d automatic snapshot(s)".formatted(snapshots);
     return new Change.Destructive(
         entry.state(cluster),
         () ->
-            Change.summary("Delete " + entry.describe() + " and all its contents.")
-                .put("files", survey.files())
-                .put("bytes", survey.bytes()),
+            Change.summary("Delete " + entry.describe() + " and all its contents" + also + ".")
+                .put("files", size.files())
+                .put("bytes", size.bytes()),
         AutoSnapshots.Scope.containing(path),
-        () -> removeDirectory(path, recursive, survey));
+        () -> {
+          if (recursive || snapshots > 0) {
+            new TreeDelete(cluster.client()).remove(path);
+          } else {
+            cluster.client().rmdir(path);
+          }
+        });
   }
 
-  private void removeDirectory(String path, boolean recursive, Survey survey) throws IOException {
-    for (String directory : survey.withSnapshots()) {
-      snapshots.clear(directory);
-    }
-    if (recursive) {
-      TreeRemoval.remove(cluster.client(), path);
-    } else {
-      cluster.client().rmdir(path);
-    }
-  }
+  private record Size(long files, long bytes) {}
 
-  private record Survey(long files, long bytes, List<String> withSnapshots) {}
-
-  /** Counts a tree, and rejects it if a named snapshot would stop its removal halfway. */
-  private Survey survey(String top) throws IOException {
+  private Size size(Observed top) throws IOException {
     long files = 0;
     long bytes = 0;
-    List<String> withSnapshots = new ArrayList<>();
-    TreeWalker walker = new TreeWalker(cluster, top, "");
-    for (var next = walker.next(); next.isPresent(); next = walker.next()) {
+    TreeWalk walk = new TreeWalk(cluster.client().parts(), top.path(), top.stat());
+    for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
       files++;
-      if (!next.get().stat().isDirectory()) {
-        bytes += next.get().stat().size();
-        continue;
-      }
-      String directory = Cluster.child(top, next.get().path());
-      List<Snapshots.Details> found = cluster.snapshots().listWithoutSizes(directory);
-      if (!found.stream().allMatch(AutoSnapshots::isAutomatic)) {
-        throw new PosixException(
-            Errno.ENOTEMPTY, directory + " has named snapshots: delete them first");
-      }
-      if (!found.isEmpty()) {
-        withSnapshots.add(directory);
-      }
+      bytes += entry.stat().isDirectory() ? 0 : entry.stat().size();
     }
-    return new Survey(files, bytes, withSnapshots);
+    return new Size(files, bytes);
   }
 }

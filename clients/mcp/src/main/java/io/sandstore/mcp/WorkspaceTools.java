@@ -5,7 +5,9 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
@@ -110,6 +112,7 @@ final class WorkspaceTools {
           } else {
             cluster.snapshots().create(directory, name, Duration.ofSeconds(ttlSeconds));
           }
+          return name;
         });
   }
 
@@ -174,15 +177,9 @@ final class WorkspaceTools {
   /** Identifies the named snapshots that are removed with a clone. Its version omits them. */
   private String snapshotsOf(String clone) throws IOException {
     List<String> all = new ArrayList<>();
-    TreeWalker walker = new TreeWalker(cluster, clone, "");
-    for (var next = walker.next(); next.isPresent(); next = walker.next()) {
-      if (next.get().stat().isDirectory()) {
-        String directory = Cluster.child(clone, next.get().path());
-        for (Snapshots.Details snapshot : cluster.snapshots().listWithoutSizes(directory)) {
-          if (!AutoSnapshots.isAutomatic(snapshot) && !snapshot.scheduled()) {
-            all.add(Snapshots.path(directory, snapshot.name()) + snapshot.created());
-          }
-        }
+    for (AutomaticSnapshots.Found found : snapshotsInside(clone)) {
+      if (!SnapshotPurposes.isDisposable(found.snapshot())) {
+        all.add(found.directory().path() + "/" + found.snapshot().getRoot());
       }
     }
     return ":" + all.hashCode();
@@ -200,18 +197,22 @@ final class WorkspaceTools {
       String directory, String replacement, Attempts.Task action, Attempts.Task retry)
       throws IOException {
     if (!Attempts.run(action, Errno.ENOTEMPTY)) {
-      TreeWalker walker = new TreeWalker(cluster, directory, "");
-      for (var next = walker.next(); next.isPresent(); next = walker.next()) {
-        String path = next.get().path();
-        if (next.get().stat().isDirectory()
+      for (AutomaticSnapshots.Found found : snapshotsInside(directory)) {
+        if (SnapshotPurposes.of(found.snapshot()) == AutoSnapshots.PURPOSE
             && cluster
-                .find(Cluster.child(replacement, path))
-                .filter(found -> found.stat().isDirectory())
+                .find(found.directory().below(replacement))
+                .filter(kept -> kept.stat().isDirectory())
                 .isEmpty()) {
-          snapshots.clear(Cluster.child(directory, path));
+          snapshots.delete(
+              new AutoSnapshots.Taken(
+                  found.directory().below(directory), found.snapshot().getName()));
         }
       }
       retry.run();
     }
+  }
+
+  private List<AutomaticSnapshots.Found> snapshotsInside(String top) throws IOException {
+    return new AutomaticSnapshots(cluster.client()).inside(top, cluster.require(top).stat());
   }
 }

@@ -277,6 +277,7 @@ class CommandCheckTest {
         TestTrees.cloneOf("/t", "/d/w"),
         TestTrees.promote("/w", "/t", false),
         TestTrees.discard("/w"),
+        TestTrees.deleteTree("/w"),
         TestTrees.quota("/", 20, 7),
         TestTrees.command("advance_quotas {}"),
         TestTrees.command(

@@ -118,6 +118,10 @@ final class TestTrees {
     return command("discard_clone { workspace { path: '%s' } }", path);
   }
 
+  static Command deleteTree(String path) {
+    return command("delete_tree { location { path: '%s' } }", path);
+  }
+
   static Command quota(String path, long bytes, long files) {
     return command(
         "set_quota { directory { path: '%s' } bytes_max: %d files_max: %d }", path, bytes, files);

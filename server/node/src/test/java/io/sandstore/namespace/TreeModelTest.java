@@ -82,6 +82,9 @@ class TreeModelTest {
             "PROMOTE_CLONE OK",
             "PROMOTE_CLONE ESTALE",
             "DISCARD_CLONE OK",
+            "DELETE_TREE OK",
+            "DELETE_TREE ENOTEMPTY",
+            "DELETE_TREE EROFS",
             "CLONE_TREE EDQUOT",
             "RENAME EDQUOT",
             "WRITE EDQUOT",
@@ -138,7 +141,7 @@ class TreeModelTest {
       case 0 -> mkdir(place);
       case 1, 2 -> put(place, "x".repeat(n));
       case 3 -> unlink(file);
-      case 4 -> rmdir(any);
+      case 4 -> n < 6 ? rmdir(any) : TestTrees.deleteTree(any);
       case 5, 6 -> rename(any, place);
       case 7 -> command("exchange { first { path: '%s' } second { path: '%s' } }", any, directory);
       case 8 -> link(file, place);
@@ -325,6 +328,7 @@ class TreeModelTest {
         replace(model, op.getSource(), below(model, op.getWorkspace()));
         remove(model, op.getWorkspace());
       }
+      case DELETE_TREE -> remove(model, command.getDeleteTree().getLocation());
       case DISCARD_CLONE -> remove(model, command.getDiscardClone().getWorkspace());
       default -> {}
     }

@@ -92,10 +92,21 @@ class UndeleteTest {
       ok("snapshot schedule " + agent + " --every 1d --keep 2d");
       write(agent + "/f", "late");
     }
-    run("rm -r /agents/*");
-    assertThat(names("/agents/a")).isEmpty();
+    ok("rm -r /agents/*");
+    assertThat(names("/agents")).isEmpty();
     ok("undelete /agents/a");
     assertThat(text("/agents/a/f")).isEqualTo("late");
+  }
+
+  @Test
+  void stateBeforeARestoreComesBackAsPrinted() throws IOException {
+    write("/back/f", "old");
+    ok("snapshot create /back s");
+    ok("snapshot schedule /back --every 1d --keep 2d");
+    write("/back/f", "late");
+    String note = ok("snapshot restore /back s").err();
+    ok(note.substring(note.indexOf("undelete")).strip().replace("NEW", "/back-late"));
+    assertThat(text("/back/f") + text("/back-late/f")).isEqualTo("oldlate");
   }
 
   @Test
@@ -129,7 +140,7 @@ class UndeleteTest {
     client.xattrs("/all/g").set("user.note", new byte[] {1});
     client.xattrs("/all/d").set("user.note", new byte[] {2});
     ok("snapshot schedule /all --every 1d --keep 2d");
-    assertThat(run("rm -r /all --no-snapshot").err()).contains("has snapshots");
+    ok("rm -r /all/* --no-snapshot");
     assertThat(names("/all")).isEmpty();
     ok("snapshot create /all empty");
     write("/all/kept", "newer");

@@ -93,6 +93,7 @@ final class Overlay {
       case GET_HELD_SPACE -> false;
       case LIST_SCHEDULES, INSPECT, GET_GRANTS -> true;
       case LIST_SNAPSHOTS,
+          CHECK_DELETION,
           DESCRIBE_TREE,
           DIFF_TREES,
           LIST_QUOTAS,

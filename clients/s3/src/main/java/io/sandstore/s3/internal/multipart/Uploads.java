@@ -5,10 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
-import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.client.internal.Uninterrupted.Action;
+import io.sandstore.client.internal.metadata.ClientParts;
+import io.sandstore.client.internal.tree.NamedEntry;
+import io.sandstore.client.internal.tree.SteppedDelete;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Checksums;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -193,9 +195,11 @@ public record Uploads(ObjectStore store) {
 
   /** Others may remove it, too, or add a part: what they leave goes with forgotten uploads. */
   private void removeTree(String directory) throws IOException {
+    ClientParts client = store.client().parts();
     Errnos concurrent = GONE.or(Errno.ESTALE, Errno.ENOTEMPTY);
     for (int attempt = 0; attempt < REMOVALS_MAX; attempt++) {
-      if (concurrent.tolerate(() -> TreeRemoval.remove(store.client(), directory))
+      if (concurrent.tolerate(
+              () -> SteppedDelete.remove(client, NamedEntry.find(client, directory)))
           || store.files().find(directory).isEmpty()) {
         return;
       }

@@ -217,7 +217,7 @@ public final class Confined implements Access {
       case LIST_SCHEDULES, GET_HELD_SPACE, GET_GRANTS -> {}
       case STAT_FS -> requireOpen(query.getStatFs().getInode(), 0);
       case READ_DIRECTORY, READ_TREE -> {}
-      case LOOKUP_RANGES, WATCH, LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES -> {}
+      case LOOKUP_RANGES, WATCH, CHECK_DELETION, LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES -> {}
       default -> throw notForUsers();
     }
   }

@@ -30,6 +30,7 @@ public final class Operations {
       case RESTORE_SNAPSHOT -> new WorkspaceOperations.RestoreSnapshotOp(c, c.getRestoreSnapshot());
       case CLONE_TREE -> new WorkspaceOperations.CloneTreeOp(c, c.getCloneTree());
       case PROMOTE_CLONE -> new WorkspaceOperations.PromoteCloneOp(c, c.getPromoteClone());
+      case DELETE_TREE -> new WorkspaceOperations.DeleteTreeOp(c, c.getDeleteTree());
       case DISCARD_CLONE -> new WorkspaceOperations.DiscardCloneOp(c, c.getDiscardClone());
       case CONTINUE_CLONE -> new ContinueCloneOp(c, c.getContinueClone());
       case SET_QUOTA -> new WorkspaceOperations.SetQuotaOp(c, c.getSetQuota());

@@ -52,7 +52,7 @@ public final class SavingCost {
       changed.add(command.getMerge().getInode());
     }
     SavedWeights saving = new SavedWeights(state);
-    if (command.hasDiscardClone()) {
+    if (command.hasDiscardClone() || command.hasDeleteTree()) {
       changed.stream()
           .filter(id -> isDiscarded(state, id, touched))
           .forEach(saving::ignoreSnapshotsOf);

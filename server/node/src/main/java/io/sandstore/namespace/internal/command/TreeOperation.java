@@ -85,6 +85,11 @@ abstract class TreeOperation<T> extends Operation<T> {
     return TreeWalk.directoryToChange(state, top, caller);
   }
 
+  /** Returns true if this error of {@link #openTop} means that the caller lacks a right. */
+  boolean isDenial(Errno errno) {
+    return errno == Errno.EACCES;
+  }
+
   @Override
   public final Optional<Fault> treeDenial(NamespaceState state) {
     for (Location top : trees) {
@@ -92,7 +97,7 @@ abstract class TreeOperation<T> extends Operation<T> {
         Access caller = Callers.identify(state, command.hasCredentials(), command.getCredentials());
         TreeWalk.requireRead(caller, openTop(state, top, caller), top.getPath());
       } catch (Refused refused) {
-        if (refused.fault().getErrno() == Errno.EACCES) {
+        if (isDenial(refused.fault().getErrno())) {
           return Optional.of(refused.fault());
         }
       }

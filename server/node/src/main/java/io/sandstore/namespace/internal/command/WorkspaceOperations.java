@@ -7,6 +7,7 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Promotions;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
+import io.sandstore.namespace.internal.effect.RecursiveDelete;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
 import io.sandstore.namespace.internal.effect.TreeVersion;
 import io.sandstore.namespace.internal.effect.TreeWalk;
@@ -22,6 +23,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.CopyTree;
 import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.DeleteSnapshot;
+import io.sandstore.wire.DeleteTree;
 import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
@@ -29,6 +31,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.RestoreSnapshot;
 import io.sandstore.wire.SetQuota;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
 import java.util.Objects;
@@ -62,13 +65,20 @@ final class WorkspaceOperations {
 
     @Override
     public Outcome apply(Effects effects) {
+      // Not in validate: below level 12 the field must be ignored, as older members ignore it.
+      if (effects.state().semantics().recordsPurposes()
+          && (op.getPurpose() == SnapshotPurpose.UNRECOGNIZED
+              || op.getPurpose() == SnapshotPurpose.SCHEDULED)) {
+        throw new Refused(Errno.EINVAL, Reason.SNAPSHOT_PURPOSE_INVALID, op.getPurposeValue());
+      }
       return effects.capture().createSnapshot(op, command.getHeapBytesMax());
     }
   }
 
   static final class DeleteSnapshotOp extends TreeOperation<DeleteSnapshot> {
     DeleteSnapshotOp(Command command, DeleteSnapshot op) {
-      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, FREES, List.of());
+      FeatureLevel level = op.getKeepAsBase() ? FeatureLevel.RELEASE_0_5 : FeatureLevel.RELEASE_0_3;
+      super(command, op, level, WRITERS, FREES, List.of());
     }
 
     @Override
@@ -231,6 +241,51 @@ final class WorkspaceOperations {
     boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
       TreeRecord clone = state.copies.get(tops.getFirst().id());
       return clone != null && clone.getName().isEmpty();
+    }
+  }
+
+  static final class DeleteTreeOp extends TreeOperation.Replacing<DeleteTree> {
+    /** The record of a detached tree, which frees nothing until it is reaped. */
+    private static final int DETACHED_BYTES = 512;
+
+    DeleteTreeOp(Command command, DeleteTree op) {
+      super(command, op, FeatureLevel.RELEASE_0_5, WRITERS, FREES, List.of(op.getLocation()));
+    }
+
+    @Override
+    public Charge cost() {
+      return charge(Charge.Growth.FREES, DETACHED_BYTES);
+    }
+
+    @Override
+    void footprint(CommandFootprint footprint) {
+      addTrees(footprint, trees);
+    }
+
+    @Override
+    public Outcome apply(Effects effects) {
+      new RecursiveDelete(effects.state(), effects.state().caller, op).apply(effects.names());
+      return Outcome.getDefaultInstance();
+    }
+
+    @Override
+    Inode openTop(NamespaceState state, Location top, Access caller) {
+      return new RecursiveDelete(state, caller, op).top();
+    }
+
+    @Override
+    long deletedRows(AffectedRows rows) {
+      return rows.ofDiscardedTree(op.getLocation());
+    }
+
+    @Override
+    boolean namesItsCopy(NamespaceState state, List<Inode> tops) {
+      return openTop(state, op.getLocation(), Access.unchecked()).equals(tops.getFirst());
+    }
+
+    @Override
+    boolean isDenial(Errno errno) {
+      return super.isDenial(errno) || errno == Errno.EPERM;
     }
   }
 

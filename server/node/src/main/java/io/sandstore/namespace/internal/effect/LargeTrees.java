@@ -42,21 +42,27 @@ final class LargeTrees {
    * Checks that the caller may remove every entry below a directory. That depends only on the
    * directories, unless one is sticky, so each listing stops at the last subdirectory.
    *
+   * @param exemptsOwner ignore the mode of a directory that the caller owns
    * @throws Refused EACCES or EPERM; E2BIG if the check takes too many entries
    */
-  void requireRemovable(TreeWalk.Entry top) {
-    Access caller = state.caller;
+  void requireRemovable(TreeWalk.Entry top, Access caller, boolean exemptsOwner) {
     ArrayDeque<TreeWalk.Entry> pending = new ArrayDeque<>(List.of(top));
     while (!caller.isRoot() && !pending.isEmpty()) {
       TreeWalk.Entry next = pending.removeLast();
       Inode directory = next.inode();
-      TreeWalk.requireRead(caller, directory, next.name());
-      boolean foreign = !caller.owns(directory);
+      if (exemptsOwner) {
+        TreeWalk.requireRead(caller, directory, next.name());
+      } else {
+        caller.require(directory, Access.READ, next.name());
+      }
+      boolean restricted =
+          !caller.owns(directory)
+              || !(exemptsOwner || caller.may(directory, Access.WRITE | Access.EXECUTE));
       int subdirectories = directory.links() - 2;
-      if (!foreign && subdirectories == 0) {
+      if (!restricted && subdirectories == 0) {
         continue;
       }
-      boolean checksAll = foreign && (directory.mode() & Access.STICKY) != 0;
+      boolean checksAll = restricted && (directory.mode() & Access.STICKY) != 0;
       for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(directory.id()).entrySet()) {
         Inode inode = tree.inode(entry.getValue());
         if (inode.isHiddenIn(directory)) {
@@ -69,7 +75,7 @@ final class LargeTrees {
               top.name(),
               CHECKED_MULTIPLE * tree.walkLimit);
         }
-        if (foreign) {
+        if (restricted) {
           caller.requireRemove(directory, inode, entry.getKey().name());
         }
         if (inode.isDirectory()) {

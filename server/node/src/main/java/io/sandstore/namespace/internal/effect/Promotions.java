@@ -6,11 +6,12 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.CloneTree;
-import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.PromoteClone;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import io.sandstore.wire.UnnamedTree;
 import java.util.Comparator;
@@ -19,8 +20,8 @@ import java.util.Objects;
 
 /** Applies the changes of a clone to its source, and removes the clone (decisions 59 and 72). */
 public final class Promotions {
-  /** Starts the name of the snapshot that precedes a forced promotion. Clients rely on it. */
-  private static final String SAVED_PREFIX = "before-promote-";
+  private static final String SAVED_PREFIX =
+      SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_PROMOTION);
 
   private static final long SAVED_TTL_MS = 7 * 86_400_000L;
 
@@ -137,7 +138,7 @@ public final class Promotions {
     List<TreeRecord> oldest =
         directories
             .of(source, SAVED_PREFIX)
-            .filter(each -> each.getName().startsWith(SAVED_PREFIX))
+            .filter(each -> SnapshotPurposes.of(each) == SnapshotPurpose.BEFORE_PROMOTION)
             .filter(each -> each.getCreator() == creator && each.getTtlMs() == SAVED_TTL_MS)
             .sorted(Comparator.comparingLong(TreeRecord::getRoot).reversed())
             .skip(SAVED_MAX)
@@ -161,11 +162,11 @@ public final class Promotions {
     }
     try {
       return snapshots.plan(
-          CreateSnapshot.newBuilder()
-              .setDirectory(op.getSource())
-              .setName(SAVED_PREFIX + number)
-              .setTtlMs(SAVED_TTL_MS)
-              .build(),
+          SnapshotPurposes.request(
+              op.getSource(),
+              SnapshotPurpose.BEFORE_PROMOTION,
+              Long.toString(number),
+              SAVED_TTL_MS),
           heapBytesMax);
     } catch (Refused e) {
       throw e.causing(Reason.PROMOTE_SNAPSHOT_FAILED);

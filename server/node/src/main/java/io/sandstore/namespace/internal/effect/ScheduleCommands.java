@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.ScheduleTable;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
@@ -16,6 +17,7 @@ import io.sandstore.wire.RemoveSchedule;
 import io.sandstore.wire.RunSchedule;
 import io.sandstore.wire.ScheduleRecord;
 import io.sandstore.wire.SetSchedule;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import io.sandstore.wire.TriggerSchedule;
 import java.time.Instant;
@@ -177,6 +179,7 @@ public final class ScheduleCommands {
             .setDirectory(location(schedule))
             .setName(unusedName(state.tree.inode(schedule.getDirectory())))
             .setTtlMs(schedule.getKeepMs())
+            .setPurpose(SnapshotPurpose.SCHEDULED)
             .build();
     long root =
         snapshots.apply(snapshots.plan(op, heapBytesMax, countMax)).getAttributes().getInode();
@@ -190,7 +193,8 @@ public final class ScheduleCommands {
   /** A name that a user has taken must not stop the schedule. */
   private String unusedName(Inode directory) {
     String time = Instant.ofEpochSecond(state.time.dateMs() / 1000).toString();
-    String base = "auto-" + time.replace("-", "").replace(":", "");
+    String base =
+        SnapshotPurposes.prefix(SnapshotPurpose.SCHEDULED) + time.replace("-", "").replace(":", "");
     String name = base;
     for (int number = 2; directories.find(directory, name).isPresent(); number++) {
       name = base + "-" + number;

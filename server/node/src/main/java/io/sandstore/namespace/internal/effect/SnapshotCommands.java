@@ -10,6 +10,7 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.Errno;
@@ -18,6 +19,7 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.RestoreSnapshot;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
 import java.util.Optional;
@@ -111,6 +113,7 @@ public final class SnapshotCommands {
         .setCreator(Callers.ids(state.caller).uid())
         .setName(op.getName())
         .setTtlMs(op.getTtlMs())
+        .setPurposeValue(state.semantics().recordsPurposes() ? op.getPurposeValue() : 0)
         .setQuotaDirectory(
             state.quotas.projects(directory.project()).stream()
                 .mapToLong(QuotaRecord::getDirectory)
@@ -184,8 +187,13 @@ public final class SnapshotCommands {
             .find(directory, op.getName())
             .filter(found -> op.getRoot() == 0 || op.getRoot() == found.getRoot())
             .orElseThrow(() -> missing(op.getName()));
-    snapshots.requireDelete(directory, snapshot);
-    snapshots.delete(snapshot);
+    snapshots.requireDelete(state.caller, directory, snapshot);
+    if (!op.getKeepAsBase()) {
+      snapshots.delete(snapshot);
+    } else if (SnapshotPurposes.of(snapshot) == SnapshotPurpose.BACKUP) {
+      state.copies.put(
+          snapshot.getRoot(), snapshot.toBuilder().setPurpose(SnapshotPurpose.BACKUP_BASE).build());
+    }
     return Outcome.getDefaultInstance();
   }
 

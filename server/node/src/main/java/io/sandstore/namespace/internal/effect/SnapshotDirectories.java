@@ -9,7 +9,9 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
 import java.util.Objects;
@@ -50,10 +52,14 @@ public final class SnapshotDirectories {
   /**
    * The owner of a directory cannot destroy the snapshot that an admin took to undo its changes.
    */
-  void requireDelete(Inode directory, TreeRecord snapshot) {
-    Access caller = state.caller;
+  void requireDelete(Access caller, Inode directory, TreeRecord snapshot) {
     if (!caller.owns(directory)) {
       caller.requireAdd(directory);
+    }
+    if (snapshot.getPurpose() == SnapshotPurpose.BACKUP_BASE
+        && of(directory, "")
+            .noneMatch(other -> SnapshotPurposes.of(other) == SnapshotPurpose.BACKUP)) {
+      return; // The repository has its contents, and no backup is comparing with it.
     }
     boolean byOwner = caller.owns(directory) && snapshot.getCreator() != 0;
     if (!caller.isRoot() && !byOwner && Callers.ids(caller).uid() != snapshot.getCreator()) {

@@ -1,11 +1,13 @@
 package io.sandstore.namespace.internal.effect;
 
+import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -26,6 +28,7 @@ final class TreeDeletion {
   private static final int SAVED_WEIGHT = 4;
 
   private final NamespaceState state;
+  private final Access caller;
   private final Tree tree;
   private final Names names;
   private final QuotaDemand demand;
@@ -59,17 +62,40 @@ final class TreeDeletion {
    */
   TreeDeletion(
       NamespaceState state, Names names, QuotaDemand demand, TreeWalk walk, boolean withSnapshots) {
+    this(state, state.caller, names, demand, walk, withSnapshots);
+  }
+
+  private TreeDeletion(
+      NamespaceState state,
+      Access caller,
+      Names names,
+      QuotaDemand demand,
+      TreeWalk walk,
+      boolean withSnapshots) {
+    this.caller = caller;
     this.state = state;
     this.tree = state.tree;
     this.names = names;
     this.demand = demand;
     this.detaches = state.semantics().handlesLargeTrees();
-    this.walk = detaches ? new TreeWalk(tree, state.caller) : walk;
+    this.walk = detaches ? new TreeWalk(tree, caller) : walk;
     this.large = new LargeTrees(state);
     this.saving = new SavedWeights(state);
     this.budget = tree.walkLimit;
     this.snapshots = new SnapshotDirectories(state);
     this.withSnapshots = withSnapshots;
+  }
+
+  /** Starts a plan for a tree whose permissions and snapshots have been checked. */
+  static TreeDeletion unchecked(NamespaceState state, Names names) {
+    TreeWalk walk = new TreeWalk(state.tree, Access.unchecked());
+    return new TreeDeletion(
+        state, Access.unchecked(), names, new QuotaDemand(state.quotas), walk, true);
+  }
+
+  /** Returns true if the plan leaves a tree to the {@link TreeReaper}. */
+  boolean isDeferred() {
+    return !detached.isEmpty();
   }
 
   void add(Inode directory, TreeWalk.Entry top) {
@@ -78,7 +104,7 @@ final class TreeDeletion {
     if (isDirectory && detaches && !takeFromBudget(top.inode())) {
       countSaved(top);
       requireRemove(directory, top);
-      large.requireRemovable(top);
+      large.requireRemovable(top, caller, true);
       credit(top.inode());
       detached.add(top);
       for (TreeWalk.Entry inside : large.directoriesWithRecords(top)) {
@@ -106,8 +132,8 @@ final class TreeDeletion {
   }
 
   private void requireRemove(Inode directory, TreeWalk.Entry entry) {
-    if (!state.caller.owns(directory)) {
-      state.caller.requireRemove(directory, entry.inode(), entry.name());
+    if (!caller.owns(directory)) {
+      caller.requireRemove(directory, entry.inode(), entry.name());
     }
   }
 
@@ -148,11 +174,11 @@ final class TreeDeletion {
 
   private void planSnapshots(TreeWalk.Entry directory) {
     for (TreeRecord snapshot : snapshots.of(directory.inode(), "").toList()) {
-      boolean overrules = state.caller.isRoot() && snapshot.getCreator() != 0;
-      if (!withSnapshots && !overrules) {
+      boolean overrules = caller.isRoot() && snapshot.getCreator() != 0;
+      if (!withSnapshots && !overrules && snapshot.getPurpose() != SnapshotPurpose.BACKUP_BASE) {
         throw SnapshotDirectories.inTheWay(directory.name());
       }
-      snapshots.requireDelete(directory.inode(), snapshot);
+      snapshots.requireDelete(caller, directory.inode(), snapshot);
       deletedSnapshots.add(snapshot);
     }
   }

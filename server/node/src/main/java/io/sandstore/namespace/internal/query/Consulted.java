@@ -46,6 +46,9 @@ public final class Consulted {
 
   /** Returns the directories below which a query reads everything. */
   public static List<Location> trees(Query query) {
+    if (query.hasCheckDeletion()) {
+      return List.of(query.getCheckDeletion().getLocation());
+    }
     if (query.hasDiffTrees()) {
       return List.of(query.getDiffTrees().getBefore(), query.getDiffTrees().getNow());
     }
@@ -103,7 +106,7 @@ public final class Consulted {
       case LAYOUT -> inode(query.getLayout().getInode());
       case LIST_SNAPSHOTS -> file(0, query.getListSnapshots().getDirectory(), true);
       case DESCRIBE_TREE -> file(0, query.getDescribeTree().getDirectory(), true);
-      case DIFF_TREES -> trees(query).forEach(top -> file(0, top, true));
+      case DIFF_TREES, CHECK_DELETION -> trees(query).forEach(top -> file(0, top, true));
       case STAT_FS -> {
         if (query.getStatFs().hasLocation()) {
           file(0, query.getStatFs().getLocation(), true);

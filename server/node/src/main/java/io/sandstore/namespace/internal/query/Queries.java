@@ -6,6 +6,7 @@ import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Arrivals;
 import io.sandstore.namespace.internal.effect.LockCommands;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
+import io.sandstore.namespace.internal.effect.RecursiveDelete;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -59,6 +60,11 @@ public final class Queries {
         case READ_TREE -> {
           requireLevel(FeatureLevel.RELEASE_0_5);
           yield new DirectoryQueries(namespace, caller).answer(query.getReadTree());
+        }
+        case CHECK_DELETION -> {
+          requireLevel(FeatureLevel.RELEASE_0_5);
+          RecursiveDelete delete = new RecursiveDelete(namespace, caller, query.getCheckDeletion());
+          yield Answer.newBuilder().setDeletion(delete.check()).build();
         }
         case LAYOUT -> withHoles(ask, layout(query.getLayout()));
         case READ_LINK -> readLink(query.getReadLink(), caller);

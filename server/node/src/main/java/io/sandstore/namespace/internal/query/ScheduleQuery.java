@@ -5,6 +5,7 @@ import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.DirectoryPaths;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.ScheduleTable;
 import io.sandstore.namespace.internal.state.Tree;

@@ -67,6 +67,7 @@ final class LargestCommands {
           List.of(tree(MKDIR, CLONE, INTO_A, PROMOTE), tree(MKDIR, CLONE, INTO_B, PROMOTE));
       case CONTINUE_CLONE -> List.of(new Entry(Fixture.TREE, LargestCommands::cloneStep));
       case DISCARD_CLONE -> List.of(tree(MKDIR, CLONE, INTO_B, DISCARD));
+      case DELETE_TREE -> List.of(tree("delete_tree { location { path: 'TREE' } }"));
       case DELETE_SNAPSHOT ->
           small(MKDIR, SNAPSHOT, "delete_snapshot { directory { path: '/a' } name: 's' }");
       case SET_QUOTA -> List.of(tree(MKDIR, INTO_A, QUOTA));

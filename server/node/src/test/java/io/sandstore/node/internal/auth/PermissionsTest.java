@@ -80,6 +80,8 @@ class PermissionsTest {
       ask.inspect                 x      x      x       -        -     -      -      -
       ask.watch                   x      x      x       -        -     x      x      -
       ask.list_snapshots          x      x      x       -        -     x      x      -
+      ask.read_tree               x      x      x       -        -     x      x      -
+      ask.check_deletion          x      x      x       -        -     x      x      -
       ask.describe_tree           x      x      x       -        -     x      x      -
       ask.diff_trees              x      x      x       -        -     x      x      -
       ask.list_quotas             x      x      x       -        -     x      x      -
@@ -119,6 +121,7 @@ class PermissionsTest {
       mutate.clone_tree           x      x      x       -        -     x      -      -
       mutate.promote_clone        x      x      x       -        -     x      -      -
       mutate.discard_clone        x      x      x       -        -     x      -      -
+      mutate.delete_tree          x      x      x       -        -     x      -      -
       mutate.continue_clone       x      x      x       -        -     x      -      -
       mutate.copy_tree            x      x      x       -        -     -      -      -
       mutate.set_account          x      x      x       -        -     -      -      -

@@ -12,7 +12,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.text.Escapes;
@@ -23,6 +23,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -240,6 +241,8 @@ public final class FileCommands {
 
     @Mixin final UndoSnapshots undo = new UndoSnapshots();
 
+    private Optional<PosixException> failure = Optional.empty();
+
     @Override
     protected boolean isDestructive() {
       return true;
@@ -248,62 +251,37 @@ public final class FileCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException {
       paths.forEach(FileCommand::absolute); // nothing goes if one names nothing
-      Optional<PosixException> failure = Optional.empty();
+      List<String> all = new ArrayList<>();
       for (String path : paths) {
         try {
-          String named = absolute(path);
-          List<String> all = Patterns.expand(client, List.of(path));
-          boolean literal = all.equals(List.of(named));
-          if (recursive && !noPreserveRoot && !literal && Patterns.fitsAllOfTheRoot(named)) {
-            throw preserved();
-          }
-          if (recursive && !noPreserveRoot && all.contains("/")) {
-            throw preserved();
-          }
-          if (recursive) {
-            takeSnapshots(client, all);
-          }
-          for (String one : all) {
-            remove(client, one);
-          }
+          all.addAll(expand(client, path));
         } catch (PosixException e) {
-          if (!force || e.errno() != Errno.ENOENT) {
-            // The others go all the same, as rm has it: the last of those that do not is the
-            // outcome.
-            failure.ifPresent(before -> Output.error(ErrorText.of(before)));
-            failure = Optional.of(e);
-          }
+          fail(e);
         }
       }
+      new TreeDelete(client, undo.protection(client)).removeAll(all, recursive, this::fail);
       if (failure.isPresent()) {
         throw failure.get();
       }
     }
 
-    /** The matches of a pattern are undone together, through their directories. */
-    private void takeSnapshots(SandstoreClient client, List<String> all) throws IOException {
-      String first = all.getFirst();
-      if (all.size() == 1) {
-        undo.take(client, client.lstat(first).isDirectory() ? first : Version.parent(first), first);
-        return;
+    private List<String> expand(SandstoreClient client, String path) throws IOException {
+      String named = absolute(path);
+      List<String> all = Patterns.expand(client, List.of(path));
+      boolean wholeRoot =
+          all.contains("/") || (!all.equals(List.of(named)) && Patterns.fitsAllOfTheRoot(named));
+      if (recursive && !noPreserveRoot && wholeRoot) {
+        throw preserved();
       }
-      for (String parent : all.stream().map(Version::parent).distinct().toList()) {
-        undo.take(client, parent, parent);
-      }
-      for (String path : all) {
-        undo.takeIfScheduled(client, path);
-      }
+      return all;
     }
 
-    private void remove(SandstoreClient client, String path) throws IOException {
-      if (!client.lstat(path).isDirectory()) {
-        client.unlink(path);
-        return;
+    /** As in rm(1), the other paths are still removed. The last error sets the exit code. */
+    private void fail(PosixException error) {
+      if (!force || error.errno() != Errno.ENOENT) {
+        failure.ifPresent(before -> Output.error(ErrorText.of(before)));
+        failure = Optional.of(error);
       }
-      if (!recursive) {
-        throw new PosixException(Errno.EISDIR, path + " is a directory; use -r");
-      }
-      TreeRemoval.remove(client, path);
     }
 
     private static PosixException preserved() {

@@ -4,8 +4,10 @@ import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
+import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.text.Escapes;
 import java.io.IOException;
 import java.time.Duration;
@@ -16,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -119,9 +122,11 @@ public final class SnapshotCommands {
       name = "restore",
       description = {
         "Return a directory to the state of a snapshot, atomically up to 100,000 changes.",
-        "Later changes are lost, unless another snapshot has them."
+        "Under a schedule, later changes are saved in a snapshot first. Otherwise they are lost."
       })
   static final class Restore extends OnSnapshot {
+    @Mixin final UndoSnapshots undo = new UndoSnapshots();
+
     @Override
     protected boolean isDestructive() {
       return true;
@@ -129,7 +134,7 @@ public final class SnapshotCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      new Snapshots(client).restore(absolute(directory), name);
+      new SnapshotRestore(client, undo.protectionOfRestore(client)).run(absolute(directory), name);
     }
   }
 

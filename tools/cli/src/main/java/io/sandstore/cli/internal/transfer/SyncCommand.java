@@ -176,7 +176,7 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
     NameCollisions collisions = new NameCollisions();
     if (!dryRun) {
       if (up && !(work.inTheWay.isEmpty() && work.surplus.isEmpty())) {
-        undo.take(client, remote, remote);
+        undo.protection(client).before(remote, remote);
       }
       trees.removeFromTarget(work.inTheWay);
       if (!up) {

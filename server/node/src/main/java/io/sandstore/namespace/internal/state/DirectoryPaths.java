@@ -1,8 +1,6 @@
-package io.sandstore.namespace.internal.query;
+package io.sandstore.namespace.internal.state;
 
 import io.sandstore.namespace.internal.fault.Refused;
-import io.sandstore.namespace.internal.state.Access;
-import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import java.util.ArrayDeque;
@@ -15,7 +13,7 @@ import java.util.Optional;
  * Finds the current paths of directories for one answer. An inode does not know its name, so a
  * renamed one takes a search of its parent.
  */
-final class DirectoryPaths {
+public final class DirectoryPaths {
   private final Tree tree;
   private final Access caller;
   private final Map<Long, Optional<String>> searched = new HashMap<>();
@@ -23,14 +21,14 @@ final class DirectoryPaths {
   /** How many more names the searches may read. */
   private int budget;
 
-  DirectoryPaths(Tree tree, Access caller) {
+  public DirectoryPaths(Tree tree, Access caller) {
     this.tree = tree;
     this.caller = caller;
     this.budget = tree.walkLimit;
   }
 
   /** Returns the former path if the caller cannot read the new one, or the search is too long. */
-  String of(long directory, String formerPath) {
+  public String of(long directory, String formerPath) {
     List<String> formerNames = List.of(formerPath.split("/", -1));
     ArrayDeque<String> names = new ArrayDeque<>();
     try {

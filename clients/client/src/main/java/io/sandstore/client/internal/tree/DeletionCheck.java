@@ -1,0 +1,41 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.metadata.ClientParts;
+import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.CheckedDeletion;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The result of checking that a tree can be removed.
+ *
+ * @param snapshots the number of automatic snapshots in it
+ * @param scheduledTtlMs the longest remaining lifetime of a scheduled one; 0 if there is none
+ * @param byCluster one query sufficed, so one command may suffice for the removal
+ */
+record DeletionCheck(int snapshots, long scheduledTtlMs, boolean byCluster) {
+
+  static DeletionCheck of(SandstoreClient client, NamedEntry entry) throws IOException {
+    if (!entry.stat().isDirectory()) {
+      return new DeletionCheck(0, 0, false); // A single unlink cannot stop halfway.
+    }
+    if (Set.of("", ".", "..").contains(entry.name())) {
+      throw new PosixException(Errno.EINVAL, "the path must end with the name of the directory");
+    }
+    ClientParts parts = client.parts();
+    Query.Builder query = Query.newBuilder().setCheckDeletion(entry.toDeletion());
+    Optional<CheckedDeletion> answer =
+        parts.level().includes(ClusterLevel.RELEASE_0_5)
+            ? Attempts.get(() -> parts.metadata().query(query).getDeletion(), Errno.E2BIG)
+            : Optional.empty();
+    CheckedDeletion found =
+        answer.isPresent() ? answer.get() : new WalkedCheck(client, entry).run();
+    return new DeletionCheck(found.getSnapshots(), found.getScheduledTtlMs(), answer.isPresent());
+  }
+}

@@ -1,0 +1,205 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.metadata.ClientParts;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Deletes files and trees for every front end (decision 97). It checks a whole tree, applies the
+ * {@link Protection}, and only then removes the tree together with its automatic snapshots.
+ *
+ * <p>From feature level 12 the removal is one atomic command. Otherwise, and if the cluster cannot
+ * afford that command, it is a {@link SteppedDelete}. Symbolic links are not followed. Use one
+ * instance for one command of a user. Not thread-safe.
+ */
+public final class TreeDelete {
+  /** Receives the error of a path, whose message names it. Returns to continue with the others. */
+  public interface Failures {
+    void accept(PosixException cause) throws IOException;
+  }
+
+  private record Checked(NamedEntry entry, DeletionCheck check) {}
+
+  private static final Failures STOP =
+      cause -> {
+        throw cause;
+      };
+
+  private final SandstoreClient client;
+  private final ClientParts parts;
+  private final Protection protection;
+
+  public TreeDelete(SandstoreClient client) {
+    this(client, new Protection(client));
+  }
+
+  public TreeDelete(SandstoreClient client, Protection protection) {
+    this.client = client;
+    this.parts = client.parts();
+    this.protection = protection;
+  }
+
+  /**
+   * Checks that a tree can be removed, and changes nothing.
+   *
+   * @return the number of automatic snapshots that would be deleted with it
+   * @throws PosixException EACCES, EPERM or EROFS for an entry or snapshot that the caller may not
+   *     remove; ENOTEMPTY for a named snapshot, or that of an unfinished backup
+   */
+  public int check(String path) throws IOException {
+    return checked(NamedEntry.find(parts, path)).check.snapshots();
+  }
+
+  /** Checks and protects a tree that the caller will rename, and then remove without a snapshot. */
+  public void prepare(String path) throws IOException {
+    protect(List.of(checked(NamedEntry.find(parts, path))));
+  }
+
+  /** Removes a file or a tree; of the root, only its contents. Fails as {@link #check} does. */
+  public void remove(String path) throws IOException {
+    removeAll(List.of(path), true, STOP);
+  }
+
+  /**
+   * Removes an entry that a walk has found, with its contents. The caller has applied {@link
+   * Protection#before} to the top of the walk. The call can be repeated after a timeout.
+   *
+   * @param steps receives the removal of anything but a directory; the caller flushes it
+   */
+  public void remove(NamedEntry entry, StepBatch steps, Failures failures) throws IOException {
+    try {
+      Checked checked = checked(entry);
+      if (checked.check.scheduledTtlMs() != 0) {
+        protect(List.of(checked));
+      }
+      remove(checked, steps, failures);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        report(e, failures);
+      }
+    }
+  }
+
+  private void remove(Checked checked, StepBatch steps, Failures failures) throws IOException {
+    NamedEntry entry = checked.entry;
+    if (!entry.stat().isDirectory()) {
+      steps.unlink(
+          entry.parent(),
+          entry.name(),
+          entry.stat().inode(),
+          cause -> failures.accept(entry.cannotRemove(cause)));
+      return;
+    }
+    try {
+      if (!checked.check.byCluster() || !removeAtomically(entry)) {
+        if (checked.check.snapshots() > 0) {
+          new AutomaticSnapshots(client).deleteInside(entry.path(), entry.stat());
+        }
+        SteppedDelete.remove(parts, entry);
+      }
+    } catch (PosixException e) {
+      throw entry.cannotRemove(e);
+    }
+    protection.reportDeleted(entry.path(), checked.check.snapshots());
+  }
+
+  /**
+   * Removes several paths, the files in batches. All checks and snapshots precede the first
+   * removal.
+   *
+   * @param recursive false rejects directories with EISDIR, and takes no snapshot
+   */
+  public void removeAll(List<String> paths, boolean recursive, Failures failures)
+      throws IOException {
+    Map<Long, List<Checked>> byParent = new LinkedHashMap<>();
+    for (NamedEntry entry :
+        NamedEntry.findAll(parts, distinctEntries(paths, recursive), e -> report(e, failures))) {
+      try {
+        if (!recursive && entry.stat().isDirectory()) {
+          throw new PosixException(Errno.EISDIR, entry.path() + " is a directory; use -r");
+        }
+        Checked checked = checked(entry);
+        byParent.computeIfAbsent(entry.parent(), _ -> new ArrayList<>()).add(checked);
+      } catch (PosixException e) {
+        report(e, failures);
+      }
+    }
+    List<Checked> ready = new ArrayList<>();
+    for (List<Checked> siblings : byParent.values()) {
+      try {
+        if (recursive) {
+          protect(siblings);
+        }
+        ready.addAll(siblings);
+      } catch (PosixException e) {
+        report(e, failures);
+      }
+    }
+    StepBatch steps = new StepBatch(parts);
+    for (Checked checked : ready) {
+      try {
+        if (ready.size() == 1 && !checked.entry.stat().isDirectory()) {
+          client.unlink(checked.entry.path()); // Unlike a step, it is audited with its path.
+        } else {
+          remove(checked, steps, failures);
+        }
+      } catch (PosixException e) {
+        report(e, failures);
+      }
+    }
+    steps.flush();
+  }
+
+  /** Drops duplicates, and for a recursive removal replaces the root with its entries. */
+  private List<String> distinctEntries(List<String> paths, boolean recursive) throws IOException {
+    Set<String> distinct = new LinkedHashSet<>(paths);
+    if (recursive && distinct.remove("/")) {
+      client.readdir("/").forEach(entry -> distinct.add("/" + entry.name()));
+    }
+    return List.copyOf(distinct);
+  }
+
+  /** An unreachable cluster would fail every further path as well, each after its own timeout. */
+  private static void report(PosixException error, Failures failures) throws IOException {
+    if (error.errno() == Errno.ETIMEDOUT) {
+      throw error;
+    }
+    failures.accept(error);
+  }
+
+  private Checked checked(NamedEntry entry) throws IOException {
+    try {
+      return new Checked(entry, DeletionCheck.of(client, entry));
+    } catch (PosixException e) {
+      throw entry.cannotRemove(e);
+    }
+  }
+
+  private void protect(List<Checked> siblings) throws IOException {
+    NamedEntry first = siblings.getFirst().entry;
+    String subject = siblings.size() == 1 ? first.path() : first.directory();
+    long ttlMs = siblings.stream().mapToLong(each -> each.check.scheduledTtlMs()).max().orElse(0);
+    if (ttlMs == 0) {
+      protection.before(first.directory(), subject);
+    } else {
+      protection.beforeScheduledTree(first.directory(), subject, Duration.ofMillis(ttlMs));
+    }
+  }
+
+  /** Returns false, with nothing removed, if the tree is too large for one command. */
+  private boolean removeAtomically(NamedEntry entry) throws IOException {
+    Command.Builder command = Command.newBuilder().setDeleteTree(entry.toDeletion());
+    return Attempts.run(() -> parts.metadata().mutate(command), Errno.E2BIG, Errno.ENOSPC);
+  }
+}

@@ -1,0 +1,145 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.metadata.ClientParts;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.SnapshotPurposes;
+import io.sandstore.wire.Access;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.CheckedDeletion;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Lookup;
+import io.sandstore.wire.Query;
+import io.sandstore.wire.SnapshotPurpose;
+import io.sandstore.wire.StatFs;
+import io.sandstore.wire.TreeRecord;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.List;
+
+/**
+ * Makes the checks of {@code DeleteTree} in the client, for a cluster below feature level 12 or a
+ * tree that is too large for one query. Takes a walk and up to two queries per directory.
+ */
+final class WalkedCheck {
+  private static final int STICKY = 01000;
+
+  private final ClientParts client;
+  private final AutomaticSnapshots snapshots;
+  private final NamedEntry top;
+  private final CheckedDeletion.Builder result = CheckedDeletion.newBuilder();
+
+  /** Also 0 if nodes before release 0.4.0 do not report it. Only the removal checks owners then. */
+  private final int uid;
+
+  WalkedCheck(SandstoreClient client, NamedEntry top) throws IOException {
+    this.client = client.parts();
+    this.snapshots = new AutomaticSnapshots(client);
+    this.top = top;
+    MetadataClient metadata = client.parts().metadata();
+    Answer answer = metadata.query(Query.newBuilder().setStatFs(StatFs.getDefaultInstance()));
+    this.uid =
+        answer.hasCaller()
+            ? answer.getCaller().getUid()
+            : metadata.credentials().map(Credentials::getUid).orElse(0);
+  }
+
+  CheckedDeletion run() throws IOException {
+    FileStat parent = client.metadata().lookup(Lookup.newBuilder().setInode(top.parent()));
+    requireWritable(top.parent(), top.directory());
+    QueryWindow<List<AutomaticSnapshots.Found>> queries =
+        new QueryWindow<>(client.host(), this::add);
+    ArrayDeque<FileStat> above = new ArrayDeque<>(List.of(parent));
+    TreeWalk walk = new TreeWalk(client, top.path(), top.stat()).revisitDirectories();
+    long previous = 0;
+    for (TreeEntry next = walk.next(); next != null; next = walk.next()) {
+      TreeEntry entry = next;
+      if (entry.leaving()) {
+        boolean empty = above.pop().inode() == previous;
+        queries.add(() -> inspect(entry, empty));
+      } else {
+        requireNotSticky(above.getFirst(), entry);
+        if (entry.stat().isDirectory()) {
+          above.push(entry.stat());
+        }
+      }
+      previous = entry.stat().inode();
+    }
+    queries.finish();
+    return result.build();
+  }
+
+  private List<AutomaticSnapshots.Found> inspect(TreeEntry directory, boolean empty)
+      throws IOException {
+    List<AutomaticSnapshots.Found> found = snapshots.of(directory);
+    if (!empty || (!found.isEmpty() && !owns(directory.stat()))) {
+      requireWritable(directory.stat().inode(), directory.below(top.path()));
+    }
+    return found;
+  }
+
+  private void requireWritable(long directory, String path) throws IOException {
+    Access.Builder op =
+        Access.newBuilder()
+            .setInode(directory)
+            .setMask(SandstoreClient.WRITE | SandstoreClient.EXECUTE);
+    try {
+      // Release 0.1.0 has neither this query nor permissions.
+      Attempts.run(() -> client.metadata().access(op), Errno.ESTALE, Errno.EPROTO);
+    } catch (PosixException e) {
+      throw new PosixException(e.errno(), path + ": " + e.getMessage());
+    }
+  }
+
+  private boolean owns(FileStat file) {
+    return uid == 0 || uid == file.uid();
+  }
+
+  private void requireNotSticky(FileStat directory, TreeEntry entry) throws PosixException {
+    if ((directory.mode() & STICKY) != 0 && !owns(directory) && !owns(entry.stat())) {
+      throw new PosixException(
+          Errno.EPERM,
+          entry.below(top.path()) + " belongs to another user and is in a sticky directory");
+    }
+  }
+
+  private void add(List<AutomaticSnapshots.Found> all) throws PosixException {
+    for (AutomaticSnapshots.Found found : all) {
+      TreeRecord snapshot = found.snapshot();
+      requireDisposable(found.directory(), snapshot);
+      result.setSnapshots(result.getSnapshots() + 1);
+      if (snapshot.getScheduled()) {
+        long leftMs =
+            snapshot.getCreatedMs() + snapshot.getTtlMs() - client.host().clock().millis();
+        result.setScheduledTtlMs(Math.max(result.getScheduledTtlMs(), Math.max(1, leftMs)));
+      }
+    }
+  }
+
+  private void requireDisposable(TreeEntry directory, TreeRecord snapshot) throws PosixException {
+    String path = Snapshots.path(directory.below(top.path()), snapshot.getName());
+    SnapshotPurpose purpose = SnapshotPurposes.of(snapshot);
+    if (purpose == SnapshotPurpose.BACKUP) {
+      throw new PosixException(
+          Errno.ENOTEMPTY,
+          "a backup may be reading %s: delete that snapshot once the backup has ended"
+              .formatted(path));
+    }
+    if (!SnapshotPurposes.isDisposable(snapshot)) {
+      throw new PosixException(
+          Errno.ENOTEMPTY, "it has named snapshots, such as %s: delete them first".formatted(path));
+    }
+    boolean byOwner = owns(directory.stat()) && snapshot.getCreator() != 0;
+    if (uid != 0
+        && uid != snapshot.getCreator()
+        && !byOwner
+        && purpose != SnapshotPurpose.BACKUP_BASE) {
+      throw new PosixException(Errno.EPERM, "another user created the snapshot " + path);
+    }
+  }
+}

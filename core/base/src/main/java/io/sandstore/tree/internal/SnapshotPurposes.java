@@ -1,0 +1,64 @@
+package io.sandstore.tree.internal;
+
+import io.sandstore.wire.CreateSnapshot;
+import io.sandstore.wire.Location;
+import io.sandstore.wire.SnapshotPurpose;
+import io.sandstore.wire.TreeRecord;
+import java.util.List;
+
+/** The names and rules of automatic snapshots, which nodes and clients share. */
+public final class SnapshotPurposes {
+  private static final List<SnapshotPurpose> RECOGNIZED_BY_NAME =
+      List.of(
+          SnapshotPurpose.BEFORE_DELETE,
+          SnapshotPurpose.BEFORE_PROMOTION,
+          SnapshotPurpose.BEFORE_TOOL_CALL,
+          SnapshotPurpose.BACKUP);
+
+  private SnapshotPurposes() {}
+
+  /** Returns how the names of such snapshots start. Replicated commands depend on these. */
+  public static String prefix(SnapshotPurpose purpose) {
+    return switch (purpose) {
+      case SCHEDULED -> "auto-";
+      case BEFORE_DELETE -> "before-delete-";
+      case BEFORE_PROMOTION -> "before-promote-";
+      case BEFORE_TOOL_CALL -> "mcp-auto-";
+      case BACKUP, BACKUP_BASE -> "backup-";
+      case NAMED, PURPOSE_UNRECORDED, UNRECOGNIZED -> "";
+    };
+  }
+
+  /** Returns the recorded purpose, or infers it from the name of a snapshot that expires. */
+  public static SnapshotPurpose of(TreeRecord snapshot) {
+    if (snapshot.getPurpose() != SnapshotPurpose.PURPOSE_UNRECORDED) {
+      return snapshot.getPurpose();
+    }
+    if (snapshot.getScheduled()) {
+      return SnapshotPurpose.SCHEDULED;
+    }
+    return RECOGNIZED_BY_NAME.stream()
+        .filter(each -> snapshot.getTtlMs() != 0 && snapshot.getName().startsWith(prefix(each)))
+        .findFirst()
+        .orElse(SnapshotPurpose.NAMED);
+  }
+
+  /** Returns true if a recursive delete removes the snapshot with its directory. */
+  public static boolean isDisposable(TreeRecord snapshot) {
+    return switch (of(snapshot)) {
+      case SCHEDULED, BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_TOOL_CALL, BACKUP_BASE -> true;
+      case NAMED, BACKUP, PURPOSE_UNRECORDED, UNRECOGNIZED -> false;
+    };
+  }
+
+  /** Returns the request for a snapshot whose name is the purpose's prefix and a suffix. */
+  public static CreateSnapshot request(
+      Location directory, SnapshotPurpose purpose, String suffix, long ttlMs) {
+    return CreateSnapshot.newBuilder()
+        .setDirectory(directory)
+        .setName(prefix(purpose) + suffix)
+        .setPurpose(purpose)
+        .setTtlMs(ttlMs)
+        .build();
+  }
+}

@@ -1,0 +1,110 @@
+package io.sandstore.namespace.internal.effect;
+
+import io.sandstore.namespace.internal.fault.Reason;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.DirectoryPaths;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.QuotaTable;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.tree.internal.SnapshotPurposes;
+import io.sandstore.wire.CheckedDeletion;
+import io.sandstore.wire.DeleteTree;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.SnapshotPurpose;
+import io.sandstore.wire.TreeRecord;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/** Checks and applies one {@code DeleteTree} (decision 97). */
+public final class RecursiveDelete {
+  private final NamespaceState state;
+  private final Access caller;
+  private final Tree.Place place;
+  private final TreeWalk.Entry top;
+
+  /** Resolves the top, and throws {@link Refused} unless the caller may remove its name. */
+  public RecursiveDelete(NamespaceState state, Access caller, DeleteTree op) {
+    this.state = state;
+    this.caller = caller;
+    this.place = state.tree.resolve(op.getLocation(), false, caller);
+    if (place.isBase()) {
+      throw new Refused(Errno.EINVAL, Reason.DIRECTORY_NOT_REMOVABLE);
+    }
+    Inode inode = place.require();
+    caller.requireRemove(place.directory(), inode, place.name());
+    if (op.getInode() != 0 && op.getInode() != inode.id()) {
+      throw new Refused(Errno.ESTALE, Reason.INODE_CHANGED, op.getInode());
+    }
+    if (!inode.isDirectory()) {
+      throw place.notADirectory();
+    }
+    if (state.isInUnnamedTree(inode.id())) {
+      throw new Refused(Errno.ESTALE, Reason.DIRECTORY_UNNAMED);
+    }
+    this.top = new TreeWalk.Entry(place.key(), inode);
+  }
+
+  public Inode top() {
+    return top.inode();
+  }
+
+  /** Throws {@link Refused} if anything in the tree prevents its removal. Changes nothing. */
+  public CheckedDeletion check() {
+    LargeTrees trees = new LargeTrees(state);
+    trees.requireRemovable(top, caller, false);
+    SnapshotDirectories snapshots = new SnapshotDirectories(state);
+    int count = 0;
+    long ttlMs = 0;
+    for (TreeWalk.Entry directory : trees.directoriesWithRecords(top)) {
+      List<TreeRecord> all = snapshots.of(directory.inode(), "").toList();
+      all.forEach(snapshot -> requireDisposable(directory, snapshot));
+      for (TreeRecord snapshot : all) {
+        snapshots.requireDelete(caller, directory.inode(), snapshot);
+        count++;
+        if (snapshot.getScheduled()) {
+          ttlMs = Math.max(ttlMs, Math.max(1, snapshot.getExpiresAgeMs() - state.time.ageMs()));
+        }
+      }
+    }
+    return CheckedDeletion.newBuilder().setSnapshots(count).setScheduledTtlMs(ttlMs).build();
+  }
+
+  private void requireDisposable(TreeWalk.Entry directory, TreeRecord snapshot) {
+    if (!SnapshotPurposes.isDisposable(snapshot)) {
+      String path =
+          new DirectoryPaths(state.tree, caller)
+              .of(directory.inode().id(), snapshot.getSourcePath());
+      throw SnapshotPurposes.of(snapshot) == SnapshotPurpose.BACKUP
+          ? new Refused(Errno.ENOTEMPTY, Reason.DELETE_BACKUP_RUNNING, snapshot.getName(), path)
+          : new Refused(Errno.ENOTEMPTY, Reason.DELETE_NAMED_SNAPSHOT, path, snapshot.getName());
+    }
+  }
+
+  public void apply(Names names) {
+    var _ = check();
+    TreeDeletion deletion = TreeDeletion.unchecked(state, names);
+    deletion.add(place.directory(), top);
+    if (deletion.isDeferred() && mayCountTowardOuterQuota()) {
+      throw new Refused(Errno.E2BIG, Reason.DELETE_UNDER_QUOTA, place.name());
+    }
+    deletion.apply();
+    if (deletion.isDeferred()) {
+      state.schedules.records.live.values().stream()
+          .filter(schedule -> state.isInUnnamedTree(schedule.getDirectory()))
+          .toList()
+          .forEach(state.schedules::remove);
+    }
+  }
+
+  /** A detached tree counts until it is reaped, but users delete in order to write again. */
+  private boolean mayCountTowardOuterQuota() {
+    Set<Long> ancestors =
+        new HashSet<>(state.tree.scopes(place.directory().id(), Integer.MAX_VALUE));
+    return state.quotas.records.live.values().stream()
+        .filter(QuotaTable::isLimited)
+        .anyMatch(quota -> quota.getDirectory() == 0 || ancestors.contains(quota.getDirectory()));
+  }
+}

@@ -1,0 +1,298 @@
+package io.sandstore.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.backup.Backup;
+import io.sandstore.client.AccountBook;
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.BatchWriter;
+import io.sandstore.client.ChangeFeed;
+import io.sandstore.client.FileChange;
+import io.sandstore.client.NewFile;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.Quotas;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Schedules;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.tree.AutomaticSnapshots;
+import io.sandstore.client.internal.tree.TreeDelete;
+import io.sandstore.host.Proof;
+import io.sandstore.host.Subject;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.Build;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Account;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.SnapshotPurpose;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Recursive deletes on both metadata engines and at older feature levels. */
+class TreeDeleteTest extends WriteBackFixture {
+  private static final Duration DAY = Duration.ofDays(1);
+
+  private int queries;
+  private int mutations;
+
+  /** Takes a profile or a feature level. */
+  private void runOn(String kind, Action action) throws Exception {
+    cluster =
+        Character.isDigit(kind.charAt(0))
+            ? new CalmCluster(
+                Map.of(),
+                new Build(
+                    FeatureLevel.numbered(Integer.parseInt(kind)).orElseThrow(),
+                    Duration.ofHours(1)))
+            : new CalmCluster(Map.of("SANDSTORE_PROFILE", kind));
+    cluster.run(
+        test -> {
+          host = test;
+          cluster.awaitAll(host);
+          other = CalmCluster.client(host);
+          other.mkdir("/d", 0777);
+          action.run();
+        });
+  }
+
+  /** Returns a confined user who has a session, and whose requests are counted. */
+  private SandstoreClient user() throws Exception {
+    new AccountBook(other).addUser("ann", Account.User.newBuilder().setRole("user").setUid(501));
+    SandstoreClient ann =
+        CalmCluster.client(
+            cluster.begin(
+                "ann", new Proof.Certified(new Subject("sand", Subject.Role.USER, "ann"))));
+    ann.mkdirs("/d/t");
+    cluster.observe(
+        sent -> {
+          if (sent.from().name.equals("ann")) {
+            queries += sent.header().hasAsk() ? 1 : 0;
+            mutations += sent.header().hasMutate() ? 1 : 0;
+          }
+        });
+    return ann;
+  }
+
+  private List<String> fill(SandstoreClient owner, int directories, int files) throws IOException {
+    List<String> paths = new ArrayList<>();
+    for (int directory = 0; directory < directories; directory++) {
+      owner.mkdirs("/d/t/" + directory);
+      BatchWriter batch = new BatchWriter(owner);
+      for (int file = 0; file < files; file++) {
+        paths.add("/d/t/" + directory + "/" + file);
+        batch.add(NewFile.of(paths.getLast(), new byte[1]));
+      }
+      batch.commit();
+    }
+    queries = 0;
+    mutations = 0;
+    return paths;
+  }
+
+  private void assertRejected(SandstoreClient caller, Errno errno) throws IOException {
+    String before = new Workspaces(other).version("/d");
+    assertThatThrownBy(() -> TreeRemoval.remove(caller, "/d/t"))
+        .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+    assertThat(new Workspaces(other).version("/d")).isEqualTo(before);
+  }
+
+  private void assertRemoved(SandstoreClient caller) throws IOException {
+    new TreeDelete(caller).remove("/d/t");
+    assertThat(other.readdir("/d")).isEmpty();
+  }
+
+  private void chmod(String path, int mode) throws IOException {
+    other.setattr(path, AttributeChange.NONE.withMode(mode));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"raft, 4, 1", "large, 4, 1", "11, 91, 2"})
+  void usersTreeTakesFewRequestsAndFreesItsQuota(String kind, int queriesMax, int commits)
+      throws Exception {
+    runOn(
+        kind,
+        () -> {
+          new Quotas(other).setForDirectory("/d", 600, Quotas.UNLIMITED);
+          SandstoreClient ann = user();
+          fill(ann, 20, 30);
+          assertRemoved(ann);
+          assertThat(queries).isLessThanOrEqualTo(queriesMax);
+          assertThat(mutations).isEqualTo(commits);
+          overwrite("/d/new", "x".repeat(600));
+        });
+  }
+
+  @Test
+  void treeAboveTheWalkLimitLeavesItsQuotaInSteps() throws Exception {
+    runOn(
+        "chain",
+        () -> {
+          new Quotas(other).setForDirectory("/d", 10_000, Quotas.UNLIMITED);
+          SandstoreClient ann = user();
+          fill(ann, 20, 500);
+          assertRemoved(ann);
+          assertThat(mutations).isBetween(20, 25);
+          overwrite("/d/new", "x".repeat(10_000));
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "11", "10"})
+  void obstacleAtTheEndOfTheTreeLeavesEverything(String kind) throws Exception {
+    runOn(
+        kind,
+        () -> {
+          SandstoreClient ann = user();
+          fill(ann, 2, 2);
+          for (int mode : List.of(0555, 0333, 0666)) {
+            chmod("/d/t/1", mode);
+            assertRejected(ann, Errno.EACCES);
+          }
+          chmod("/d/t/1", 0755);
+          chmod("/d", 0755);
+          assertRejected(ann, Errno.EACCES);
+          chmod("/d", 0777);
+          other.mkdirs("/d/t/z/theirs");
+          chmod("/d/t/z", 01777);
+          assertRejected(ann, Errno.EPERM);
+          chmod("/d/t/z", 0777);
+          new Snapshots(ann).create("/d/t/1", "s");
+          assertRejected(ann, Errno.ENOTEMPTY);
+          new Snapshots(ann).delete("/d/t/1", "s");
+          String admins =
+              new AutomaticSnapshots(other).take("/d/t/1", SnapshotPurpose.BEFORE_TOOL_CALL, DAY);
+          assertRejected(ann, Errno.EPERM);
+          new Snapshots(other).delete("/d/t/1", admins);
+          new AutomaticSnapshots(ann).take("/d/t/1", SnapshotPurpose.BEFORE_TOOL_CALL, DAY);
+          assertRemoved(ann);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"large", "11"})
+  void onlyAnAdminDeletesAnAdminsScheduleAndTheParentSavesTheTree(String kind) throws Exception {
+    runOn(
+        kind,
+        () -> {
+          SandstoreClient ann = user();
+          new Schedules(other).set("/d/t", DAY, DAY);
+          overwrite("/d/t/late", "abc");
+          assertRejected(ann, Errno.EPERM);
+          assertThat(new Snapshots(other).list("/d")).isEmpty();
+          assertRemoved(other);
+          String saved = new Snapshots(other).list("/d").getFirst().name();
+          assertThat(other.readAll(Snapshots.path("/d", saved) + "/t/late")).hasSize(3);
+          assertThat(new Schedules(other).list()).isEmpty();
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"1", "9", "raft"})
+  void rootIsEmptiedAtAnyLevel(String kind) throws Exception {
+    runOn(
+        kind,
+        () -> {
+          other.mkdirs("/d/t/u");
+          overwrite("/d/t/f", "x");
+          overwrite("/f", "x");
+          TreeRemoval.remove(other, "/");
+          assertThat(other.readdir("/")).isEmpty();
+        });
+  }
+
+  @Test
+  void namedFilesShareCommandsAndEachErrorIsReported() throws Exception {
+    runOn(
+        "raft",
+        () -> {
+          SandstoreClient ann = user();
+          List<String> paths = fill(ann, 2, 300);
+          paths.addAll(100, List.of("/d/missing", "/d/t"));
+          List<Errno> errors = new ArrayList<>();
+          new TreeDelete(ann).removeAll(paths, false, error -> errors.add(error.errno()));
+          assertThat(errors).containsExactly(Errno.ENOENT, Errno.EISDIR);
+          assertThat(mutations).isEqualTo(2);
+          assertThat(other.readdir("/d/t/1")).isEmpty();
+        });
+  }
+
+  @Test
+  void runningBackupPreventsTheDeleteAndACompleteOneDoesNot() throws Exception {
+    runOn(
+        "raft",
+        () -> {
+          SandstoreClient ann = user();
+          fill(ann, 1, 1);
+          var settings =
+              new Backup.Settings(
+                  1,
+                  1 << 20,
+                  false,
+                  false,
+                  InstantSource.fixed(Instant.ofEpochSecond(1_700_000_000)),
+                  new Random(1));
+          new Backup(other, new BackupTest.Place(), settings)
+              .run(
+                  "/d/t",
+                  Set.of(Backup.Option.KEEP_SNAPSHOT),
+                  BackupIncrementalTest.afterListing(() -> assertRejected(other, Errno.ENOTEMPTY)));
+          assertThat(new Snapshots(other).list("/d/t")).hasSize(1);
+          assertRemoved(ann);
+        });
+  }
+
+  @Test
+  void watchersAndTheAuditLogSeeTheTopGoAndOpenFilesSurvive() throws Exception {
+    runOn(
+        "raft",
+        () -> {
+          SandstoreClient ann = user();
+          String path = fill(ann, 1, 1).getFirst();
+          ChangeFeed above = other.watch("/d", true);
+          ChangeFeed inside = other.watch("/d/t/0", false);
+          try (AuditEvents audit = new AuditEvents("ann");
+              SandFile open = other.open(path, Set.of(OpenFlag.O_RDONLY), 0)) {
+            assertRemoved(ann);
+            assertThat(audit.all()).singleElement().asString().startsWith("delete_tree [/d/t,");
+            assertThat(above.next(LEASE)).extracting(FileChange::path).containsExactly("t");
+            assertThatThrownBy(() -> inside.next(LEASE)).isInstanceOf(PosixException.class);
+            sleep(90);
+            assertThat(open.read(ByteBuffer.allocate(1), 0)).isOne();
+          }
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void pendingWriteBackIsSavedAndTheCacheSeesTheDelete(boolean byTheWriter) throws Exception {
+    run(
+        () -> {
+          new Schedules(other).set("/d", DAY, DAY);
+          mount.mkdir("t", 0755);
+          mount.mkdir("t/u", 0755);
+          sync();
+          mount.create("t/u/f", 0644, "abc");
+          assertRemoved(byTheWriter ? client : other);
+          assertThat(mount.list("")).isEmpty();
+          sync();
+          assertThat(warnings).isEmpty();
+          String saved = new Snapshots(other).list("/d").getLast().name();
+          assertThat(other.readAll(Snapshots.path("/d", saved) + "/t/u/f")).hasSize(3);
+        });
+  }
+}
