@@ -1,11 +1,9 @@
 package io.sandstore.backup;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.DirectoryCursor;
-import io.sandstore.wire.Errno;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import java.io.IOException;
-import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
@@ -16,8 +14,6 @@ import java.util.function.Consumer;
  * feature level 11. The two are matched by path, which must be the same before and after the copy.
  */
 final class DirectoryPaths {
-
-  private record Directory(long inode, String path) {}
 
   private final SandstoreClient client;
   private final long top;
@@ -54,25 +50,15 @@ final class DirectoryPaths {
 
   private Map<Long, String> findPaths(Set<Long> wanted) throws IOException {
     Map<Long, String> found = new HashMap<>();
-    ArrayDeque<Directory> pending = new ArrayDeque<>();
-    pending.add(new Directory(top, ""));
-    while (!pending.isEmpty() && found.size() < wanted.size()) {
-      Directory directory = pending.removeLast();
-      if (wanted.contains(directory.inode)) {
-        found.put(directory.inode, directory.path);
+    if (!wanted.isEmpty()) {
+      TreeWalk walk = new TreeWalk(client.parts(), ".", client.inode(top).stat());
+      TreeEntry entry;
+      while (found.size() < wanted.size() && (entry = walk.next()) != null) {
+        if (wanted.contains(entry.stat().inode())) {
+          found.put(entry.stat().inode(), entry.depth() == 0 ? "" : entry.below("/"));
+        }
       }
-      Attempts.run(() -> addSubdirectories(directory, pending), Errno.ESTALE, Errno.ENOENT);
     }
     return found;
-  }
-
-  private void addSubdirectories(Directory parent, ArrayDeque<Directory> pending)
-      throws IOException {
-    DirectoryCursor entries = new DirectoryCursor(client.directory(parent.inode)::readdir);
-    for (var entry = entries.next(); entry != null; entry = entries.next()) {
-      if (entry.stat().isDirectory()) {
-        pending.add(new Directory(entry.stat().inode(), parent.path + "/" + entry.name()));
-      }
-    }
   }
 }

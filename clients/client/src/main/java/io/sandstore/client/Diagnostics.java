@@ -73,7 +73,7 @@ public final class Diagnostics {
   }
 
   private ClusterCheck newCheck(boolean read, int filesMax) {
-    return new ClusterCheck(client.host, client.cluster, metadata, read, filesMax);
+    return new ClusterCheck(client.parts(), read, filesMax);
   }
 
   /**

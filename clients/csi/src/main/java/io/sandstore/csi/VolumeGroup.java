@@ -3,12 +3,10 @@ package io.sandstore.csi;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.DirectoryCursor;
-import io.sandstore.wire.Errno;
+import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import java.io.IOException;
-import java.util.ArrayDeque;
-import java.util.List;
 
 /** Gives a volume to a pod's fsGroup, as the kubelet does with the policy OnRootMismatch. */
 record VolumeGroup(int gid) {
@@ -29,35 +27,28 @@ record VolumeGroup(int gid) {
     if (matches(top)) {
       return;
     }
-    ArrayDeque<Long> pending = new ArrayDeque<>(List.of(top.inode()));
-    while (!pending.isEmpty()) {
-      long directory = pending.removeLast();
-      // Running pods may remove what was listed.
-      Attempts.run(() -> changeEntries(client, directory, pending), Errno.ENOENT, Errno.ESTALE);
-    }
-    change(client, top);
-  }
-
-  private void changeEntries(SandstoreClient client, long directory, ArrayDeque<Long> pending)
-      throws IOException {
-    DirectoryCursor entries = new DirectoryCursor(client.directory(directory)::readdir);
-    for (var entry = entries.next(); entry != null; entry = entries.next()) {
+    StepBatch changes = new StepBatch(client.parts());
+    TreeWalk walk = new TreeWalk(client.parts(), path, top);
+    for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
       FileStat stat = entry.stat();
-      if (!stat.isSymlink() && !matches(stat)) {
-        Attempts.run(() -> change(client, stat), Errno.ENOENT, Errno.ESTALE);
-      }
-      if (stat.isDirectory()) {
-        pending.add(stat.inode());
+      if (entry.depth() > 0 && !stat.isSymlink() && !matches(stat)) {
+        // Running pods may remove what was listed.
+        changes.setattr(
+            StepBatch.existing(stat.inode()),
+            change(stat),
+            StepBatch.orFailUnlessGone(entry.below(path)));
       }
     }
+    changes.setattr(StepBatch.existing(top.inode()), change(top), StepBatch.orFail(path));
+    changes.flush();
   }
 
   private boolean matches(FileStat stat) {
     return stat.gid() == gid && stat.mode() == mode(stat);
   }
 
-  private void change(SandstoreClient client, FileStat stat) throws IOException {
-    client.inode(stat.inode()).setattr(AttributeChange.NONE.withGid(gid).withMode(mode(stat)));
+  private AttributeChange change(FileStat stat) {
+    return AttributeChange.NONE.withGid(gid).withMode(mode(stat));
   }
 
   /** A file loses setuid and setgid, as with chown: the group could otherwise rewrite it. */

@@ -2,6 +2,7 @@ package io.sandstore.mcp;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.client.BatchEntry;
 import io.sandstore.client.SandFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -22,6 +23,12 @@ final class FileText {
           ? Optional.empty()
           : decode(read(file, 0, BYTES_MAX), true);
     }
+  }
+
+  static Optional<String> of(BatchEntry file) throws IOException {
+    return file.size() > BYTES_MAX
+        ? Optional.empty()
+        : decode(ByteBuffer.wrap(file.readAll()), true);
   }
 
   static ByteBuffer read(SandFile file, long offset, int length) throws IOException {

@@ -1,12 +1,21 @@
 package io.sandstore.mcp;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.BatchEntry;
+import io.sandstore.client.BatchItem;
+import io.sandstore.client.BatchReader;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -15,6 +24,19 @@ final class Search {
   private static final Duration TIME_MAX = Duration.ofSeconds(5);
   private static final int TEXT_CHARS_MAX = 256;
   private static final int EXCERPT_CHARS = 400;
+  private static final int BATCH_FILES = 256;
+
+  /** Limits how far the walk runs ahead of rare candidates, which the next page would repeat. */
+  private static final int BATCH_ENTRIES = 4096;
+
+  private static final Set<Errno> UNREADABLE =
+      Set.of(
+          Errno.EACCES,
+          Errno.ENOENT,
+          Errno.ENOTDIR,
+          Errno.EISDIR,
+          Errno.ENAMETOOLONG,
+          Errno.ESTALE);
   private static final Pattern POSITION = Pattern.compile("(\\d{1,9}):(.*)", Pattern.DOTALL);
 
   private final Cluster cluster;
@@ -22,7 +44,18 @@ final class Search {
   private final Glob glob;
   private final Pattern text;
   private final Page page;
+  private final long startedNanos = System.nanoTime();
+  private String startPath = "";
+  private int startLine;
   private int skippedFiles;
+  private int skippedDirectories;
+
+  /**
+   * An entry whose name matches.
+   *
+   * @param skippedBefore the number of unreadable directories that precede it
+   */
+  private record Candidate(TreeEntry entry, int skippedBefore) {}
 
   static Tool tool(Cluster cluster) {
     return Tool.reading(
@@ -63,42 +96,91 @@ final class Search {
       throw Page.invalidCursor();
     }
     cluster.client().access(top, SandstoreClient.READ);
-    TreeWalker walker = new TreeWalker(cluster, top, start.group(2));
-    ObjectNode result = collect(walker, start.group(2), Integer.parseInt(start.group(1)));
-    return result.put("skipped", skippedFiles + walker.skipped());
+    startLine = Integer.parseInt(start.group(1));
+    startPath = start.group(2);
+    TreeWalk walk =
+        TreeWalk.of(cluster.client().parts(), top)
+            .startAt(startPath)
+            .onUnreadable((_, _) -> skippedDirectories++);
+    Optional<String> next = collect(walk);
+    ObjectNode result = next.isPresent() ? page.continuedAt(next.get()) : page.last();
+    return result.put("skipped", skippedFiles + skippedDirectories);
   }
 
-  private ObjectNode collect(TreeWalker walker, String startPath, int startLine)
-      throws IOException {
-    long started = System.nanoTime();
-    for (var next = walker.next(); next.isPresent(); next = walker.next()) {
-      TreeWalker.Entry entry = next.get();
-      boolean resumed = entry.path().equals(startPath);
-      if (!resumed && System.nanoTime() - started > TIME_MAX.toNanos()) {
-        return page.continuedAt("1:" + entry.path());
+  /** Fills the page. Returns the position of the next one, or empty at the end of the tree. */
+  private Optional<String> collect(TreeWalk walk) throws IOException {
+    List<Candidate> batch = new ArrayList<>();
+    boolean advanced = false;
+    int waiting = 0;
+    for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
+      boolean late = advanced && isLate();
+      if (late || batch.size() == BATCH_FILES || waiting == BATCH_ENTRIES) {
+        Optional<String> next = examine(batch);
+        if (late || next.isPresent()) {
+          return Optional.of(next.orElse("1:" + entry.path()));
+        }
+        batch.clear();
+        waiting = 0;
       }
-      int line = examine(entry, resumed ? startLine : 1);
-      if (line > 0) {
-        return page.continuedAt(line + ":" + entry.path());
+      if (nameMatches(entry)) {
+        batch.add(new Candidate(entry, skippedDirectories));
       }
+      advanced = true;
+      waiting++;
     }
-    return page.last();
+    return examine(batch);
   }
 
-  /** Adds an entry's matches. Returns the first line that did not fit in the page, or 0. */
-  private int examine(TreeWalker.Entry entry, int firstLine) throws IOException {
-    String path = Cluster.child(top, entry.path());
-    boolean isTop = entry.path().isEmpty() && entry.stat().isDirectory();
-    String relative =
-        entry.path().isEmpty() ? path.substring(path.lastIndexOf('/') + 1) : entry.path();
-    if (isTop || !glob.matches(relative)) {
-      return 0;
+  private boolean isLate() {
+    return System.nanoTime() - startedNanos > TIME_MAX.toNanos();
+  }
+
+  private boolean nameMatches(TreeEntry entry) {
+    return entry.depth() > 0
+        ? glob.matches(entry.path())
+        : !entry.stat().isDirectory() && glob.matches(top.substring(top.lastIndexOf('/') + 1));
+  }
+
+  private boolean isRead(TreeEntry entry) {
+    return !text.pattern().isEmpty()
+        && entry.stat().isFile()
+        && entry.stat().size() <= FileText.BYTES_MAX;
+  }
+
+  /** Returns the position at which the page or the time has run out, if it has. */
+  private Optional<String> examine(List<Candidate> batch) throws IOException {
+    List<BatchItem> files =
+        batch.stream()
+            .map(Candidate::entry)
+            .filter(this::isRead)
+            .map(entry -> BatchItem.of(entry.below(top)))
+            .toList();
+    boolean batched = cluster.client().supportsBatches();
+    try (BatchReader reader = new BatchReader(cluster.client(), batched ? files : List.of())) {
+      for (int i = 0; i < batch.size(); i++) {
+        TreeEntry entry = batch.get(i).entry();
+        int line = i > 0 && isLate() ? 1 : addMatches(entry, reader);
+        if (line > 0) {
+          skippedDirectories = batch.get(i).skippedBefore(); // The next page counts the others.
+          return Optional.of(line + ":" + entry.path());
+        }
+      }
     }
+    return Optional.empty();
+  }
+
+  /** Returns the first line that did not fit in the page, or 0. */
+  private int addMatches(TreeEntry entry, BatchReader reader) throws IOException {
     ObjectNode hit = Json.object().put("path", entry.path());
     if (text.pattern().isEmpty()) {
       return page.add(hit.put("type", Json.word(entry.stat().type()))) ? 0 : 1;
     }
-    Iterator<String> lines = (entry.stat().isFile() ? contents(path) : "").lines().iterator();
+    Optional<String> contents = isRead(entry) ? contents(entry, reader) : Optional.empty();
+    if (contents.isEmpty() && entry.stat().isFile()) {
+      skippedFiles++;
+    }
+    int firstLine = entry.path().equals(startPath) ? startLine : 1;
+    Iterator<String> lines = contents.orElse("").lines().iterator();
     for (int number = 1; lines.hasNext(); number++) {
       String line = lines.next();
       Matcher match = text.matcher(line);
@@ -113,19 +195,16 @@ final class Search {
     return 0;
   }
 
-  /** Returns "" for a file that is skipped. */
-  private String contents(String path) throws IOException {
+  /** Returns empty for a file that is skipped. The reader is empty below feature level 10. */
+  private Optional<String> contents(TreeEntry entry, BatchReader reader) throws IOException {
+    BatchEntry file = reader.hasNext() ? reader.next() : null;
     try {
-      Optional<String> contents = FileText.of(cluster, path);
-      if (contents.isPresent()) {
-        return contents.get();
-      }
+      return file == null ? FileText.of(cluster, entry.below(top)) : FileText.of(file);
     } catch (PosixException e) {
-      if (!TreeWalker.isUnreadable(e)) {
+      if (!UNREADABLE.contains(e.errno())) {
         throw e;
       }
+      return Optional.empty();
     }
-    skippedFiles++;
-    return "";
   }
 }

@@ -4,8 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.host.internal.Digests;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.security.MessageDigest;
@@ -30,13 +31,9 @@ record TreeState(String text, Optional<String> version) {
 
   private static String hash(Cluster cluster, String top) throws IOException {
     MessageDigest digest = Digests.create("SHA-256");
-    TreeWalker walker = new TreeWalker(cluster, top, "");
-    for (var next = walker.next(); next.isPresent(); next = walker.next()) {
-      digest.update((next.get().path() + "\0" + attributes(next.get().stat())).getBytes(UTF_8));
-    }
-    if (walker.skipped() > 0) {
-      throw new PosixException(
-          Errno.EACCES, "cannot list %d directories in %s".formatted(walker.skipped(), top));
+    TreeWalk walk = TreeWalk.of(cluster.client().parts(), top);
+    for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
+      digest.update((entry.path() + "\0" + attributes(entry.stat())).getBytes(UTF_8));
     }
     return HexFormat.of().formatHex(digest.digest());
   }

@@ -4,24 +4,18 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
-import io.sandstore.client.internal.KeptXattrs;
+import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.Base64;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /** The tools {@code write}, {@code edit} and {@code mkdir}. Files are replaced atomically. */
 final class WriteTools {
-  /** The most extended attributes that the cluster accepts in one publish command. */
-  private static final int PUBLISHED_XATTRS_MAX = 16;
-
   private final Cluster cluster;
 
   WriteTools(Cluster cluster) {
@@ -64,7 +58,7 @@ final class WriteTools {
       return new Change.Additive(
           () -> {
             createDirectories(Cluster.parent(path));
-            publish(cluster.files(), path, bytes, Map.of(), WholeFiles.NOTHING);
+            new AtomicFile(cluster.client(), path).exclusive().write(bytes);
           });
     }
     Observed file = writableFile(path);
@@ -146,40 +140,15 @@ final class WriteTools {
   }
 
   private Change replace(Observed file, byte[] bytes, String summary) throws IOException {
-    WholeFiles files =
-        cluster.files().keepingPermissions(0777, "").expectingOverwrites(file.overwrites());
     return new Change.Destructive(
         file.state(cluster),
         () -> Change.summary(summary),
         AutoSnapshots.Scope.containing(file.path()),
         () ->
-            publish(
-                files,
-                file.path(),
-                bytes,
-                KeptXattrs.of(cluster.client().xattrs(file.path())),
-                file.unchanged()));
-  }
-
-  private void publish(
-      WholeFiles files,
-      String path,
-      byte[] bytes,
-      Map<String, byte[]> xattrs,
-      WholeFiles.Condition condition)
-      throws IOException {
-    if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX && xattrs.size() <= PUBLISHED_XATTRS_MAX) {
-      files.publish(path, bytes, 0644, xattrs, condition);
-      return;
-    }
-    int mode = condition.equals(WholeFiles.NOTHING) ? 0644 : 0600; // until it takes the old mode
-    try (SandFile file = cluster.client().createUnnamed(Cluster.parent(path), mode)) {
-      file.write(ByteBuffer.wrap(bytes));
-      for (Map.Entry<String, byte[]> xattr : xattrs.entrySet()) {
-        cluster.client().inode(file.inode()).xattrs().set(xattr.getKey(), xattr.getValue());
-      }
-      files.publish(file, path, Map.of(), condition);
-    }
+            new AtomicFile(cluster.client(), file.path())
+                .replacing(file.stat())
+                .ifUnchanged(file.stat(), file.overwrites())
+                .write(bytes));
   }
 
   private ObjectNode mkdir(Arguments arguments) throws IOException {

@@ -10,6 +10,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,13 +24,15 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.StandardCopyOption;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 
 /**
- * Copies and moves. What is to take a place is whole before it does, under a name beside it; what
- * had the place goes last. So one that fails changes nothing that can be seen, whenever that is.
+ * Copies and moves, so that a failure leaves the target unchanged. A regular file is written as an
+ * {@link AtomicFile}. Other types, and a file that replaces a directory, use a temporary name if
+ * they need several commands.
  */
 final class Transfer {
 
@@ -61,11 +64,21 @@ final class Transfer {
       }
       checkReplaceable(to, old.get(), options);
     }
+    checkHasName(to);
+    boolean withAttributes = options.contains(COPY_ATTRIBUTES);
+    if (source.isRegularFile() && old.filter(SandAttributes::isDirectory).isEmpty()) {
+      copyFile(from, source.stat(), to, old.isPresent(), withAttributes);
+      return;
+    }
+    if (old.isEmpty() && !withAttributes) {
+      make(from, source.stat(), to, to);
+      return;
+    }
     SandPath made = beside(to);
     boolean placed = false;
     try {
       make(from, source.stat(), made, to);
-      if (options.contains(COPY_ATTRIBUTES)) {
+      if (withAttributes) {
         to.run(() -> copyAttributes(from, source.stat(), made, follow));
       }
       place(made, source.isDirectory(), to, old);
@@ -165,27 +178,43 @@ final class Transfer {
         String target = ProviderOperations.target(from);
         to.run(() -> client.symlink(target, path));
       }
-      case FILE -> {
-        Set<OpenFlag> read = EnumSet.of(OpenFlag.O_RDONLY);
-        Set<OpenFlag> create = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
-        try (SandFile in = from.call(() -> from.client().open(from.inCluster(), read, 0));
-            SandFile out = to.call(() -> made.client().open(path, create, source.mode()))) {
-          out.copyFrom(in);
-        }
-      }
+      case FILE -> copyFile(from, source, made, false, false);
       case FIFO, SOCKET, CHARACTER_DEVICE, BLOCK_DEVICE ->
           to.run(() -> client.makeNode(path, source.type(), source.mode(), source.device()));
     }
   }
 
+  private static void copyFile(
+      SandPath from, FileStat source, SandPath to, boolean replace, boolean withAttributes)
+      throws IOException {
+    AtomicFile copy = new AtomicFile(to.client(), to.call(to::inCluster)).mode(source.mode());
+    if (!replace) {
+      copy.exclusive();
+    }
+    Set<OpenFlag> read = EnumSet.of(OpenFlag.O_RDONLY);
+    try (SandFile in = from.call(() -> from.client().open(from.inCluster(), read, 0))) {
+      if (withAttributes) {
+        copy.attributes(ownerAndTimes(source).withMode(source.mode()));
+        UserAttributes xattrs = new UserAttributes(view(from, true));
+        for (String name : xattrs.list()) {
+          copy.xattrs(Map.of("user." + name, xattrs.get(name)));
+        }
+      }
+      to.run(() -> copy.write(out -> out.copyFrom(in)));
+    }
+  }
+
+  private static AttributeChange ownerAndTimes(FileStat stat) {
+    return AttributeChange.NONE
+        .withOwner(stat.uid(), stat.gid())
+        .withMtime(stat.mtime())
+        .withAtime(stat.atime());
+  }
+
   /** Copies the owner, the mode, the extended attributes of users, and last the times. */
   private static void copyAttributes(SandPath from, FileStat stat, SandPath made, boolean follow)
       throws IOException {
-    AttributeChange change =
-        AttributeChange.NONE
-            .withOwner(stat.uid(), stat.gid())
-            .withMtime(stat.mtime())
-            .withAtime(stat.atime());
+    AttributeChange change = ownerAndTimes(stat);
     if (stat.isSymlink()) {
       made.place().setattr(change, false);
       return;

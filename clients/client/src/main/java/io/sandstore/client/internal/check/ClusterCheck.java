@@ -8,9 +8,9 @@ import io.sandstore.client.CheckReport.Severity;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.check.BlockVerdicts.Verdict;
+import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.host.Host;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
@@ -30,6 +30,7 @@ public final class ClusterCheck {
   /** Keeps the progress moving while large blocks are read. */
   private static final long READ_BATCH_BYTES = 256 << 20;
 
+  private final ClientParts client;
   private final MetadataClient metadata;
   private final Nodes nodes;
   private final ReplicaCheck replicas;
@@ -49,10 +50,10 @@ public final class ClusterCheck {
   private long totalExtents;
   private boolean unreadable;
 
-  public ClusterCheck(
-      Host host, ClusterClient cluster, MetadataClient metadata, boolean read, int filesMax) {
-    this.metadata = metadata;
-    this.nodes = new Nodes(host, cluster, metadata);
+  public ClusterCheck(ClientParts client, boolean read, int filesMax) {
+    this.client = client;
+    this.metadata = client.metadata();
+    this.nodes = new Nodes(client.host(), client.cluster(), metadata);
     this.replicas = new ReplicaCheck(nodes, read);
     this.batchBytesMax = read ? READ_BATCH_BYTES : Long.MAX_VALUE;
     this.lost = new DamagedFiles(DamagedFiles.Kind.LOST, filesMax);
@@ -72,7 +73,7 @@ public final class ClusterCheck {
     if (top.inode() == ROOT) {
       totalExtents = cluster.getTotalExtents();
       addAllExtents();
-    } else if (!Attempts.run(() -> addExtentsOf(top), Errno.EIO)) {
+    } else if (!Attempts.run(() -> addExtentsOf(path, top), Errno.EIO)) {
       String message = "the tree cannot be listed, so its data was not checked completely";
       findings.add(incomplete("unlistable", message, path, List.of(), "run 'sandstore fsck /'"));
     }
@@ -116,10 +117,10 @@ public final class ClusterCheck {
     } while (page.hasNext());
   }
 
-  private void addExtentsOf(FileStat top) throws IOException {
+  private void addExtentsOf(String path, FileStat top) throws IOException {
     FileExtents walk = new FileExtents(metadata, this::add);
     if (top.isDirectory()) {
-      walk.ofTree(top.inode());
+      Attempts.run(() -> walk.ofTree(new TreeWalk(client, path, top)), Errno.ESTALE);
     } else {
       walk.ofFile(top.inode(), 0);
     }

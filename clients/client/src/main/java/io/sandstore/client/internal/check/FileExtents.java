@@ -1,19 +1,16 @@
 package io.sandstore.client.internal.check;
 
-import static io.sandstore.client.internal.metadata.MetadataClient.location;
-
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
-import io.sandstore.wire.FileType;
 import io.sandstore.wire.Layout;
 import io.sandstore.wire.Query;
-import io.sandstore.wire.ReadDirectory;
 import java.io.IOException;
-import java.util.ArrayDeque;
 import java.util.Optional;
 
 /** Lists the extents of a file or a tree, in pages. Skips what is deleted meanwhile. */
@@ -23,9 +20,6 @@ public record FileExtents(MetadataClient metadata, Visitor visitor) {
     /** Returns false to skip the rest of the file. */
     boolean visit(long inode, Extent extent) throws IOException;
   }
-
-  /** The rest of a directory. */
-  private record Listing(long directory, String after) {}
 
   public void ofFile(long inode, long offset) throws IOException {
     Layout.Builder op =
@@ -44,24 +38,11 @@ public record FileExtents(MetadataClient metadata, Visitor visitor) {
     }
   }
 
-  /** Walks depth first, so it holds the subdirectories of one page for each level. For root. */
-  void ofTree(long top) throws IOException {
-    ArrayDeque<Listing> pending = new ArrayDeque<>();
-    pending.push(new Listing(top, ""));
-    while (!pending.isEmpty()) {
-      Listing next = pending.pop();
-      var op = ReadDirectory.newBuilder().setLocation(location(next.directory)).setContents(true);
-      Answer page = query(Query.newBuilder().setReadDirectory(op.setAfter(next.after)));
-      if (page.getMore()) {
-        pending.push(new Listing(next.directory, page.getEntriesList().getLast().getName()));
-      }
-      for (DirectoryEntry entry : page.getEntriesList()) {
-        if (entry.getAttributes().getType() == FileType.DIRECTORY) {
-          pending.push(new Listing(entry.getAttributes().getInode(), ""));
-        } else {
-          ofEntry(entry);
-        }
-      }
+  /** Needs root. */
+  void ofTree(TreeWalk walk) throws IOException {
+    walk.withContents();
+    for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
+      ofEntry(entry.listed());
     }
   }
 

@@ -135,6 +135,15 @@ public final class StepBatch {
     };
   }
 
+  /** Like {@link #orFail}, but accepts that another client has removed the file. */
+  public static Result orFailUnlessGone(String path) {
+    return cause -> {
+      if (cause.errno() != Errno.ESTALE && cause.errno() != Errno.ENOENT) {
+        orFail(path).rejected(cause);
+      }
+    };
+  }
+
   /**
    * Creates a directory unless it exists. Later steps can use it immediately; if it cannot be
    * created, they are rejected with ENOENT. The client's umask applies.

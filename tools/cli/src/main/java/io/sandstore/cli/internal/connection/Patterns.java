@@ -55,27 +55,42 @@ public final class Patterns {
       SandstoreClient client, List<String> directories, String name, boolean more)
       throws IOException {
     List<String> fitting = new ArrayList<>();
+    QueryPipeline<List<String>> queries = new QueryPipeline<>(client, fitting::addAll);
+    Pattern pattern = compile(name);
     for (String directory : directories) {
-      if (isPattern(name)) {
-        Pattern pattern = compile(name);
-        DirectoryCursor entries =
-            new DirectoryCursor((after, limit) -> client.readdir(directory, after, limit));
-        for (var entry = entries.next(); entry != null; entry = entries.next()) {
-          String path = ClusterFiles.join(directory, entry.name());
-          if (pattern.matcher(entry.name()).matches()
-              && (entry.name().charAt(0) != '.' || name.startsWith("."))
-              && (!more || ClusterFiles.isDirectory(client, path))) {
-            fitting.add(path);
-          }
-        }
-      } else {
-        String path = ClusterFiles.join(directory, plain(name));
-        if (more ? ClusterFiles.isDirectory(client, path) : exists(client, path)) {
-          fitting.add(path);
-        }
+      queries.add(() -> matchesIn(client, directory, name, pattern, more));
+    }
+    queries.finish();
+    return fitting;
+  }
+
+  private static List<String> matchesIn(
+      SandstoreClient client,
+      String directory,
+      String name,
+      Pattern pattern,
+      boolean onlyDirectories)
+      throws IOException {
+    if (!isPattern(name)) {
+      String path = ClusterFiles.join(directory, plain(name));
+      boolean found =
+          onlyDirectories ? ClusterFiles.isDirectory(client, path) : exists(client, path);
+      return found ? List.of(path) : List.of();
+    }
+    List<String> matches = new ArrayList<>();
+    DirectoryCursor entries =
+        new DirectoryCursor((after, limit) -> client.readdir(directory, after, limit));
+    for (var entry = entries.next(); entry != null; entry = entries.next()) {
+      String path = ClusterFiles.join(directory, entry.name());
+      if (pattern.matcher(entry.name()).matches()
+          && (entry.name().charAt(0) != '.' || name.startsWith("."))
+          && (!onlyDirectories
+              || entry.stat().isDirectory()
+              || (entry.stat().isSymlink() && ClusterFiles.isDirectory(client, path)))) {
+        matches.add(path);
       }
     }
-    return fitting;
+    return matches;
   }
 
   private static boolean exists(SandstoreClient client, String path) throws IOException {

@@ -5,7 +5,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TarReader;
 import io.sandstore.client.WholeFiles;
-import io.sandstore.client.internal.KeptXattrs;
+import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
@@ -112,21 +112,20 @@ record ContentRoutes(SandstoreClient client, Tickets tickets) {
   /** The file gets its name only when it is complete, so a broken upload changes nothing. */
   private void upload(Call call) throws IOException {
     String path = call.path();
-    String parent = ClusterFiles.parent(path);
-    try (SandFile file = client.createUnnamed(parent.isEmpty() ? "/" : parent, 0644)) {
-      byte[] chunk = new byte[CHUNK_BYTES];
-      int count;
-      while ((count = call.body().readNBytes(chunk, 0, chunk.length)) > 0) {
-        file.write(ByteBuffer.wrap(chunk, 0, count));
-      }
-      boolean replace = call.flag("replace");
-      if (replace) {
-        for (Map.Entry<String, byte[]> xattr : KeptXattrs.of(client.lxattrs(path)).entrySet()) {
-          file.xattrs().set(xattr.getKey(), xattr.getValue());
-        }
-      }
-      var condition = replace ? WholeFiles.ANYTHING : WholeFiles.NOTHING;
-      new WholeFiles(client).keepingPermissions(0777, "").publish(file, path, Map.of(), condition);
+    AtomicFile upload = new AtomicFile(client, path);
+    if (!call.flag("replace")) {
+      upload.exclusive();
     }
+    upload.write(
+        file -> {
+          byte[] chunk = new byte[CHUNK_BYTES];
+          int count;
+          while ((count = call.body().readNBytes(chunk, 0, chunk.length)) > 0) {
+            file.write(ByteBuffer.wrap(chunk, 0, count));
+          }
+          if (call.flag("replace")) { // The old file may have appeared during the upload.
+            upload.replacing(ClusterFiles.find(client, path, false).orElse(null));
+          }
+        });
   }
 }

@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.cli.internal.file.Walk;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.tree.TreeEntry;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -10,7 +10,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Adds up the file sizes below each entry of a directory, as {@code du} does, during a walk. */
-final class DirectoryUsage implements Walk.Explorer {
+final class DirectoryUsage implements Scan.Visitor {
   static final int LARGEST_MAX = 100;
 
   /** An entry of the directory, with the bytes and entries at and below it. */
@@ -27,18 +27,18 @@ final class DirectoryUsage implements Walk.Explorer {
   private long totalBytes;
 
   @Override
-  public Walk.Step visit(Walk.Found found) {
+  public boolean visit(String path, TreeEntry found) {
     FileStat stat = found.stat();
     boolean counts = !stat.isDirectory() && (stat.links() < 2 || counted.add(stat.inode()));
     long bytes = counts ? stat.size() : 0;
     totalBytes += bytes;
     if (found.depth() == 1 || current == null) {
       finishShare();
-      current = new Share(FileInfo.of(found.path(), stat), bytes, 1);
+      current = new Share(FileInfo.of(path, stat), bytes, 1);
     } else {
       current = new Share(current.file(), current.bytes() + bytes, current.entries() + 1);
     }
-    return Walk.Step.ENTER;
+    return true;
   }
 
   private void finishShare() {

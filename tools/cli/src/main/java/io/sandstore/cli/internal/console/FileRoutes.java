@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.cli.internal.file.Walk;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
@@ -43,15 +42,15 @@ record FileRoutes(SandstoreClient client) {
   private Matches search(Call call) throws IOException {
     String wanted = call.text("text").toLowerCase(Locale.ROOT);
     List<FileInfo> matches = new ArrayList<>();
-    Walk.Explorer collect =
-        found -> {
+    Scan.Visitor collect =
+        (path, found) -> {
           if (found.name().toLowerCase(Locale.ROOT).contains(wanted)) {
             if (matches.size() == MATCHES_MAX) {
-              return Walk.Step.STOP;
+              return false;
             }
-            matches.add(FileInfo.of(found.path(), found.stat()));
+            matches.add(FileInfo.of(path, found.stat()));
           }
-          return Walk.Step.ENTER;
+          return true;
         };
     Scan scan = Scan.of(client, call.path(), collect);
     return new Matches(matches, scan);

@@ -1,7 +1,10 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.cli.internal.file.Walk;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -15,19 +18,37 @@ record Scan(int entries, boolean complete, int unreadable) {
   static final int ENTRIES_MAX = 1_000_000;
   private static final Duration TIME_MAX = Duration.ofSeconds(10);
 
-  static Scan of(SandstoreClient client, String directory, Walk.Explorer explorer)
+  /** Receives the entries below the directory, each directory before its contents. */
+  interface Visitor {
+    /** Returns false to end the scan. */
+    boolean visit(String path, TreeEntry entry) throws IOException;
+  }
+
+  static Scan of(SandstoreClient client, String directory, Visitor visitor) throws IOException {
+    return of(client, directory, Integer.MAX_VALUE, visitor);
+  }
+
+  static Scan of(SandstoreClient client, String directory, int maxDepth, Visitor visitor)
       throws IOException {
     long start = System.nanoTime();
-    AtomicInteger entries = new AtomicInteger();
-    Walk.Explorer bounded =
-        found -> {
-          if (entries.get() == ENTRIES_MAX || System.nanoTime() - start > TIME_MAX.toNanos()) {
-            return Walk.Step.STOP;
-          }
-          entries.incrementAndGet();
-          return explorer.visit(found);
-        };
-    Walk.Coverage coverage = Walk.explore(client, directory, bounded);
-    return new Scan(entries.get(), !coverage.stopped(), coverage.unreadable());
+    FileStat top = client.stat(directory);
+    MetadataClient.requireDirectory(directory, top);
+    AtomicInteger unreadable = new AtomicInteger();
+    TreeWalk walk =
+        new TreeWalk(client.parts(), directory, top)
+            .maxDepth(maxDepth)
+            .onUnreadable((_, _) -> unreadable.incrementAndGet());
+    walk.next(); // The directory itself.
+    int entries = 0;
+    TreeEntry entry;
+    while ((entry = walk.next()) != null
+        && entries < ENTRIES_MAX
+        && System.nanoTime() - start <= TIME_MAX.toNanos()) {
+      entries++;
+      if (!visitor.visit(entry.below(directory), entry)) {
+        break;
+      }
+    }
+    return new Scan(entries, entry == null, unreadable.get());
   }
 }

@@ -1,8 +1,8 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.QueryPipeline;
 import io.sandstore.cli.internal.file.Patches;
-import io.sandstore.cli.internal.file.Walk;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /** Finds workspaces, shows their differences from their sources, and promotes or discards them. */
 record WorkspaceRoutes(SandstoreClient client) {
@@ -51,17 +52,21 @@ record WorkspaceRoutes(SandstoreClient client) {
     if (top.isPresent()) {
       return new WorkspaceList(List.of(top.get()), new Scan(0, true, 0));
     }
-    Walk.Explorer collect =
-        found -> {
-          if (!found.stat().isDirectory()) {
-            return Walk.Step.SKIP;
+    Predicate<String> outside =
+        path -> entries.isEmpty() || !path.startsWith(entries.getLast().path() + "/");
+    QueryPipeline<Optional<WorkspaceInfo>> origins =
+        new QueryPipeline<>(
+            client,
+            found -> found.filter(clone -> outside.test(clone.path())).ifPresent(entries::add));
+    Scan.Visitor collect =
+        (path, entry) -> {
+          if (entry.stat().isDirectory() && outside.test(path)) {
+            origins.add(() -> describe(path));
           }
-          Optional<WorkspaceInfo> workspace = describe(found.path());
-          workspace.ifPresent(entries::add);
-          boolean deeper = workspace.isEmpty() && found.depth() < SEARCH_DEPTH;
-          return deeper ? Walk.Step.ENTER : Walk.Step.SKIP;
+          return true;
         };
-    Scan scan = Scan.of(client, call.path(), collect);
+    Scan scan = Scan.of(client, call.path(), SEARCH_DEPTH, collect);
+    origins.finish();
     return new WorkspaceList(entries, scan);
   }
 

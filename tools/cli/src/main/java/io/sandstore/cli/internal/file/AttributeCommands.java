@@ -4,8 +4,10 @@ import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -38,21 +40,49 @@ public final class AttributeCommands {
     /** Validates and resolves the arguments before anything is changed. */
     abstract void prepare(SandstoreClient client) throws IOException;
 
-    abstract void change(SandDirectory parent, String path, FileStat stat, boolean below)
-        throws IOException;
+    abstract AttributeChange change(FileStat stat);
+
+    /** Returns true to change symbolic links themselves. */
+    boolean changesLinks() {
+      return false;
+    }
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
       prepare(client);
       for (String path : Patterns.expand(client, paths)) {
-        // Contents first: whoever takes away his own way into a directory is through with it.
-        Walk.below(
-            client,
-            path,
-            recursive ? Integer.MAX_VALUE : 0,
-            true,
-            found -> change(found.parent(), found.name(), found.stat(), found.depth() > 0));
+        FileStat top = client.lstat(path);
+        if (recursive && top.isDirectory()) {
+          changeContents(client, path, top);
+        }
+        if (changesLinks()) {
+          client.lsetattr(path, change(top));
+        } else {
+          client.setattr(path, change(top.isSymlink() ? client.stat(path) : top));
+        }
       }
+    }
+
+    /** Changes each directory after its contents, because the caller may lose access to it. */
+    private void changeContents(SandstoreClient client, String path, FileStat top)
+        throws IOException {
+      StepBatch changes = new StepBatch(client.parts());
+      TreeWalk.Unreadable denied = WalkCommands.flushAndFail(changes, path);
+      TreeWalk walk =
+          new TreeWalk(client.parts(), path, top).revisitDirectories().onUnreadable(denied);
+      for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
+        FileStat stat = entry.stat();
+        boolean due = stat.isDirectory() ? entry.leaving() : !stat.isSymlink() || changesLinks();
+        if (due && stat.links() == 0) { // The listing has withheld its mode and owner.
+          denied.accept(entry, new PosixException(Errno.EACCES, "cannot search its directory"));
+        } else if (due && entry.depth() > 0) {
+          changes.setattr(
+              StepBatch.existing(stat.inode()),
+              change(stat),
+              StepBatch.orFailUnlessGone(entry.below(path)));
+        }
+      }
+      changes.flush();
     }
   }
 
@@ -75,14 +105,8 @@ public final class AttributeCommands {
     }
 
     @Override
-    void change(SandDirectory parent, String path, FileStat stat, boolean below)
-        throws IOException {
-      if (stat.isSymlink() && below) {
-        return;
-      }
-      FileStat named = stat.isSymlink() ? parent.stat(path) : stat;
-      int changed = Modes.change(mode, named.mode(), named.isDirectory());
-      parent.setattr(path, AttributeChange.NONE.withMode(changed));
+    AttributeChange change(FileStat stat) {
+      return AttributeChange.NONE.withMode(Modes.change(mode, stat.mode(), stat.isDirectory()));
     }
   }
 
@@ -139,19 +163,13 @@ public final class AttributeCommands {
     }
 
     @Override
-    void change(SandDirectory parent, String path, FileStat stat, boolean below)
-        throws IOException {
-      if (stat.isSymlink() && below && !link) {
-        return;
-      }
-      FileStat named = stat.isSymlink() && !link ? parent.stat(path) : stat;
-      AttributeChange change =
-          AttributeChange.NONE.withOwner(uid.orElse(named.uid()), gid.orElse(named.gid()));
-      if (link) {
-        parent.lsetattr(path, change);
-      } else {
-        parent.setattr(path, change);
-      }
+    boolean changesLinks() {
+      return link;
+    }
+
+    @Override
+    AttributeChange change(FileStat stat) {
+      return AttributeChange.NONE.withOwner(uid.orElse(stat.uid()), gid.orElse(stat.gid()));
     }
   }
 }

@@ -1,11 +1,12 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.Optional;
@@ -16,8 +17,6 @@ import java.util.function.Consumer;
  * the first entry that the caller cannot read, so the directories above that are listed instead.
  */
 final class MissingEntries {
-  private static final int PAGE = 1000;
-
   interface Visitor {
     /** Returns false to end the search. */
     boolean visit(String source, String target) throws IOException;
@@ -99,17 +98,12 @@ final class MissingEntries {
    */
   static boolean list(SandstoreClient client, String source, String target, Visitor visitor)
       throws IOException {
-    String after = "";
-    DirectoryPage page;
-    do {
-      page = client.readdir(source, after, PAGE);
-      for (DirectoryPage.Entry entry : page.entries()) {
-        after = entry.name();
-        if (!visitor.visit(ClusterFiles.join(source, after), ClusterFiles.join(target, after))) {
-          return false;
-        }
+    TreeWalk walk = new TreeWalk(client.parts(), source, client.stat(source)).maxDepth(1);
+    for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
+      if (entry.depth() > 0 && !visitor.visit(entry.below(source), entry.below(target))) {
+        return false;
       }
-    } while (page.more());
+    }
     return true;
   }
 }

@@ -10,6 +10,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
+import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -95,7 +96,7 @@ public final class Restoration {
       copyXattrs(source, target); // A clone lacks those of its top directory.
       return;
     }
-    var _ = client.readdir(source, "", 1); // Fails if the directory itself is unreadable.
+    client.access(source, SandstoreClient.READ);
     client.mkdir(target, 0700);
     MissingEntries.list(client, source, target, this::copyOrSkip);
     copyXattrs(source, target);
@@ -112,16 +113,18 @@ public final class Restoration {
   }
 
   private void copyFile(String source, FileStat stat, String target) throws IOException {
-    try (SandFile from = ClusterFiles.openToRead(client, source);
-        SandFile copy = client.createUnnamed(Version.parent(target), 0600)) {
-      copy.copyFrom(from);
-      for (Map.Entry<String, byte[]> xattr : xattrs(from.xattrs()).entrySet()) {
-        copy.xattrs().set(xattr.getKey(), xattr.getValue());
-      }
-      int mode = keepOwner(stat, copy::setattr) ? stat.mode() : stat.mode() & ~SET_IDS;
-      copy.setattr(
-          AttributeChange.NONE.withMode(mode).withAtime(stat.atime()).withMtime(stat.mtime()));
-      client.link(copy, target);
+    AtomicFile copy = new AtomicFile(client, target).mode(AtomicFile.PRIVATE).exclusive();
+    AttributeChange times = AttributeChange.NONE.withAtime(stat.atime()).withMtime(stat.mtime());
+    try (SandFile from = ClusterFiles.openToRead(client, source)) {
+      copy.xattrs(xattrs(from.xattrs()));
+      copy.write(
+          file -> {
+            file.copyFrom(from);
+            int mode = keepOwner(stat, file::setattr) ? stat.mode() : stat.mode() & ~SET_IDS;
+            copy.attributes(times.withMode(mode));
+          });
+    } catch (PosixException e) {
+      throw e.errno() == Errno.EISDIR ? new PosixException(Errno.EEXIST, target + " exists") : e;
     }
   }
 

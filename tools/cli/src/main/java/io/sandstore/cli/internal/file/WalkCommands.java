@@ -3,15 +3,18 @@ package io.sandstore.cli.internal.file;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
-import io.sandstore.cli.internal.output.EscapingPrintStream;
+import io.sandstore.cli.internal.output.LineBuffer;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -28,6 +31,14 @@ import picocli.CommandLine.Parameters;
 public final class WalkCommands {
 
   private WalkCommands() {}
+
+  /** Ends a walk at an unreadable directory, after applying the changes that precede it. */
+  static TreeWalk.Unreadable flushAndFail(StepBatch changes, String top) {
+    return (directory, cause) -> {
+      changes.flush();
+      StepBatch.orFail(directory.below(top)).rejected(cause);
+    };
+  }
 
   @Command(
       description =
@@ -103,6 +114,9 @@ public final class WalkCommands {
             "delete matches instead of printing them, contents first; a directory must be empty")
     boolean delete;
 
+    private @Nullable Matcher nameMatcher;
+    private List<Predicate<FileStat>> conditions = List.of();
+
     @Override
     protected boolean isDestructive() {
       return delete;
@@ -116,62 +130,97 @@ public final class WalkCommands {
       if (delete && paths.isEmpty()) {
         throw new IllegalArgumentException("-delete needs an explicit path: find PATH... -delete");
       }
-      List<Predicate<Walk.Found>> conditions = conditions(client);
+      nameMatcher = name == null ? null : Patterns.compile(name).matcher("");
+      conditions = parseConditions(client);
       List<String> all = Patterns.expand(client, paths.isEmpty() ? List.of("/") : paths);
-      if (delete && conditions.isEmpty() && !empty && minDepth < 2 && all.contains("/")) {
+      boolean unconditional = name == null && conditions.isEmpty() && !empty;
+      if (delete && unconditional && minDepth < 2 && all.contains("/")) {
         throw new PosixException(
             Errno.EINVAL,
             "refusing to remove everything in /; to do that, use rm -r --no-preserve-root /");
       }
-      for (String path : all) {
-        Walk.below(
-            client,
-            path,
-            maxDepth,
-            delete,
-            found -> {
-              if (found.depth() >= minDepth
-                  && conditions.stream().allMatch(c -> c.test(found))
-                  && (!empty || isEmpty(client, found))) {
-                found(found);
-              }
-            });
+      try (LineBuffer out = new LineBuffer(System.out)) {
+        for (String path : all) {
+          search(client, path, out);
+        }
       }
     }
 
-    private void found(Walk.Found found) throws IOException {
-      if (!delete && print0) {
-        EscapingPrintStream.printExactly(System.out, found.path() + "\0");
-      } else if (!delete) {
-        System.out.println(Escapes.value(found.path()));
-      } else if (!found.stat().isDirectory()) {
-        found.parent().unlink(found.name());
-      } else if (!found.path().equals("/")) {
-        found.parent().rmdir(found.name());
+    private void search(SandstoreClient client, String top, LineBuffer out) throws IOException {
+      // With -empty, one more level shows whether the deepest directories have entries.
+      int depthMax = empty && maxDepth < Integer.MAX_VALUE ? maxDepth + 1 : maxDepth;
+      TreeWalk walk = TreeWalk.of(client.parts(), top).maxDepth(depthMax);
+      StepBatch removals = new StepBatch(client.parts());
+      boolean contentsFirst = delete || empty;
+      if (contentsFirst) {
+        walk.revisitDirectories().onUnreadable(flushAndFail(removals, top));
+      }
+      BitSet remains = new BitSet(); // By depth: an entry stays in the current directory.
+      for (TreeEntry entry = walk.next(); entry != null && out.flushIfDue(); entry = walk.next()) {
+        int depth = entry.depth();
+        if (contentsFirst && entry.stat().isDirectory() && !entry.leaving()) {
+          remains.clear(depth + 1);
+          if (depth == maxDepth && !matches(entry, top)) {
+            walk.skip();
+          }
+          continue;
+        }
+        boolean found =
+            matches(entry, top) && (!empty || isEmpty(entry.stat(), remains.get(depth + 1)));
+        if (found && delete) {
+          remove(client, removals, entry, top);
+          continue;
+        }
+        remains.set(depth);
+        if (found && print0) {
+          out.print0(entry.below(top));
+        } else if (found) {
+          out.println(entry.below(top));
+        }
+      }
+      removals.flush();
+    }
+
+    private boolean matches(TreeEntry entry, String top) {
+      for (Predicate<FileStat> condition : conditions) {
+        if (!condition.test(entry.stat())) {
+          return false;
+        }
+      }
+      return entry.depth() >= minDepth
+          && entry.depth() <= maxDepth
+          && (nameMatcher == null
+              || nameMatcher
+                  .reset(entry.depth() == 0 ? ClusterFiles.name(top) : entry.name())
+                  .matches());
+    }
+
+    private static boolean isEmpty(FileStat stat, boolean hasEntries) {
+      return stat.isDirectory() ? !hasEntries : stat.isFile() && stat.size() == 0;
+    }
+
+    private static void remove(
+        SandstoreClient client, StepBatch removals, TreeEntry entry, String top)
+        throws IOException {
+      if (entry.depth() > 0) {
+        removals.remove(entry, StepBatch.orFail(entry.below(top)));
+      } else if (!entry.stat().isDirectory()) {
+        client.unlink(top);
+      } else if (!top.equals("/")) {
+        removals.flush();
+        client.rmdir(top);
       }
     }
 
-    private static boolean isEmpty(SandstoreClient client, Walk.Found found) throws IOException {
-      return switch (found.stat().type()) {
-        case FILE -> found.stat().size() == 0;
-        case DIRECTORY -> client.directory(found.stat().inode()).readdir("", 1).entries().isEmpty();
-        default -> false;
-      };
-    }
-
-    private List<Predicate<Walk.Found>> conditions(SandstoreClient client) throws IOException {
-      List<Predicate<Walk.Found>> all = new ArrayList<>();
-      if (name != null) {
-        Pattern pattern = Patterns.compile(name);
-        all.add(f -> pattern.matcher(ClusterFiles.name(f.path())).matches());
-      }
+    private List<Predicate<FileStat>> parseConditions(SandstoreClient client) throws IOException {
+      List<Predicate<FileStat>> all = new ArrayList<>();
       if (type != null) {
         if (!type.matches("[fdlpscb]")) {
           throw new IllegalArgumentException(
               "-type must be f, d, l, p, s, c or b, not '" + type + "'");
         }
         char wanted = type.charAt(0);
-        all.add(f -> FileCommands.typeLetter(f.stat().type()) == wanted);
+        all.add(f -> FileCommands.typeLetter(f.type()) == wanted);
       }
       if (size != null) {
         Matcher number = number("-size", size, true);
@@ -182,17 +231,16 @@ public final class WalkCommands {
               case "G" -> 1L << 30;
               default -> 1;
             };
-        all.add(f -> f.stat().isFile() && holds(number, Math.ceilDiv(f.stat().size(), unit)));
+        all.add(f -> f.isFile() && holds(number, Math.ceilDiv(f.size(), unit)));
       }
       if (mtime != null) {
         Matcher number = number("-mtime", mtime, false);
         long now = System.currentTimeMillis();
-        all.add(
-            f -> holds(number, Math.floorDiv(now - f.stat().mtimeMs(), TimeUnit.DAYS.toMillis(1))));
+        all.add(f -> holds(number, Math.floorDiv(now - f.mtimeMs(), TimeUnit.DAYS.toMillis(1))));
       }
       if (newer != null) {
         long than = client.stat(absolute(newer)).mtimeMs();
-        all.add(f -> f.stat().mtimeMs() > than);
+        all.add(f -> f.mtimeMs() > than);
       }
       return all;
     }
@@ -225,6 +273,8 @@ public final class WalkCommands {
           "Sum the apparent size of the files below each directory, in bytes. Replicas are "
               + "not counted, and a file with several hard links is counted once.")
   public static final class Du extends FileCommand {
+    private static final int PATH_COLUMN = 11;
+
     @Parameters(arity = "0..*", paramLabel = "PATH", description = "paths or patterns (default: /)")
     List<String> paths = List.of("/");
 
@@ -257,11 +307,18 @@ public final class WalkCommands {
       }
       for (String path : Patterns.expand(client, paths)) {
         sums.clear();
-        Walk.below(client, path, Integer.MAX_VALUE, true, this::add);
+        TreeWalk walk = TreeWalk.of(client.parts(), path).revisitDirectories();
+        try (LineBuffer out = new LineBuffer(System.out)) {
+          for (var entry = walk.next(); entry != null && out.flushIfDue(); entry = walk.next()) {
+            if (entry.leaving() || !entry.stat().isDirectory()) {
+              add(entry, path, out);
+            }
+          }
+        }
       }
     }
 
-    private void add(Walk.Found found) {
+    private void add(TreeEntry found, String top, LineBuffer out) {
       int depth = found.depth();
       while (sums.size() <= depth + 1) {
         sums.add(0L);
@@ -275,8 +332,9 @@ public final class WalkCommands {
       }
       sums.set(depth, sums.get(depth) + bytes);
       if (depth == 0 || (stat.isDirectory() && !sumOnly && depth <= maxDepth)) {
-        System.out.printf(
-            "%-10s %s%n", human ? Text.bytes(bytes) : bytes, Escapes.value(found.path()));
+        String total = human ? Text.bytes(bytes) : Long.toString(bytes);
+        out.println(
+            total + " ".repeat(Math.max(1, PATH_COLUMN - total.length())) + found.below(top));
       }
     }
   }
