@@ -39,12 +39,16 @@ final class Comparison {
       description = "earlier rounds that do not count (default: ${DEFAULT-VALUE})")
   private int warmUpRounds = 1;
 
-  void checkOptions(double scale, int maxScale, Set<?> peers, Set<?> workloads) throws IOException {
+  void checkOptions(double scale, int maxScale) throws IOException {
     if (!(scale > 0 && scale <= maxScale)) {
       throw new IOException(
           "--scale must be above 0 and at most %d, not %s".formatted(maxScale, scale));
     }
     var _ = new Rounds(warmUpRounds, rounds);
+  }
+
+  void checkOptions(double scale, int maxScale, Set<?> peers, Set<?> workloads) throws IOException {
+    checkOptions(scale, maxScale);
     if (peers.isEmpty() || workloads.isEmpty()) {
       throw new IOException("--peers and --workloads each need at least one name");
     }

@@ -35,6 +35,15 @@ final class DefaultCluster {
     return directory;
   }
 
+  /** Runs a subcommand as the admin. The arguments have the format of {@link Rig#run}. */
+  String run(String arguments, Object... values) throws IOException {
+    List<Object> all = new ArrayList<>(List.of(values));
+    all.addFirst(SANDSTORE);
+    all.add(LocalCluster.SEEDS);
+    all.add(LocalCluster.clientCertificates(directory).orElseThrow());
+    return rig.run("%s " + arguments + " --target %s --certs %s", all.toArray());
+  }
+
   /** Starts the S3 gateway, which stops with the nodes. */
   S3Endpoint startGateway() throws IOException {
     rig.run("%s cluster up --dir %s --profile %s --s3", SANDSTORE, directory, profile);

@@ -13,6 +13,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /**
  * The directory, loop devices, daemons and mounts of one turn. They would outlive this program, so
@@ -29,6 +30,12 @@ final class Rig implements AutoCloseable {
     void run() throws IOException, InterruptedException;
   }
 
+  /** A step with a result. */
+  @FunctionalInterface
+  interface Action<T> {
+    T run() throws IOException, InterruptedException;
+  }
+
   /** Sparse. Sand Store keeps overwritten blocks for longer than a turn takes. */
   private static final String DISK_SIZE = "24G";
 
@@ -41,6 +48,7 @@ final class Rig implements AutoCloseable {
   private final Path directory;
   private final Deque<Step> undoing = new ArrayDeque<>();
   private final List<Daemon> daemons = new ArrayList<>();
+  private Consumer<ProcessBuilder> placement = _ -> {};
   private boolean closed;
 
   Rig(Path directory) throws IOException, InterruptedException {
@@ -89,6 +97,17 @@ final class Rig implements AutoCloseable {
     requireOpen();
     undoing.push(undo);
     step.run();
+  }
+
+  /** Changes the commands that an action starts, for example to run them behind a slow link. */
+  synchronized <T> T with(Consumer<ProcessBuilder> change, Action<T> action)
+      throws IOException, InterruptedException {
+    placement = change;
+    try {
+      return action.run();
+    } finally {
+      placement = _ -> {};
+    }
   }
 
   /** Runs a command to its end, and returns what it said. */
@@ -152,12 +171,18 @@ final class Rig implements AutoCloseable {
 
   /** Starts a FUSE daemon, whose last argument is added here, and returns where it has mounted. */
   Path fuse(String command, Object... values) throws IOException, InterruptedException {
-    Path point = path("mounted");
+    return fuseAt("mounted", command, values);
+  }
+
+  /** Like {@link #fuse}, with the name of the mount point. */
+  Path fuseAt(String name, String command, Object... values)
+      throws IOException, InterruptedException {
+    Path point = path(name);
     Object[] all = Arrays.copyOf(values, values.length + 1);
     all[values.length] = point;
     // Undone twice: a daemon that is still starting can mount between the first time and its end.
     setUp(() -> Files.createDirectory(point), () -> unmount(point));
-    setUp(() -> daemon("fuse", command + " %s", all), () -> unmount(point));
+    setUp(() -> daemon("fuse-" + name, command + " %s", all), () -> unmount(point));
     await(() -> run("mountpoint %s", point));
     return point;
   }
@@ -215,7 +240,8 @@ final class Rig implements AutoCloseable {
     }
   }
 
-  private static Process launch(Path log, String command, Object... values) throws IOException {
+  private synchronized Process launch(Path log, String command, Object... values)
+      throws IOException {
     // Out of the reach of Ctrl-C, which would end all at once instead of in order.
     String words = ("setsid " + command).replace(' ', '\0').formatted(values);
     ProcessBuilder builder = new ProcessBuilder(words.split("\0"));
@@ -224,6 +250,7 @@ final class Rig implements AutoCloseable {
         .environment()
         .keySet()
         .removeIf(name -> name.matches("(AWS|CEPH|MINIO|SANDSTORE|WEED)_(?!SOCKET_DIR$).*"));
+    placement.accept(builder);
     return builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
   }
 

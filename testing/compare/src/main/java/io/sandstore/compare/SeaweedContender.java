@@ -5,6 +5,8 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * SeaweedFS with one master, three volume servers, one filer and its mount or S3 server, on
@@ -19,6 +21,7 @@ final class SeaweedContender extends DirectoryContender {
   private static final int MASTER_PORT = 9360;
   private static final int FILER_PORT = MASTER_PORT + COPIES + 1;
   private static final int S3_PORT = FILER_PORT + 1;
+  private static final int GRPC_OFFSET = 10_000;
   private static final String MASTER = HOST + ":" + MASTER_PORT;
   private static final int CONNECT_MILLIS = 1000;
   private static final String WEED = "weed -logtostderr=true -config_dir=%s ";
@@ -112,20 +115,34 @@ final class SeaweedContender extends DirectoryContender {
 
   @Override
   Path mount(Rig rig) throws IOException, InterruptedException {
-    Path home = startServers(rig);
-    Path mounted =
-        rig.fuse(
-            WEED + "mount -filer=%s:%s -cacheDir=%s -localSocket=%s -dir",
-            home,
-            HOST,
-            FILER_PORT,
-            Files.createDirectory(home.resolve("cache")),
-            home.resolve("mount.sock"));
+    startServers(rig);
+    Path mounted = addMount(rig, "mounted");
     // Writes fail until all three volume servers have registered with the master.
     Path probe = mounted.resolve("probe");
     rig.await(() -> rig.run("dd if=/dev/urandom of=%s bs=64k count=1 conv=fsync", probe));
     Files.delete(probe);
     return mounted;
+  }
+
+  /** Mounts the running servers, with a cache of its own. */
+  static Path addMount(Rig rig, String name) throws IOException, InterruptedException {
+    Path home = rig.path(STORAGE);
+    return rig.fuseAt(
+        name,
+        WEED + "mount -filer=%s:%s -cacheDir=%s -localSocket=%s -dir",
+        home,
+        HOST,
+        FILER_PORT,
+        Files.createDirectory(home.resolve(name + "-cache")),
+        home.resolve(name + ".sock"));
+  }
+
+  /** Returns the HTTP and gRPC addresses that a mount uses. */
+  static List<String> endpoints() {
+    return IntStream.rangeClosed(MASTER_PORT, FILER_PORT)
+        .flatMap(port -> IntStream.of(port, port + GRPC_OFFSET))
+        .mapToObj(port -> HOST + ":" + port)
+        .toList();
   }
 
   /** Writes the defaults, which hide any configuration of a real installation on this machine. */

@@ -30,11 +30,20 @@ final class PageCommand implements Callable<Integer> {
       description = "write below this directory instead, and accept the results of a quick run")
   Optional<Path> preview = Optional.empty();
 
+  @Option(
+      names = "--step",
+      paramLabel = "STEP",
+      description = "take only this step from --run, and keep the other published results")
+  Optional<String> step = Optional.empty();
+
   @Override
   public Integer call() throws IOException {
     Publication publication = new Publication(Checkout.resolve(""));
     List<Result> results =
         run.isPresent() ? Publication.readRun(run.get()) : publication.resultFile().read();
+    if (step.isPresent()) {
+      results = publication.withStep(step.get(), results);
+    }
     if (preview.isPresent()) {
       publication.preview(results, preview.get());
     } else {

@@ -22,7 +22,10 @@ public record Publication(Path root) {
   private static final String BEGIN = "<!-- Begin of the output of `make benchmarks`. -->\n";
   private static final String END = "<!-- End of the output of `make benchmarks`. -->\n";
 
-  /** Facts that must be equal in all results. */
+  /** May be from another run, because its sections state their own commit and machine. */
+  private static final String SEPARATE_STEP = "slow-link";
+
+  /** Facts that must be equal in all other results. */
   private static final List<String> SHARED =
       List.of("commit", "processor", "memory", "system", "Java", "disk");
 
@@ -46,6 +49,19 @@ public record Publication(Path root) {
     return results;
   }
 
+  /** Returns the published results, with that of one step taken from a run. */
+  public List<Result> withStep(String step, List<Result> run) throws IOException {
+    List<Result> results = new ArrayList<>(resultFile().read());
+    results.removeIf(result -> result.name().equals(step));
+    results.add(
+        run.stream()
+            .filter(result -> result.name().equals(step))
+            .findFirst()
+            .orElseThrow(
+                () -> new IllegalArgumentException("the run has no result of the step " + step)));
+    return results;
+  }
+
   /**
    * Returns the text of each generated file by its path in the checkout.
    *
@@ -54,7 +70,7 @@ public record Publication(Path root) {
    */
   public Map<String, String> generate(List<Result> results) throws IOException {
     for (Result result : results) {
-      requirePublishable(result, results.getFirst());
+      requirePublishable(result, result.name().equals(SEPARATE_STEP) ? result : results.getFirst());
     }
     return render(results);
   }

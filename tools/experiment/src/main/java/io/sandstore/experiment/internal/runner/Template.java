@@ -17,6 +17,8 @@ import java.util.stream.Collectors;
  */
 final class Template {
 
+  private static final Pattern SECTION =
+      Pattern.compile("(?s)\\{\\{if; (.*?)}}\n(.*?)\\{\\{end}}\n");
   private static final Pattern PLACEHOLDER = Pattern.compile("\\{\\{(.*?)}}");
 
   private final List<Result> results;
@@ -28,8 +30,10 @@ final class Template {
 
   /** Throws IllegalArgumentException if a placeholder is malformed or has no value. */
   String fill(String text) {
+    String selected =
+        SECTION.matcher(text).replaceAll(found -> hasResult(found.group(1)) ? "$2" : "");
     return PLACEHOLDER
-        .matcher(text)
+        .matcher(selected)
         .replaceAll(found -> Matcher.quoteReplacement(expand(found.group(1))));
   }
 
@@ -53,6 +57,10 @@ final class Template {
     return List.of(parts.get(2).split(", ")).stream()
         .map(column -> cell(result, parts.get(1), column))
         .collect(Collectors.joining(" | "));
+  }
+
+  private boolean hasResult(String step) {
+    return results.stream().anyMatch(result -> result.name().equals(step));
   }
 
   private Result result(String step) {

@@ -115,6 +115,21 @@ class PublicationTest {
   }
 
   @Test
+  void onlyTheSlowLinkStepCanBeAddedFromAnotherCommit() throws IOException {
+    page("a\n{{if; slow-link}}\n{{setup; slow-link; commit}}\n{{end}}\n");
+    Publication publication = new Publication(root);
+    publication.publish(results(Map.of()));
+    assertThat(root.resolve("docs/benchmarks.md")).hasContent("a\n");
+
+    Map<String, String> later = Map.of("commit", "def");
+    List<Result> run = List.of(result("b", later, SAMPLES), result("slow-link", later, SAMPLES));
+    publication.publish(publication.withStep("slow-link", run));
+    assertThat(root.resolve("docs/benchmarks.md")).hasContent("a\ndef\n");
+    assertThatThrownBy(() -> publication.publish(publication.withStep("b", run)))
+        .hasMessageContaining("not of one run");
+  }
+
+  @Test
   void failedOperationsAreRejected() {
     Result failed = result("b", Map.of(), List.of(new Sample(1, "ours", "put", Run.ERRORS, 1)));
     assertRejected(List.of(result("a", Map.of(), SAMPLES), failed), "ONLY=b");
