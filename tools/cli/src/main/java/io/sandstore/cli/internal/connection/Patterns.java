@@ -55,7 +55,7 @@ public final class Patterns {
       SandstoreClient client, List<String> directories, String name, boolean more)
       throws IOException {
     List<String> fitting = new ArrayList<>();
-    QueryPipeline<List<String>> queries = new QueryPipeline<>(client, fitting::addAll);
+    RequestPipeline<List<String>> queries = new RequestPipeline<>(client, fitting::addAll);
     Pattern pattern = compile(name);
     for (String directory : directories) {
       queries.add(() -> matchesIn(client, directory, name, pattern, more));

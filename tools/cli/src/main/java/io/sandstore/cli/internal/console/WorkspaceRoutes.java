@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.cli.internal.connection.QueryPipeline;
+import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.file.Patches;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
@@ -54,8 +54,8 @@ record WorkspaceRoutes(SandstoreClient client) {
     }
     Predicate<String> outside =
         path -> entries.isEmpty() || !path.startsWith(entries.getLast().path() + "/");
-    QueryPipeline<Optional<WorkspaceInfo>> origins =
-        new QueryPipeline<>(
+    RequestPipeline<Optional<WorkspaceInfo>> origins =
+        new RequestPipeline<>(
             client,
             found -> found.filter(clone -> outside.test(clone.path())).ifPresent(entries::add));
     Scan.Visitor collect =

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
@@ -75,7 +76,11 @@ public final class Restoration {
    * @throws PosixException EEXIST if the target exists
    */
   void copy(String source, String target) throws IOException {
-    FileStat stat = client.lstat(source);
+    create(source, client.lstat(source), target);
+    restored.accept(target);
+  }
+
+  private void create(String source, FileStat stat, String target) throws IOException {
     switch (stat.type()) {
       case DIRECTORY -> copyDirectory(source, stat, target);
       case FILE -> copyFile(source, stat, target);
@@ -88,7 +93,6 @@ public final class Restoration {
         keepOwner(stat, change -> client.lsetattr(target, change));
       }
     }
-    restored.accept(target);
   }
 
   private void copyDirectory(String source, FileStat stat, String target) throws IOException {
@@ -98,7 +102,9 @@ public final class Restoration {
     }
     client.access(source, SandstoreClient.READ);
     client.mkdir(target, 0700);
-    MissingEntries.list(client, source, target, this::copyOrSkip);
+    Copies copies = new Copies();
+    MissingEntries.list(client, source, target, copies);
+    copies.requests.finish();
     copyXattrs(source, target);
     keepOwner(stat, change -> client.setattr(target, change));
     client.setattr(
@@ -167,18 +173,50 @@ public final class Restoration {
    * @return the number of paths that exist in both with different contents
    */
   private long copyMissing(String source, String target) throws IOException {
-    MissingEntries entries = new MissingEntries(client, this::copyOrSkip, this::skip);
+    Copies copies = new Copies();
+    MissingEntries entries = new MissingEntries(client, copies, this::skip);
     entries.search(source, target);
+    copies.requests.finish();
     return entries.different();
   }
 
-  /** Leaves a name that was taken meanwhile as it is. Always returns true, to continue. */
-  private boolean copyOrSkip(String source, String target) throws IOException {
-    Attempts.Task copy = () -> Attempts.run(() -> copy(source, target), Errno.EEXIST);
-    if (!skipped.contains(target) && !Attempts.run(copy, Errno.EACCES)) {
-      skip(target);
+  /** Copies files concurrently. Directories and reports follow in order, on the calling thread. */
+  private final class Copies implements MissingEntries.Visitor {
+    final RequestPipeline<Attempts.Task> requests =
+        new RequestPipeline<>(client, Attempts.Task::run);
+
+    @Override
+    public boolean visit(String source, String target) throws IOException {
+      if (!skipped.contains(target)) {
+        requests.add(() -> start(source, target));
+      }
+      return true;
     }
-    return true;
+
+    private Attempts.Task start(String source, String target) throws IOException {
+      FileStat stat = Attempts.get(() -> client.lstat(source), Errno.EACCES).orElse(null);
+      if (stat == null) {
+        return () -> skip(target);
+      }
+      return stat.isDirectory()
+          ? () -> tryCreate(source, stat, target).run()
+          : tryCreate(source, stat, target);
+    }
+
+    /** Returns the report. A name that was taken meanwhile stays as it is. */
+    private Attempts.Task tryCreate(String source, FileStat stat, String target)
+        throws IOException {
+      try {
+        create(source, stat, target);
+        return () -> restored.accept(target);
+      } catch (PosixException e) {
+        return switch (e.errno()) {
+          case EEXIST -> () -> {};
+          case EACCES -> () -> skip(target);
+          default -> throw e;
+        };
+      }
+    }
   }
 
   private void skip(String target) {

@@ -8,31 +8,34 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 
 /**
- * Runs up to 32 independent queries concurrently, and passes their results to a consumer in order,
+ * Runs up to 32 independent requests concurrently, and passes their results to a receiver in order,
  * on the calling thread. Not thread-safe.
  */
-public final class QueryPipeline<T> {
+public final class RequestPipeline<T> {
   private static final int IN_FLIGHT_MAX = 32;
 
   /** Each request has its own, shorter deadline. */
   private static final Duration LIMIT = Duration.ofDays(1);
 
+  public interface Receiver<T> {
+    void accept(T result) throws IOException;
+  }
+
   private final Host host;
-  private final Consumer<T> results;
+  private final Receiver<T> results;
   private final ArrayDeque<CompletableFuture<T>> inFlight = new ArrayDeque<>();
 
-  public QueryPipeline(SandstoreClient client, Consumer<T> results) {
+  public RequestPipeline(SandstoreClient client, Receiver<T> results) {
     this.host = client.parts().host();
     this.results = results;
   }
 
-  /** Starts a query. Throws the error of an earlier one if it has to wait for that. */
-  public void add(Uninterrupted.Action<T> query) throws IOException {
+  /** Starts a request. Throws the error of an earlier one if it has to wait for that. */
+  public void add(Uninterrupted.Action<T> request) throws IOException {
     drainTo(IN_FLIGHT_MAX - 1);
-    inFlight.add(Waits.start(host, "query", query::run));
+    inFlight.add(Waits.start(host, "request", request::run));
   }
 
   /** Waits for the remaining results. */
