@@ -81,7 +81,11 @@ final class CompareSlowLink implements Callable<Integer> {
     SlowDisks disks = new SlowDisks(rig.path("disks"), nodes);
     nodes.forEach(node -> disks.delay(node, SlowDisks.CONSUMER_SSD));
     return rig.with(
-        command -> disks.addTo(command.environment()),
+        command -> {
+          disks.addTo(command.environment());
+          // The launcher loads the library too, and gives each node its own name.
+          command.environment().put("SANDSTORE_NAME", nodes.getFirst());
+        },
         () -> new DefaultCluster(rig, comparison.profile));
   }
 
