@@ -10,6 +10,7 @@ import io.sandstore.rpc.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadTree;
@@ -23,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  * Streams a tree of any size and depth: the top first, each directory before its contents, and
  * names in the order of their UTF-8 bytes. Symbolic links are not followed.
  *
- * <p>A walk is no snapshot, but a name that stays in place appears exactly once. A directory that
- * is removed meanwhile appears empty. One that the caller may not list fails the walk, unless
+ * <p>A walk is no snapshot, but a name that stays in place appears exactly once. A subdirectory
+ * that is removed meanwhile appears empty. One that the caller may not list fails the walk, unless
  * {@link #onUnreadable} accepts it.
  *
  * <p>It holds two pages, and up to 1,000 entries of each directory above its position. Set options
@@ -60,6 +61,7 @@ public final class TreeWalk {
   private final ArrayDeque<Level> levels = new ArrayDeque<>();
   private int maxDepth = Integer.MAX_VALUE;
   private boolean revisits;
+  private boolean sawRemoval;
   private String start = "";
   private @Nullable Unreadable unreadable;
   private @Nullable Listings listings;
@@ -127,7 +129,6 @@ public final class TreeWalk {
   }
 
   /** Omits the contents of the entry that {@link #next} has just returned. */
-  @SuppressWarnings("ReferenceEquality")
   public void skip() {
     Level level = levels.peek();
     if (listings != null && level != null && level.directory == last) {
@@ -191,6 +192,7 @@ public final class TreeWalk {
 
   private @Nullable TreeEntry advance(Listings fetched) throws IOException {
     while (!levels.isEmpty()) {
+      requireTop();
       Level level = levels.getFirst();
       if (level.entries.hasNext()) {
         return visit(level, level.entries.next());
@@ -207,6 +209,18 @@ public final class TreeWalk {
       }
     }
     return null;
+  }
+
+  /**
+   * A tree that is deleted during the walk, such as an expired snapshot, must not look complete.
+   */
+  private void requireTop() throws IOException {
+    Location directory = MetadataClient.location(top.inode());
+    if (sawRemoval
+        && !Attempts.run(() -> client.metadata().readdir(directory, "", 1), Errno.ESTALE)) {
+      throw new PosixException(Errno.ESTALE, path + " was removed while it was being listed");
+    }
+    sawRemoval = false;
   }
 
   private TreeEntry visit(Level parent, DirectoryEntry listed) {
@@ -229,6 +243,7 @@ public final class TreeWalk {
     level.successors = listing.successors;
     level.entries = answer.getEntriesList().iterator();
     if (answer.hasFault()) {
+      sawRemoval = answer.getFault().getErrno() == Errno.ESTALE;
       fail(level.directory, PosixException.of(answer.getFault()));
     }
   }
