@@ -51,11 +51,19 @@ public final class LockFence {
 
   /**
    * Runs an action whose writes, and changes to names and attributes, fail with ESTALE after a lock
-   * is lost. They are not written back. This does not cover {@link WholeFiles} and {@link
-   * BatchWriter}.
+   * is lost. If they were written back, they are rescued instead. This does not cover {@link
+   * WholeFiles} and {@link BatchWriter}.
    */
   public <T> T call(Action<T> action) throws IOException {
     return client.session.under(group, action::run);
+  }
+
+  /**
+   * Declares that another lock keeps all other clients from a handle's file. Its lock calls then
+   * need not commit the written-back changes first. Closing it still does.
+   */
+  public static void keepPrivate(SandFile holder) {
+    holder.locks.keepPrivate();
   }
 
   /** Returns true if an ESTALE reports a lost lock, rather than a removed file. */

@@ -372,8 +372,8 @@ final class FileOperations {
     if (!direct) {
       kernel.pages().filled(file.inode());
     }
-    boolean flushes =
-        (flags & Fuse.O_DSYNC) != 0 || memory.completesTransaction(file.inode(), data);
+    boolean syncs = (flags & Fuse.O_DSYNC) != 0;
+    boolean flushes = syncs || memory.completesTransaction(file.inode(), data);
     boolean completed = request.isResent() && file.file().markedValue() == request.name();
     if ((writeFlags & Fuse.WRITE_CACHE) != 0) {
       writePages(file, data, offset);
@@ -390,6 +390,8 @@ final class FileOperations {
     kernel.pages().extended(file.inode(), offset + size);
     if (flushes) {
       file.flush();
+    }
+    if (syncs) {
       durability.sync(file);
     }
     if (direct) {

@@ -1,6 +1,7 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.InodeCache;
+import io.sandstore.client.LockFence;
 import io.sandstore.client.SandFile;
 import io.sandstore.mount.internal.files.OpenFile;
 import io.sandstore.mount.internal.files.OpenFiles;
@@ -58,6 +59,12 @@ final class SharedMemory {
       this.reservation = reservation;
       this.reserved = Marks.kind(reservation) == Marks.RESERVATION;
       this.exclusive = Marks.detail(reservation) != 0;
+    }
+
+    void keepLocksPrivate() {
+      if (exclusive) {
+        users.forEach(LockFence::keepPrivate);
+      }
     }
 
     boolean isIntact() {
@@ -250,6 +257,7 @@ final class SharedMemory {
       accompany(region, Marks.DATABASE, opened(request, name.directory, name.database));
       if (name.userByte == SQLITE_BYTE) {
         accompany(region, Marks.WAL, opened(request, name.directory, name.database + "-wal"));
+        region.keepLocksPrivate();
       }
     } catch (IOException e) {
       try {
@@ -332,6 +340,7 @@ final class SharedMemory {
     byCompanion.put(companion.inode(), region);
     if (kind == Marks.WAL) {
       logs.put(companion.inode(), new WalCommits());
+      region.keepLocksPrivate();
     }
   }
 

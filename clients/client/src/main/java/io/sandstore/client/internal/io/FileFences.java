@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,6 +85,8 @@ public final class FileFences {
     /** Whether a predecessor process had the file open and the outcome of its writes is unknown. */
     private volatile boolean inherited;
 
+    private volatile @Nullable Supplier<@Nullable IOException> writeBackLoss;
+
     private File(long inode) {
       super(session);
       this.inode = inode;
@@ -92,7 +95,26 @@ public final class FileFences {
     /** Verifies that the file has lost neither data nor locks. */
     void check() throws IOException {
       resolveInheritedWrites();
+      noticeWriteBackLoss();
       keeper.confirm(this);
+    }
+
+    /**
+     * Lets every handle notice if the data of the first one that wrote back, or later data, is
+     * lost.
+     */
+    synchronized void watchWriteBack(Supplier<@Nullable IOException> loss) {
+      if (writeBackLoss == null && sharesEveryLoss) {
+        writeBackLoss = loss;
+      }
+    }
+
+    void noticeWriteBackLoss() {
+      Supplier<@Nullable IOException> watched = writeBackLoss;
+      IOException loss = watched == null ? null : watched.get();
+      if (loss != null) {
+        dataLost(loss);
+      }
     }
 
     void inherit() {

@@ -61,6 +61,7 @@ public final class HandleLocks {
   private final MetadataClient metadata;
   private final LockKeeper keeper;
   private final long inode;
+  private volatile boolean isPrivate;
   private final long owner;
 
   /** Around a command and what is noted of its outcome. */
@@ -175,6 +176,15 @@ public final class HandleLocks {
 
   boolean isClosed() {
     return closed;
+  }
+
+  long inode() {
+    return inode;
+  }
+
+  /** See {@code LockFence.keepPrivate}. */
+  public void keepPrivate() {
+    isPrivate = true;
   }
 
   long owner() {
@@ -457,7 +467,9 @@ public final class HandleLocks {
     }
     noteLocked(true);
     keeper.add(this);
-    return keeper.delegations().apply(op.build(), session, deadline, () -> send(op, deadline));
+    return keeper
+        .delegations()
+        .apply(op.build(), isPrivate, session, deadline, () -> send(op, deadline));
   }
 
   /** A wait gets its ticket only here, so that no ticket exceeds the number of commands. */

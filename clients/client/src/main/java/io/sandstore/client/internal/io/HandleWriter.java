@@ -343,10 +343,10 @@ public final class HandleWriter {
       flushBlocks();
       return;
     }
-    boolean shareable = fitsInStep(rest) && committer.isShareable(rest.bytes());
-    if (shareable && committer.writesBack() && writeBack(rest)) {
+    if (fitsInStep(rest) && committer.mayWriteBack(rest.bytes()) && writeBack(rest)) {
       return;
     }
+    boolean shareable = fitsInStep(rest) && committer.isShareable(rest.bytes());
     if (rest.bytes() <= config.inlineBytes()) {
       Write.Builder write = inline(rest, true);
       releaseBuffer();

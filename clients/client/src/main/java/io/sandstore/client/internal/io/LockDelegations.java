@@ -159,13 +159,24 @@ public final class LockDelegations {
 
   // --- Calls ---
 
-  /** Applies a lock command under a delegation if possible, and otherwise runs {@code remote}. */
-  Outcome apply(LockFile op, long session, Deadline deadline, Uninterrupted.Action<Outcome> remote)
+  /**
+   * Applies a lock command under a delegation if possible, and otherwise runs {@code remote}.
+   *
+   * @param isPrivate whether the lock orders only users of this client
+   */
+  Outcome apply(
+      LockFile op,
+      boolean isPrivate,
+      long session,
+      Deadline deadline,
+      Uninterrupted.Action<Outcome> remote)
       throws IOException {
     if (op.getHow() == LockFile.How.RELEASE) {
       return release(op, session, deadline, remote);
     }
-    drainWriteBack();
+    if (!isPrivate) {
+      drainWriteBack();
+    }
     boolean acquires = op.getHow() == LockFile.How.TRY || op.getHow() == LockFile.How.WAIT;
     Need need = !acquires ? Need.ANY : op.getShared() ? Need.SHARED : Need.EXCLUSIVE;
     return run(

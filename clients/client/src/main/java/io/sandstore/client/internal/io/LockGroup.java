@@ -4,6 +4,7 @@ import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Compound;
 import java.io.IOException;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -15,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  * one of them is lost. Thread-safe; its monitor is never held while waiting.
  */
 public sealed class LockGroup implements Fence permits FileFences.File {
+  /** Changes under the locks of more handles are not written back. */
+  private static final int WRITTEN_BACK_LOCKS_MAX = 64;
+
   private final Session clientSession;
 
   // Guarded by this.
@@ -39,7 +43,25 @@ public sealed class LockGroup implements Fence permits FileFences.File {
     holders.remove(holder);
   }
 
-  /** Makes every later use fail. The first cause is kept. */
+  @Override
+  public boolean addTo(Compound.Fence.Builder fence) {
+    long session;
+    synchronized (this) {
+      if (hasFailed() || holders.isEmpty()) {
+        return !hasFailed();
+      }
+      session = common;
+      if (fence.getFilesCount() + holders.size() > WRITTEN_BACK_LOCKS_MAX
+          || (fence.getSession() != 0 && fence.getSession() != session)) {
+        return false;
+      }
+      holders.forEach(holder -> fence.addFiles(holder.inode()));
+    }
+    fence.setSession(session);
+    return session != 0 && clientSession.isConfirmed(session);
+  }
+
+  @Override
   public synchronized void fail(PosixException cause) {
     if (failure == null) {
       failure = cause;

@@ -199,7 +199,11 @@ public final class LockKeeper {
     Attempts.Task send =
         () ->
             delegations.apply(
-                op, session, deadline, () -> metadata.mutate(command, Session.ANY, deadline));
+                op,
+                false,
+                session,
+                deadline,
+                () -> metadata.mutate(command, Session.ANY, deadline));
     try {
       Uninterrupted.run(host, () -> Attempts.run(send, Errno.ESTALE)); // Gone with its file.
       releases.remove(op);

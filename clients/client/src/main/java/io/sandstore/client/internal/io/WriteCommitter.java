@@ -169,6 +169,11 @@ public final class WriteCommitter {
     return metadata.writeBack() != null;
   }
 
+  /** The writes to a locked file are the ones that others wait for, so they are committed. */
+  boolean mayWriteBack(int dataBytes) {
+    return writesBack() && dataBytes <= CompoundPacker.WRITE_BYTES_MAX && !file.isActive();
+  }
+
   /** Hands inline data over to write-back. Returns empty if it must be committed instead. */
   Optional<Outcome> writeBack(Write write, long bytes) throws IOException {
     WriteBackCache writeBack = metadata.writeBack();
@@ -178,9 +183,10 @@ public final class WriteCommitter {
     long losses = writeBack.journal().losses();
     Optional<Outcome> outcome =
         writeBack.complete(
-            metadata, Command.newBuilder().setWrite(write).build(), handoverRecord, bytes);
-    if (outcome.isPresent()) {
-      lossesBefore = lossesBefore < 0 ? losses : lossesBefore;
+            metadata, Command.newBuilder().setWrite(write).build(), fences, handoverRecord, bytes);
+    if (outcome.isPresent() && lossesBefore < 0) {
+      lossesBefore = losses;
+      file.watchWriteBack(this::writeBackLoss);
     }
     return outcome;
   }
@@ -188,13 +194,15 @@ public final class WriteCommitter {
   /** Assumes that a predecessor process has written back through this handle. */
   void inherit() {
     lossesBefore = 0;
+    file.watchWriteBack(this::writeBackLoss);
   }
 
-  /** Waits until everything that this handle has written back is committed or lost. */
+  /** Waits until everything that was written back is committed or lost. */
   void awaitWrittenBack() throws IOException {
     WriteBackCache writeBack = metadata.writeBack();
-    if (writeBack != null && lossesBefore >= 0) {
+    if (writeBack != null) {
       writeBack.drain();
+      file.noticeWriteBackLoss();
     }
   }
 

@@ -438,6 +438,18 @@ public final class MetadataClient implements Requester {
   public Outcome mutate(
       Command.Builder command, List<Fence> fences, HandoverState.@Nullable Open file, long bytes)
       throws IOException {
+    WriteBackCache writeBack = enabledWriteBack.get();
+    if (writeBack != null) {
+      // Writes have had their chance.
+      Optional<Outcome> local =
+          command.hasWrite() ? Optional.empty() : writeBack.complete(this, command.build(), fences);
+      if (local.isPresent()) {
+        return local.get();
+      }
+      if (fences.stream().anyMatch(Fence::isActive)) {
+        writeBack.drain(); // A rejected change fails its fences.
+      }
+    }
     Deadline deadline = cluster.deadline();
     while (true) {
       long required = Session.ANY;
@@ -479,16 +491,8 @@ public final class MetadataClient implements Requester {
     if (writeBack == null) {
       return commit(command, requiredSession, file, bytes, deadline);
     }
-    Command built = command.build();
-    // Writes have had their chance, and a command under a lock must not outlive that.
-    Optional<Outcome> local =
-        built.hasWrite() || requiredSession != Session.ANY
-            ? Optional.empty()
-            : writeBack.complete(this, built);
-    return local.isPresent()
-        ? local.get()
-        : writeBack.send(
-            this, built, () -> commit(command, requiredSession, file, bytes, deadline));
+    return writeBack.send(
+        this, command.build(), () -> commit(command, requiredSession, file, bytes, deadline));
   }
 
   @Override

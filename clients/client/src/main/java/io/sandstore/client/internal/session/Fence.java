@@ -1,6 +1,8 @@
 package io.sandstore.client.internal.session;
 
 import io.sandstore.host.Deadline;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Compound;
 import java.io.IOException;
 
 /**
@@ -12,10 +14,20 @@ public interface Fence {
    * Returns the session that holds the locks, after reclaiming them if necessary, or {@link
    * Session#ANY} if there are none.
    *
-   * @throws io.sandstore.rpc.PosixException ESTALE if a lock was lost
+   * @throws PosixException ESTALE if a lock was lost
    */
   long session(Deadline deadline) throws IOException;
 
   /** Returns false if {@link #session} would return {@link Session#ANY}. Never waits. */
   boolean isActive();
+
+  /**
+   * Adds the locks to the fence of a written-back step. Never waits.
+   *
+   * @return false if only the cluster can tell whether they are held
+   */
+  boolean addTo(Compound.Fence.Builder fence);
+
+  /** Makes every later use fail. The first cause is kept. */
+  void fail(PosixException cause);
 }

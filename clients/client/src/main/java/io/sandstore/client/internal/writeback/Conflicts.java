@@ -94,20 +94,23 @@ final class Conflicts {
 
   /**
    * Returns the oldest change and those that must not be committed without it: changes of or in a
-   * file that it leaves missing, incomplete or unprotected, and the removal of what may be that
-   * file's source. The cluster checks the dependencies between names, since each step states the
-   * inodes it expects.
+   * file that it leaves missing, incomplete or unprotected, changes under the same lock, and the
+   * removal of what may be that file's source. The cluster checks the dependencies between names,
+   * since each step states the inodes it expects.
    */
   static List<JournalEntry> firstWithDependents(List<JournalEntry> pending) {
     List<JournalEntry> dependents = new ArrayList<>();
     Set<Long> incomplete = new HashSet<>();
+    Set<Long> locks = new HashSet<>();
     Set<Integer> writers = new HashSet<>();
     for (JournalEntry entry : pending) {
       Compound.Step step = entry.getStep();
       if (dependents.isEmpty()
           || !Collections.disjoint(incomplete, entry.getAffectedList())
+          || !Collections.disjoint(locks, step.getFence().getFilesList())
           || (entry.getRemovesSource() && writers.contains(entry.getCaller().getUid()))) {
         dependents.add(entry);
+        locks.addAll(step.getFence().getFilesList());
         if (LocalChange.addsContent(step) || changesAccess(step)) {
           incomplete.add(entry.getAffected(0));
         }

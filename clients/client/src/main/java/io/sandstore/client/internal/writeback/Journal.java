@@ -55,9 +55,10 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private static final int LISTED_MAX = 20;
 
   /** An uncommitted change. */
-  record Entry(JournalEntry change, CompoundPacker.Item item) implements CommitQueue.Step {
-    Entry(JournalEntry change, Requester caller) {
-      this(change, new CompoundPacker.Item(caller, change.getStep()));
+  record Entry(JournalEntry change, CompoundPacker.Item item, StepFence fence)
+      implements CommitQueue.Step {
+    Entry(JournalEntry change, Requester caller, StepFence fence) {
+      this(change, new CompoundPacker.Item(caller, change.getStep()), fence);
     }
 
     long number() {
@@ -164,7 +165,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       if (sameMount && change.getStep().getNumber() > record.appended()) {
         requests.recoverLocal(change);
       }
-      queue.add(new Entry(change, callers.apply(change.getCaller())));
+      queue.add(new Entry(change, callers.apply(change.getCaller()), StepFence.NONE));
     }
     record.skipTo(left.lastNumber());
     record.settleThrough(queue.isEmpty() ? record.appended() : queue.getFirst().number() - 1);
@@ -201,6 +202,11 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     return !stopped && store.begin(header);
   }
 
+  /** Returns true if another process can commit the changes, and the cluster checks fences. */
+  boolean isReplayable() {
+    return header.getRow() != 0 && store.hasDisk();
+  }
+
   /** Returns true if {@link #begin} must succeed before the next change. */
   boolean hasDiskFailed() {
     return store.hasFailed();
@@ -232,11 +238,12 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   synchronized boolean append(
       Requester caller,
       LocalChange change,
+      StepFence fence,
       JournalEntry.Builder details,
       Consumer<JournalEntry> stored) {
     assert !isFull() && !recovering : "the journal accepts no change now";
-    details.setStep(change.step().toBuilder().setNumber(record.appended() + 1));
-    Entry entry = new Entry(details.build(), caller);
+    details.setStep(fence.attachTo(change.step().toBuilder()).setNumber(record.appended() + 1));
+    Entry entry = new Entry(details.build(), caller, fence);
     if (!store.append(entry.change)) {
       return false;
     }
@@ -529,6 +536,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     store.recordRescue(changes); // After the report, which a successor would not repeat.
     synchronized (this) {
       if (!stopped) {
+        queue.stream()
+            .filter(entry -> numbers.contains(entry.number()))
+            .forEach(entry -> entry.fence.fail());
         queue.removeIf(entry -> numbers.contains(entry.number()));
         publishProgress();
       }
@@ -544,8 +554,10 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   }
 
   private synchronized void replace(List<JournalEntry> changes) {
-    queue.clear();
-    changes.forEach(change -> queue.add(new Entry(change, callers.apply(change.getCaller()))));
+    for (JournalEntry change : changes) {
+      queue.addLast(
+          new Entry(change, callers.apply(change.getCaller()), queue.removeFirst().fence));
+    }
   }
 
   @GuardedBy("this")

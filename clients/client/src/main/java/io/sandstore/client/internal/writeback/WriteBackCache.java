@@ -8,6 +8,7 @@ import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CacheView;
 import io.sandstore.client.internal.cache.CachedInode;
 import io.sandstore.client.internal.commit.Requester;
+import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
@@ -35,6 +36,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedSet;
@@ -322,11 +324,12 @@ public final class WriteBackCache implements CacheSession.Owner {
   }
 
   /** Completes a command locally. Returns empty if it must be sent to the cluster instead. */
-  public Optional<Outcome> complete(Requester caller, Command command) throws IOException {
+  public Optional<Outcome> complete(Requester caller, Command command, List<Fence> fences)
+      throws IOException {
     long earlier = LocalCommands.mayHandle(command) ? session.numbers().completedLocally() : 0;
     return earlier != 0
         ? Optional.of(repeatOutcome(caller, command, earlier))
-        : complete(caller, command, null, 0);
+        : complete(caller, command, fences, null, 0);
   }
 
   /** Returns the outcome of a request that a predecessor process completed but did not answer. */
@@ -344,12 +347,16 @@ public final class WriteBackCache implements CacheSession.Owner {
   }
 
   /**
-   * As {@link #complete(Requester, Command)}, for a write.
+   * As {@link #complete(Requester, Command, List)}, for a write.
    *
    * @param file the handover record in which to count {@code bytes} as stored, or null
    */
   public Optional<Outcome> complete(
-      Requester caller, Command command, HandoverState.@Nullable Open file, long bytes)
+      Requester caller,
+      Command command,
+      List<Fence> fences,
+      HandoverState.@Nullable Open file,
+      long bytes)
       throws IOException {
     if (caller.credentials().isEmpty()
         || !LocalCommands.mayHandle(command)
@@ -359,12 +366,18 @@ public final class WriteBackCache implements CacheSession.Owner {
     for (int i = 0; i < ATTEMPTS; i++) {
       long tenure;
       Attempt attempt;
+      StepFence fence = StepFence.of(fences);
+      if (fence == null) {
+        break;
+      }
       synchronized (journal) {
         reportLoss(caller, command);
         tenure = leases.tenure();
         attempt = attempt(caller, command);
         if (attempt instanceof Ready(Writer writer, LocalChange change)) {
-          return append(caller, writer, change, file, bytes);
+          return fence.isEmpty() || journal.isReplayable()
+              ? append(caller, writer, change, fence, file, bytes)
+              : Optional.empty();
         }
       }
       if (attempt == Obstacle.NEEDS_CLUSTER) {
@@ -448,6 +461,7 @@ public final class WriteBackCache implements CacheSession.Owner {
       Requester caller,
       Writer writer,
       LocalChange change,
+      StepFence fence,
       HandoverState.@Nullable Open file,
       long bytes) {
     Compound.Step step = change.step();
@@ -464,7 +478,7 @@ public final class WriteBackCache implements CacheSession.Owner {
       entry.setHandle(file.id()).setStored(file.stored() + bytes);
     }
     if (!journal.append(
-        caller, change, entry, stored -> session.numbers().recordLocal(stored, file))) {
+        caller, change, fence, entry, stored -> session.numbers().recordLocal(stored, file))) {
       numbers.backOff();
       return Optional.empty();
     }

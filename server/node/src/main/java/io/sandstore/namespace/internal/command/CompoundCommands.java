@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.command;
 
+import io.sandstore.lock.internal.FileLocks;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Steps;
 import io.sandstore.namespace.internal.auth.Callers;
@@ -168,6 +169,9 @@ public record CompoundCommands(
           outcome.setValue(outcome.getValue() + 1);
           continue;
         }
+        if (journal != null && step.hasFence()) {
+          checkFence(command.getSession(), step.getFence());
+        }
         boolean current = checkPrecondition(command, step);
         state.time = step.getTimeMs() == 0 || !current ? now : backdated(now, step.getTimeMs());
         boolean prepaid = isPrepaid(command, step);
@@ -195,6 +199,21 @@ public record CompoundCommands(
       state.journals.put(journal.build());
     }
     return outcome.build();
+  }
+
+  /** A client commits its journal before it takes or releases a lock in the cluster. */
+  private void checkFence(long sender, Compound.Fence fence) {
+    if (state.sessions.sessions.get(fence.getSession()) != null) {
+      return;
+    }
+    for (long file : fence.getFilesList()) {
+      FileLocks locks = state.locks.of(file);
+      if (locks.heldBy(sender).isEmpty()
+          && locks.delegationOf(sender).isEmpty()
+          && locks.lapsed().stream().noneMatch(lapsed -> lapsed.session() == fence.getSession())) {
+        throw new Refused(Errno.ENOLCK, Reason.FENCE_LOST);
+      }
+    }
   }
 
   /** A journal keeps the number of a rejected create, so that it can try another name. */

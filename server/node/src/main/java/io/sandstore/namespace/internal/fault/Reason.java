@@ -81,6 +81,7 @@ public enum Reason {
   INODE_NOT_RESERVED(46, "inode {} is not reserved for this session"),
   JOURNAL_GONE(260, "the cluster has no write-back journal {} for this identity"),
   JOURNAL_LIMIT(261, "cannot write back: the limit of {} journals is reached"),
+  FENCE_LOST(262, "the change was made under a lock that has been lost"),
   IS_DIRECTORY(47, "{} is a directory"),
   IS_SPECIAL_FILE(48, "cannot open {}: it is a special file of type {}"),
   IS_SYMLINK(49, "{} is a symbolic link"),
