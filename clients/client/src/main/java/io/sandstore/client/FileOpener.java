@@ -6,6 +6,7 @@ import io.sandstore.client.internal.cache.LeasePolicy;
 import io.sandstore.client.internal.io.AsOpened;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
@@ -56,20 +57,28 @@ record FileOpener(LeasePolicy policy, Semaphore readAheadPermits, OpenFileTable 
     if (flags.contains(OpenFlag.O_CREAT) || flags.contains(OpenFlag.O_NOFOLLOW)) {
       throw invalidFlags(name, flags, "O_CREAT and O_NOFOLLOW require a path");
     }
-    return openFiles.open(
-        metadata,
-        name,
-        flags,
-        () -> {
-          FileStat stat =
-              metadata.lookup(Lookup.newBuilder().setInode(inode).setMask(accessMask(flags)));
-          if (flags.contains(OpenFlag.O_TRUNC)) {
-            stat =
-                metadata.setattr(
-                    SetAttributes.newBuilder().setInode(inode).setSize(0), AttributeChange.NONE);
-          }
-          return checkType(name, flags, stat);
-        });
+    WriteBackCache writeBack = flags.contains(OpenFlag.O_TRUNC) ? metadata.writeBack() : null;
+    long losses = writeBack == null ? 0 : writeBack.journal().losses();
+    SandFile file =
+        openFiles.open(
+            metadata,
+            name,
+            flags,
+            () -> {
+              FileStat stat =
+                  metadata.lookup(Lookup.newBuilder().setInode(inode).setMask(accessMask(flags)));
+              if (flags.contains(OpenFlag.O_TRUNC)) {
+                stat =
+                    metadata.setattr(
+                        SetAttributes.newBuilder().setInode(inode).setSize(0),
+                        AttributeChange.NONE);
+              }
+              return checkType(name, flags, stat);
+            });
+    if (writeBack != null) {
+      file.writer.truncatedAfter(losses);
+    }
+    return file;
   }
 
   SandFile openAsOwner(MetadataClient metadata, long inode, int uid, Set<OpenFlag> flags)

@@ -1,10 +1,13 @@
 package io.sandstore.client;
 
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CachedInode;
-import io.sandstore.client.internal.cache.CachedNames;
+import io.sandstore.client.internal.cache.CachedQueries;
+import io.sandstore.client.internal.cache.ListingPrefetcher;
+import io.sandstore.client.internal.io.FilePrefetcher;
 import io.sandstore.client.internal.io.ReadPieces;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
@@ -30,7 +33,8 @@ import java.util.Optional;
  * command changes as they were before.
  *
  * <p>Only queries by inode, or by one name in a directory, are served from the cache. A cluster
- * that grants no directory leases serves all. Thread-safe.
+ * that grants no directory leases serves all. Listings and small files are prefetched for a program
+ * that works through a tree. Thread-safe.
  */
 public final class InodeCache {
 
@@ -77,12 +81,16 @@ public final class InodeCache {
   private final CacheSession session;
   private final ReadPieces smallReads;
 
-  private InodeCache(
-      Clock clock, MetadataClient metadata, CacheSession session, ReadPieces smallReads) {
-    this.smallReads = smallReads;
-    this.clock = clock;
-    this.metadata = metadata;
-    this.session = session;
+  private final ListingPrefetcher listings;
+  private final FilePrefetcher files;
+
+  private InodeCache(SandstoreClient client) {
+    this.clock = client.host.clock();
+    this.metadata = client.metadata();
+    this.session = client.cache;
+    this.smallReads = new ReadPieces(client.cluster);
+    this.listings = new ListingPrefetcher(clock, client.level, session);
+    this.files = new FilePrefetcher(client.host, client.cluster, session, smallReads);
   }
 
   /**
@@ -122,8 +130,7 @@ public final class InodeCache {
           }
         },
         capacity);
-    return new InodeCache(
-        client.host.clock(), client.metadata(), client.cache, new ReadPieces(client.cluster));
+    return new InodeCache(client);
   }
 
   /** Looks up one name for a caller, without following a symbolic link. */
@@ -143,10 +150,19 @@ public final class InodeCache {
         Query.newBuilder()
             .setLookup(Lookup.newBuilder().setLocation(location).setNoFollow(true))
             .build();
-    Optional<Answer> cached = caller.metadata().cached(query);
-    if (cached.isPresent()) {
-      return Inode.of(cached.get(), 0);
-    }
+    MetadataClient source = caller.metadata();
+    Answer found =
+        listings.get(
+            source,
+            directory,
+            location.getPath(),
+            () -> source.cached(query),
+            () -> lookupMissed(caller, directory, query));
+    return Inode.of(found, 0);
+  }
+
+  private Answer lookupMissed(SandstoreClient caller, long directory, Query query)
+      throws IOException {
     Optional<String> after =
         session.read(Duration.ZERO, store -> store.countMiss(directory).orElse(null));
     if (after.isPresent()) {
@@ -155,16 +171,18 @@ public final class InodeCache {
           () -> caller.metadata().readdir(MetadataClient.location(directory), after.get(), PAGE),
           Errno.EACCES);
     }
-    return Inode.of(caller.metadata().query(query.toBuilder()), 0);
+    return caller.metadata().query(query.toBuilder());
   }
 
   /**
    * Serves a file's repeated reads of less than 64 KiB from memory, without a request while its
    * layout is leased. All files share a sixteenth of the heap, between 8 and 64 MiB. A small file
-   * that is written through this handle enters it too. Call this before the first read or write.
+   * that is written through this handle enters it too. Reading several small files prefetches their
+   * neighbors, into at most 48 MiB more. Call this before the first read or write.
    */
   public void cacheSmallReads(SandFile file) {
     file.useSmallReadCache(smallReads);
+    file.reader.usePrefetcher(files);
   }
 
   /** Returns the clock by which leases are measured. */
@@ -193,18 +211,32 @@ public final class InodeCache {
    */
   public DirectoryPage list(SandstoreClient caller, long directory, String after)
       throws IOException {
-    metadata.settle(directory);
-    Optional<DirectoryPage> cached =
-        session.read(
-            Duration.ZERO,
-            store -> {
-              CachedNames names =
-                  store.names(directory, caller.metadata().credentials(), SandstoreClient.READ);
-              return names == null ? null : names.page(after, PAGE).orElse(null);
-            });
-    return cached.isPresent()
-        ? cached.get()
-        : caller.metadata().readdir(MetadataClient.location(directory), after, PAGE);
+    return page(caller.metadata(), directory, after, PAGE, false);
+  }
+
+  /** As {@link #list}, with all attributes. The limit is clamped to between 1 and 1,000 entries. */
+  public DirectoryPage listWithAttributes(
+      SandstoreClient caller, long directory, String after, int limit) throws IOException {
+    return page(caller.metadata(), directory, after, Math.clamp(limit, 1, PAGE), true);
+  }
+
+  private DirectoryPage page(
+      MetadataClient caller, long directory, String after, int limit, boolean withAttributes)
+      throws IOException {
+    Uninterrupted.Action<Optional<DirectoryPage>> cached =
+        () ->
+            caller.readCache(
+                Duration.ZERO,
+                view ->
+                    CachedQueries.page(
+                        view, directory, caller.credentials(), after, limit, withAttributes));
+    Uninterrupted.Action<DirectoryPage> remote =
+        () -> caller.readdir(MetadataClient.location(directory), after, limit);
+    if (after.isEmpty()) {
+      return listings.get(caller, directory, "", cached, remote);
+    }
+    Optional<DirectoryPage> page = cached.run();
+    return page.isPresent() ? page.get() : remote.run();
   }
 
   /**

@@ -39,6 +39,9 @@ final class FileOperations {
   private static final Set<Errno> LOSSES =
       EnumSet.of(Errno.EIO, Errno.ESTALE, Errno.ENOSPC, Errno.EDQUOT);
 
+  /** With write-back, the copy of a file up to this size shares no blocks. */
+  private static final int LOCAL_COPY_BYTES_MAX = 128 << 10;
+
   /** Requests that start with a handle. */
   private static final Set<Integer> ON_DESCRIPTOR =
       Set.of(
@@ -503,6 +506,11 @@ final class FileOperations {
     long toOffset = request.nextOffset();
     long length = request.nextOffset();
     files.settle(from.inode(), null);
+    if (durability.writesBack()
+        && kernel.inodes().stat(from.inode()).stat().size() <= LOCAL_COPY_BYTES_MAX) {
+      // The kernel then reads and writes the bytes, which waits for no commit.
+      throw new KernelException(KernelException.EOPNOTSUPP, "small files are copied locally");
+    }
     files.settle(to.inode(), null);
     // The answer's number has 32 bits.
     long most = Math.min(length, Integer.MAX_VALUE & -4096);

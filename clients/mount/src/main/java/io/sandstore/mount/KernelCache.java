@@ -141,7 +141,9 @@ final class KernelCache implements InodeCache.Listener {
     Set<Long> released = new HashSet<>(directories);
     List<Long> granted;
     synchronized (this) {
-      granted = List.copyOf(attributes.keySet());
+      // Checking a lease counts as a use, which would keep an idle directory from a writer.
+      granted =
+          attributes.keySet().stream().filter(inode -> isPending(attributes.get(inode))).toList();
     }
     for (long inode : granted) {
       if (inodes.leased(inode, Duration.ZERO).isEmpty()) {

@@ -17,6 +17,7 @@ public final class Steps {
       case CREATE -> command.setCreate(step.getCreate());
       case MKDIR -> command.setMkdir(step.getMkdir());
       case SYMLINK -> command.setSymlink(step.getSymlink());
+      case LINK -> command.setLink(step.getLink());
       case UNLINK -> command.setUnlink(step.getUnlink());
       case RMDIR -> command.setRmdir(step.getRmdir());
       case RENAME -> command.setRename(step.getRename());

@@ -17,16 +17,20 @@ import java.util.Random;
 import java.util.Set;
 
 /**
- * Uses an {@link InodeCache} as a mount does. Several of these read, and sometimes write, three
- * registers: a file's bytes, another's modification time, and the target of a symbolic link that is
- * replaced by a rename.
+ * Uses an {@link InodeCache} as a mount does. Several of these read, and sometimes write, four
+ * registers: the bytes of a file and of one in a subdirectory, which prefetch each other, another's
+ * modification time, and the target of a symbolic link that is replaced by a rename.
  */
 final class CachingClient extends Load {
 
   /** The registers that all caching clients share. */
-  record Registers(Register bytes, Register time, Register link) {
+  record Registers(Register bytes, Register time, Register link, Register nested) {
     Registers(Simulation simulation) {
-      this(new Register(simulation), new Register(simulation), new Register(simulation));
+      this(
+          new Register(simulation),
+          new Register(simulation),
+          new Register(simulation),
+          new Register(simulation));
     }
   }
 
@@ -56,10 +60,11 @@ final class CachingClient extends Load {
   void work() throws IOException {
     while (!isFinishing()) {
       try {
-        client.mkdirs(DIRECTORY);
+        client.mkdirs(DIRECTORY + "/sub");
         SandDirectory directory = client.openDirectory(DIRECTORY);
         directory.open("time", CREATE, 0644).close();
         directory.open("bytes", CREATE, 0644).close();
+        directory.open("sub/bytes", CREATE, 0644).close();
         while (!isFinishing()) {
           if (random.nextInt(READS_PER_WRITE) == 0) {
             write(directory);
@@ -76,18 +81,28 @@ final class CachingClient extends Load {
     client.close();
   }
 
-  private SandFile openBytes(SandDirectory directory) throws IOException {
-    long inode = cache.lookup(client, directory.inode(), "bytes").stat().inode();
-    return client.open(inode, EnumSet.of(OpenFlag.O_RDWR));
+  private SandFile openBytes(SandDirectory directory, Register register) throws IOException {
+    long parent =
+        register == registers.nested
+            ? cache.lookup(client, directory.inode(), "sub").stat().inode()
+            : directory.inode();
+    long inode = cache.lookup(client, parent, "bytes").stat().inode();
+    SandFile file = client.open(inode, EnumSet.of(OpenFlag.O_RDWR));
+    cache.cacheSmallReads(file);
+    return file;
+  }
+
+  private Register anyBytes() {
+    return random.nextBoolean() ? registers.bytes : registers.nested;
   }
 
   private void write(SandDirectory directory) throws IOException {
     int which = random.nextInt(3);
-    Register register = which == 0 ? registers.bytes : which == 1 ? registers.time : registers.link;
+    Register register = which == 0 ? anyBytes() : which == 1 ? registers.time : registers.link;
     int number = register.begins();
     switch (which) {
       case 0 -> {
-        try (SandFile file = openBytes(directory)) {
+        try (SandFile file = openBytes(directory, register)) {
           file.write(ByteBuffer.allocate(Integer.BYTES).putInt(0, number), 0);
         }
       }
@@ -104,11 +119,12 @@ final class CachingClient extends Load {
   private void read(SandDirectory directory) throws IOException {
     switch (random.nextInt(3)) {
       case 0 -> {
-        long before = registers.bytes.latest();
-        try (SandFile file = openBytes(directory)) {
+        Register register = anyBytes();
+        long before = register.latest();
+        try (SandFile file = openBytes(directory, register)) {
           ByteBuffer into = ByteBuffer.allocate(Integer.BYTES);
           int number = file.read(into, 0) < Integer.BYTES ? 0 : into.getInt(0);
-          registers.bytes.found(process.name, number, before);
+          register.found(process.name, number, before);
         }
       }
       case 1 -> {

@@ -116,7 +116,7 @@ final class Guests {
     }
     if (seed % CACHING == 0) {
       CachingClient.Registers registers = new CachingClient.Registers(simulation);
-      for (int capacity : new int[] {1000, 1000, 8}) {
+      for (int capacity : new int[] {10_000, 10_000, 8}) {
         SimProcess process = simulation.keeper("caching-" + loads.size());
         loads.add(
             new CachingClient(

@@ -3,12 +3,15 @@ package io.sandstore.sim;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.host.Frame;
+import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.sim.WriteBackHistory.File;
@@ -72,6 +75,13 @@ final class WriteBackLoad extends Load {
   private static final long MILLI = 1_000_000;
 
   private final SandstoreClient client;
+
+  /**
+   * A client whose cache prefetches the mount's directories, and loses them to the mount when idle.
+   */
+  private final SandstoreClient reader;
+
+  private final InodeCache readerCache;
   private final Random random;
   private final Set<Long> sessionNonces = new LinkedHashSet<>();
   private WriteBackMount mount;
@@ -80,6 +90,8 @@ final class WriteBackLoad extends Load {
   WriteBackLoad(Simulation simulation, SimProcess process, Random random) {
     super(simulation, process, process.name);
     this.client = simulation.client(process);
+    this.reader = simulation.client(process);
+    this.readerCache = InodeCache.enable(reader, InodeCache.Listener.NONE);
     this.random = random;
     this.mount = new WriteBackMount(simulation, PREFIX + 0, newStorage());
   }
@@ -119,6 +131,7 @@ final class WriteBackLoad extends Load {
     }
     mount.kill();
     closeSessions();
+    reader.close();
     client.close();
   }
 
@@ -131,6 +144,11 @@ final class WriteBackLoad extends Load {
     }
     SandDirectory directory = client.directory(inode[0]);
     WriteBackHistory history = new WriteBackHistory(simulation);
+    boolean cached = random.nextInt(4) == 0;
+    if (cached) {
+      readerCache.list(reader, directory.inode(), "");
+      process.park(1100 * MILLI);
+    }
     Disturbance disturbance = Disturbance.values()[random.nextInt(Disturbance.values().length)];
     CompletableFuture<Boolean> script = startScript(directory, history, disturbance);
     boolean tookOver = false;
@@ -141,6 +159,9 @@ final class WriteBackLoad extends Load {
       simulation.world.after(random.nextLong(400 * MILLI), () -> due.complete(true));
       var _ = script.whenComplete((_, _) -> due.complete(true));
       due.join();
+      if (cached) {
+        tries(() -> checkByCache(directory, history));
+      }
       disturb(disturbance, directory, history);
     }
     if (disturbance != Disturbance.KILL || script.isDone()) {
@@ -275,6 +296,15 @@ final class WriteBackLoad extends Load {
       }
     }
     return new String(text.array(), 0, text.position(), US_ASCII);
+  }
+
+  private void checkByCache(SandDirectory directory, WriteBackHistory history) throws IOException {
+    for (String name : NAMES) {
+      Observation observation = new Observation(history);
+      boolean exists =
+          Attempts.run(() -> readerCache.lookup(reader, directory.inode(), name), Errno.ENOENT);
+      observation.found("the cached lookup of " + name, state -> state.containsKey(name) == exists);
+    }
   }
 
   private void checkByCommand(SandDirectory directory, String name, WriteBackHistory history)

@@ -208,6 +208,11 @@ final class CalmCluster {
     network.maxDelayNanos = 1_000;
   }
 
+  /** Delays each further message by a random time up to this one. */
+  void delayMessages(Duration max) {
+    network.maxDelayNanos = max.toNanos();
+  }
+
   /** Each force of a node takes so long from now on. */
   void slowForces(String name, Duration time) {
     SimProcess process = processes.get(name);

@@ -73,9 +73,21 @@ record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
   String read(String path) throws IOException {
     FileStat stat = stat(path);
     try (SandFile file = caller.open(stat.inode(), EnumSet.of(OpenFlag.O_RDONLY))) {
+      cache.cacheSmallReads(file);
       ByteBuffer into = ByteBuffer.allocate((int) stat.size() + 1);
       return new String(into.array(), 0, Math.max(0, file.read(into, 0)), UTF_8);
     }
+  }
+
+  void rewrite(String path, String text) throws IOException {
+    try (SandFile file =
+        caller.open(stat(path).inode(), EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_TRUNC))) {
+      file.write(ByteBuffer.wrap(text.getBytes(UTF_8)));
+    }
+  }
+
+  void truncate(String path, long size) throws IOException {
+    caller.inode(stat(path).inode()).setattr(AttributeChange.NONE, size);
   }
 
   void setattr(String path, AttributeChange change) throws IOException {

@@ -141,7 +141,7 @@ class WriteBackTest extends WriteBackFixture {
   }
 
   @Test
-  void directoryThatAnotherClientCachesIsWrittenThrough() throws Exception {
+  void directoryThatAnotherClientUsesIsWrittenThrough() throws Exception {
     run(
         () -> {
           SandstoreClient reader = CalmCluster.client(cluster.begin("reader"));
@@ -418,7 +418,7 @@ class WriteBackTest extends WriteBackFixture {
     int number = random.nextInt(3);
     String text = "text".repeat(random.nextInt(4));
     Instant time = Instant.ofEpochSecond(random.nextInt(1000), random.nextInt(1_000_000_000));
-    return switch (random.nextInt(17)) {
+    return switch (random.nextInt(19)) {
       case 0, 1 -> on -> on.mkdir(path, mode);
       case 2, 3 -> on -> on.create(path, mode, text);
       case 4 -> on -> on.symlink("target", path);
@@ -426,6 +426,8 @@ class WriteBackTest extends WriteBackFixture {
       case 7, 8 -> on -> on.rmdir(path);
       case 9, 10 -> on -> on.rename(path, second, number == 0);
       case 11 -> on -> on.write(path, number * 3 - 3, text);
+      case 17 -> on -> on.rewrite(path, text);
+      case 18 -> on -> on.truncate(path, number * 4L);
       case 12 -> on -> on.setattr(path, AttributeChange.NONE.withMode(mode));
       case 13 ->
           on ->

@@ -56,13 +56,17 @@ public final class TreeListings {
 
   /** Returns the directory of each listing in a page. */
   public static List<Long> directories(ReadTree query, Answer page) {
-    List<Long> directories = new ArrayList<>();
+    return answered(query, page).stream().map(ReadTree.Listing::getDirectory).toList();
+  }
+
+  /** Returns the listings that a page answers, in its order. */
+  public static List<ReadTree.Listing> answered(ReadTree query, Answer page) {
+    List<ReadTree.Listing> answered = new ArrayList<>();
     ArrayDeque<ReadTree.Listing> pending = new ArrayDeque<>(query.getPendingList());
     for (Answer answer : page.getListingsList()) {
-      ReadTree.Listing listing = pending.pop();
-      directories.add(listing.getDirectory());
-      successors(listing, answer).reversed().forEach(pending::push);
+      answered.add(pending.pop());
+      successors(answered.getLast(), answer).reversed().forEach(pending::push);
     }
-    return directories;
+    return answered;
   }
 }

@@ -196,9 +196,13 @@ class ProgramCostsTest {
   }
 
   private static void run(Path in, String script) throws Exception {
+    run(in, script, Map.of("IN", directory.resolve("inputs")));
+  }
+
+  static void run(Path in, String script, Map<String, Path> variables) throws Exception {
     ProcessBuilder builder =
         new ProcessBuilder("sh", "-ec", script).directory(in.toFile()).redirectErrorStream(true);
-    builder.environment().put("IN", directory.resolve("inputs").toString());
+    variables.forEach((name, path) -> builder.environment().put(name, path.toString()));
     Process process = builder.start();
     String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     assertThat(process.waitFor()).as(output).isZero();

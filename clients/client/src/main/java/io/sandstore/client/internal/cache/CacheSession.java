@@ -157,6 +157,9 @@ public final class CacheSession {
       Duration margin, Function<CacheStore, @Nullable T> reader) {
     long now = host.clock().nanos();
     Epoch current = current();
+    if (current != null) {
+      current.store.nowNanos = now;
+    }
     T found =
         current != null && current.untilNanos - now > margin.toNanos()
             ? reader.apply(current.store)
@@ -378,8 +381,14 @@ public final class CacheSession {
       endEpoch(number);
       return null;
     }
+    current.store.nowNanos = host.clock().nanos();
     for (Invalidation invalidation : update.getInvalidationsList()) {
       if (invalidation.getNumber() > current.received) {
+        if (invalidation.getWantedSubtree()
+            && host.clock().nanos() - usedNanos >= CacheStore.IDLE_NANOS) {
+          endEpoch(number);
+          return null;
+        }
         current.store.invalidate(invalidation);
         if (!invalidation.getOwn()) {
           current.forListener.add(invalidation);

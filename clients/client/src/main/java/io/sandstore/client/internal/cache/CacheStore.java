@@ -1,15 +1,17 @@
 package io.sandstore.client.internal.cache;
 
-import io.sandstore.client.DirectoryPage;
+import io.sandstore.rpc.internal.TreeListings;
 import io.sandstore.wire.Answer;
-import io.sandstore.wire.Attributes;
 import io.sandstore.wire.CacheUpdate;
 import io.sandstore.wire.Credentials;
+import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.InodeState;
 import io.sandstore.wire.Invalidation;
 import io.sandstore.wire.NameState;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.ReadTree;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -41,17 +43,39 @@ public final class CacheStore implements CacheView {
 
   private static final int STRIPES = 1 << 14;
 
-  private static final class Scope {
+  /**
+   * A directory that was not used for this long is released when another client wants to own it.
+   */
+  static final long IDLE_NANOS = Duration.ofSeconds(1).toNanos();
+
+  /** One leased directory. */
+  static final class Scope {
     final CachedNames names = new CachedNames();
     final Set<Long> inodes = new HashSet<>();
     int unusedInvalidations;
     int misses;
+    long usedNanos;
+
+    /** The number of prefetched names, until the directory is listed. */
+    int unusedNames;
+
+    /** Whether another client has changed an entry since the last listing. */
+    boolean hasLostInodes;
+
+    // Where the directory was last seen. These are hints for prefetching, and may form a cycle.
+    long parent;
+    String name = "";
   }
 
   private final int weightMax;
   private final Map<Long, CachedInode> inodes = new HashMap<>();
   private final SequencedMap<Long, Scope> scopes = new LinkedHashMap<>();
   private int weight;
+  private int scopesMax = Integer.MAX_VALUE;
+  private int prefetchHits;
+
+  /** The time of the current call, which the session sets. */
+  long nowNanos;
 
   /** The last invalidation of the inodes of each stripe. A response that it overtook is stale. */
   private final long[] invalidatedAt = new long[STRIPES];
@@ -82,6 +106,8 @@ public final class CacheStore implements CacheView {
     CachedInode inode = inodes.get(id);
     if (inode != null) {
       use(inode.scope);
+      prefetchHits += inode.unused ? 1 : 0;
+      inode.unused = false;
     }
     return inode;
   }
@@ -102,27 +128,40 @@ public final class CacheStore implements CacheView {
     Scope scope = scopes.get(directory);
     if (scope != null) {
       scope.unusedInvalidations = 0;
+      scope.usedNanos = nowNanos;
       scopes.putLast(directory, scope);
     }
   }
 
-  /** Returns a directory's names if the caller is known to have these permissions on it. */
-  public @Nullable CachedNames names(long directory, Optional<Credentials> caller, int mask) {
-    CachedInode inode = inode(directory);
+  @Override
+  public @Nullable CachedNames listing(long directory, String after, int limit) {
     Scope scope = scopes.get(directory);
-    return inode != null && scope != null && inode.allows(caller, mask) ? scope.names : null;
+    if (scope == null) {
+      return null;
+    }
+    prefetchHits += scope.unusedNames;
+    scope.unusedNames = 0;
+    return scope.names;
   }
 
-  /** Returns a page of a directory with all attributes, or null if a part is not cached. */
-  public @Nullable DirectoryPage page(
-      long directory, Optional<Credentials> caller, String after, int limit) {
-    CachedNames names = names(directory, caller, READ | EXECUTE);
-    return names == null ? null : names.page(after, limit, this::attributes).orElse(null);
+  /** As {@link #inode}, but does not count as a use. */
+  public @Nullable CachedInode peek(long id) {
+    return inodes.get(id);
   }
 
-  private @Nullable Attributes attributes(CachedNames.Target target) {
-    CachedInode inode = inodes.get(target.inode());
-    return inode == null ? null : inode.attributes();
+  @Nullable Scope peekScope(long directory) {
+    return scopes.get(directory);
+  }
+
+  /** Returns the number of prefetched inodes and names that were first used since the last call. */
+  int takePrefetchHits() {
+    int hits = prefetchHits;
+    prefetchHits = 0;
+    return hits;
+  }
+
+  int capacity() {
+    return weightMax;
   }
 
   /**
@@ -149,6 +188,12 @@ public final class CacheStore implements CacheView {
     if (!invalidation.getOwn()) {
       invalidation.getScopesList().stream().distinct().forEach(this::countInvalidation);
     }
+    for (long directory : invalidation.getWantedDirectoriesList()) {
+      Scope scope = scopes.get(directory);
+      if (scope == null || nowNanos - scope.usedNanos >= IDLE_NANOS) {
+        drop(directory);
+      }
+    }
     evict(); // An invalidated name takes up space too.
   }
 
@@ -170,6 +215,8 @@ public final class CacheStore implements CacheView {
     strayInvalidations += scope == null && !releasing.contains(directory) ? 1 : 0;
     if (scope == null || ++scope.unusedInvalidations > UNUSED_INVALIDATIONS_MAX) {
       drop(directory);
+    } else {
+      scope.hasLostInodes = true;
     }
   }
 
@@ -184,14 +231,18 @@ public final class CacheStore implements CacheView {
 
   /** Caches the states of an update, and the query's listing or layout if the update leases it. */
   void install(
-      CacheUpdate update, Optional<Credentials> caller, Query query, Answer answer, long nowNanos) {
+      CacheUpdate update,
+      Optional<Credentials> caller,
+      Query query,
+      Answer answer,
+      long sentNanos) {
     Set<Long> installed = new HashSet<>();
     for (InodeState state : update.getInodesList()) {
       long id = state.getAnswer().getAttributes().getInode();
       if (update.getNumber() >= Math.max(releasedAt, invalidatedAt[stripe(id)])
           && !changing.contains(id)
           && !releasing.contains(state.getScope())) {
-        install(id, state).setAllowed(caller, state.getAllowed());
+        install(id, state, query.hasReadTree(), sentNanos).setAllowed(caller, state.getAllowed());
         installed.add(id);
       }
     }
@@ -199,18 +250,58 @@ public final class CacheStore implements CacheView {
       if (installed.contains(name.getDirectory())) {
         CachedNames.Target target = new CachedNames.Target(name.getInode(), name.getType());
         changeNames(name.getDirectory(), names -> names.put(name.getName(), target));
+        locate(name.getInode(), name.getDirectory(), name.getName());
       }
+    }
+    if (query.hasReadTree()) {
+      installListings(query.getReadTree(), answer, installed);
+    }
+    if (update.getDirectoriesMax() > 0) {
+      scopesMax = update.getDirectoriesMax() / 8 * 7; // A release waits for the next renewal.
     }
     long subject = answer.getAttributes().getInode();
     CachedInode inode = installed.contains(subject) ? inodes.get(subject) : null;
     if (inode != null && query.hasReadDirectory()) {
-      changeNames(subject, names -> names.putPage(query.getReadDirectory().getAfter(), answer));
+      putPage(subject, query.getReadDirectory().getAfter(), answer);
     } else if (inode != null && (isWholeLayout(query) || isNarrowFile(inode))) {
       weight -= inode.weight();
-      inode.setLayout(answer, nowNanos);
+      inode.setLayout(answer, sentNanos);
       weight += inode.weight();
     }
     evict();
+  }
+
+  private void installListings(ReadTree query, Answer page, Set<Long> installed) {
+    List<ReadTree.Listing> answered = TreeListings.answered(query, page);
+    for (int i = 0; i < answered.size(); i++) {
+      Answer listing = page.getListings(i);
+      long directory = listing.getAttributes().getInode();
+      Scope scope = scopes.get(directory);
+      if (scope != null && installed.contains(directory)) {
+        scope.hasLostInodes = false;
+        int known = scope.names.size();
+        putPage(directory, answered.get(i).getAfter(), listing);
+        scope.unusedNames += Math.max(0, scope.names.size() - known);
+      }
+    }
+  }
+
+  private void putPage(long directory, String after, Answer page) {
+    changeNames(directory, names -> names.putPage(after, page));
+    for (DirectoryEntry entry : page.getEntriesList()) {
+      locate(entry.getAttributes().getInode(), directory, entry.getName());
+    }
+  }
+
+  private void locate(long id, long directory, String name) {
+    CachedInode inode = inodes.get(id);
+    Scope scope = scopes.get(id);
+    if (scope != null) {
+      scope.parent = directory;
+      scope.name = name;
+    } else if (inode != null) {
+      inode.name = name;
+    }
   }
 
   /** A primary of release 0.3.0 leases the file's directory instead, and sends fewer extents. */
@@ -219,7 +310,7 @@ public final class CacheStore implements CacheView {
   }
 
   private void evict() {
-    while (weight > weightMax) {
+    while (weight > weightMax || scopes.size() > scopesMax) {
       drop(scopes.firstEntry().getKey());
     }
   }
@@ -229,19 +320,22 @@ public final class CacheStore implements CacheView {
   }
 
   /** An inode that is already cached has not changed, or it would have been invalidated. */
-  private CachedInode install(long id, InodeState state) {
+  private CachedInode install(long id, InodeState state, boolean prefetched, long sentNanos) {
     Scope scope = scopes.get(state.getScope());
     if (scope == null) {
       scope = new Scope();
+      scope.usedNanos = nowNanos - IDLE_NANOS;
       scopes.put(state.getScope(), scope);
       weight++;
     }
+    scope.usedNanos = prefetched ? scope.usedNanos : nowNanos;
     if (state.getAllNames()) {
       changeNames(id, CachedNames::setEmpty);
     }
     CachedInode inode = inodes.get(id);
     if (inode == null) {
-      inode = new CachedInode(state);
+      inode = new CachedInode(state, sentNanos);
+      inode.unused = prefetched;
       inodes.put(id, inode);
       scope.inodes.add(id);
       weight += inode.weight();

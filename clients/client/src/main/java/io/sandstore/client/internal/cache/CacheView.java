@@ -24,6 +24,11 @@ public interface CacheView {
         public CachedNames.@Nullable Target find(long directory, String name) {
           return null;
         }
+
+        @Override
+        public @Nullable CachedNames listing(long directory, String after, int limit) {
+          return null;
+        }
       };
 
   @Nullable CachedInode inode(long id);
@@ -34,4 +39,7 @@ public interface CacheView {
   }
 
   CachedNames.@Nullable Target find(long directory, String name);
+
+  /** Returns a directory's names, which are valid at least for this page. */
+  @Nullable CachedNames listing(long directory, String after, int limit);
 }

@@ -5,10 +5,13 @@ import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.InodeState;
+import io.sandstore.wire.Xattr;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** What is cached of one inode. Not thread-safe. */
 public final class CachedInode {
@@ -23,6 +26,18 @@ public final class CachedInode {
 
   private Answer answer;
 
+  /** Empty unless all are cached. */
+  private List<Xattr> xattrs = List.of();
+
+  /** A name that the inode has had in its scope, or empty. Only a hint for prefetching. */
+  String name = "";
+
+  /** Whether it was prefetched and has not been used. */
+  boolean unused;
+
+  /** The last pass of the file prefetcher in which the contents were fetched. */
+  public int fetchedInPass;
+
   /** Of the layout; 0 if that is not cached. */
   private long version;
 
@@ -31,7 +46,9 @@ public final class CachedInode {
   /** The permissions that the cluster reported for each caller. */
   private Map<Optional<Credentials>, Integer> allowed = Map.of();
 
-  public CachedInode(InodeState state) {
+  CachedInode(InodeState state, long nowNanos) {
+    this.layoutNanos = nowNanos;
+    this.xattrs = state.getXattrsList();
     this.scope = state.getScope();
     this.hasXattrs = state.getHasXattrs();
     this.answer = state.getAnswer();
@@ -94,11 +111,20 @@ public final class CachedInode {
     return version;
   }
 
-  int weight() {
-    return 1 + answer.getExtentsCount() + answer.getTarget().length() / 256;
+  public String name() {
+    return name;
   }
 
-  boolean hasLayout(long nowNanos) {
+  /** Returns all extended attributes, or null if they are not cached. */
+  @Nullable List<Xattr> xattrs() {
+    return hasXattrs && xattrs.isEmpty() ? null : xattrs;
+  }
+
+  int weight() {
+    return 1 + 2 * xattrs.size() + answer.getExtentsCount() + answer.getTarget().length() / 256;
+  }
+
+  public boolean hasLayout(long nowNanos) {
     boolean expires =
         answer.getExtentsCount() > 0 && !answer.getExtents(0).getCapability().isEmpty();
     return version != 0 && !(expires && nowNanos - layoutNanos > CAPABILITIES_NANOS);

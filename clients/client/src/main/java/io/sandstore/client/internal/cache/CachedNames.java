@@ -7,6 +7,7 @@ import io.sandstore.wire.Attributes;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.FileType;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -44,6 +45,34 @@ public final class CachedNames {
       }
     }
     return a.length() - b.length();
+  }
+
+  /** Returns the names of an empty directory. */
+  public static CachedNames empty() {
+    CachedNames none = new CachedNames();
+    none.setEmpty();
+    return none;
+  }
+
+  /** Returns a copy with changes applied, which is valid only for one page. */
+  public CachedNames with(Map<String, Target> changes, String after, int limit) {
+    CachedNames copy = new CachedNames();
+    copy.listedThrough = listedThrough;
+    Iterator<Map.Entry<String, Target>> rest = names.tailMap(after, false).entrySet().iterator();
+    while (rest.hasNext() && copy.size() <= limit + changes.size()) {
+      Map.Entry<String, Target> entry = rest.next();
+      copy.names.put(entry.getKey(), entry.getValue());
+    }
+    changes.forEach(copy::put);
+    return copy;
+  }
+
+  Iterator<Target> after(String name) {
+    return names.tailMap(name, false).values().iterator();
+  }
+
+  Iterator<Target> before(String name) {
+    return names.headMap(name, false).values().iterator();
   }
 
   int size() {

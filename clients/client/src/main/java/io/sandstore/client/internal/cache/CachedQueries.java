@@ -1,6 +1,8 @@
 package io.sandstore.client.internal.cache;
 
+import io.sandstore.client.DirectoryPage;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
@@ -8,8 +10,11 @@ import io.sandstore.wire.FileType;
 import io.sandstore.wire.GetXattr;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.Xattr;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,13 +44,45 @@ public final class CachedQueries {
         Answer link = attributes(store, query.getReadLink().getInode(), caller, 0);
         yield link != null && link.getAttributes().getType() == FileType.SYMLINK ? link : null;
       }
-      case GET_XATTR -> missingXattr(store, query.getGetXattr(), caller);
+      case GET_XATTR -> xattr(store, query.getGetXattr(), caller);
       case LIST_XATTRS -> {
         CachedInode inode = store.inode(query.getListXattrs().getInode());
-        yield inode == null || inode.hasXattrs ? null : Answer.getDefaultInstance();
+        List<Xattr> all = inode == null ? null : inode.xattrs();
+        yield all == null
+            ? null
+            : Answer.newBuilder().addAllNames(all.stream().map(Xattr::getName).toList()).build();
       }
       default -> null;
     };
+  }
+
+  /**
+   * Returns a page of a directory, or null if a part is not cached.
+   *
+   * @param withAttributes false if the inode and the type of each entry suffice
+   */
+  public static @Nullable DirectoryPage page(
+      CacheView store,
+      long directory,
+      Optional<Credentials> caller,
+      String after,
+      int limit,
+      boolean withAttributes) {
+    int mask = CacheView.READ | (withAttributes ? CacheView.EXECUTE : 0);
+    CachedNames names =
+        attributes(store, directory, caller, mask) == null
+            ? null
+            : store.listing(directory, after, limit);
+    if (names == null) {
+      return null;
+    }
+    Function<CachedNames.Target, @Nullable Attributes> cached =
+        target -> {
+          CachedInode inode = store.inode(target.inode());
+          return inode == null ? null : inode.attributes();
+        };
+    return (withAttributes ? names.page(after, limit, cached) : names.page(after, limit))
+        .orElse(null);
   }
 
   private static @Nullable Answer attributes(
@@ -74,17 +111,26 @@ public final class CachedQueries {
         : attributes(store, target.inode(), caller, op.getMask());
   }
 
-  private static @Nullable Answer missingXattr(
+  private static @Nullable Answer xattr(
       CacheView store, GetXattr op, Optional<Credentials> caller) {
     CachedInode inode = store.inode(op.getInode());
     String name = op.getName();
-    if (inode == null || inode.hasXattrs || !isValid(name) || name.endsWith(".")) {
+    List<Xattr> all = inode == null ? null : inode.xattrs();
+    if (inode == null || all == null || !isValid(name) || name.endsWith(".")) {
       return null;
     }
     boolean readable =
         name.startsWith("security.")
             || (name.startsWith("user.") && store.allows(inode, caller, CacheView.READ));
-    return readable ? fault(Errno.ENODATA, "no attribute " + name) : null;
+    if (!readable) {
+      return null;
+    }
+    for (Xattr xattr : all) {
+      if (xattr.getName().equals(name)) {
+        return Answer.newBuilder().setValue(xattr.getValue()).build();
+      }
+    }
+    return fault(Errno.ENODATA, "no attribute " + name);
   }
 
   public static boolean isOneName(String name) {

@@ -59,6 +59,11 @@ public final class HandleReader {
   /** Null if small reads are not cached. */
   private @Nullable ReadPieces smallReadCache;
 
+  /** Null if small files are not prefetched. */
+  private @Nullable FilePrefetcher prefetcher;
+
+  private boolean hasRead;
+
   /** The whole file as it was when it was opened, or null. */
   private volatile @Nullable AsOpened contents;
 
@@ -89,6 +94,11 @@ public final class HandleReader {
   /** Serves small reads from a shared cache. Call this before the first read. */
   public void useSmallReadCache(ReadPieces cache) {
     smallReadCache = cache;
+  }
+
+  /** Call this before the first read. */
+  public void usePrefetcher(FilePrefetcher shared) {
+    prefetcher = shared;
   }
 
   /**
@@ -157,6 +167,16 @@ public final class HandleReader {
       if (failedExtents.isEmpty()) {
         streams.record(offset, length);
       }
+      FilePrefetcher small = FilePrefetcher.isSmall(layout) ? prefetcher : null;
+      boolean first = !hasRead;
+      hasRead = true;
+      if (small != null && first) {
+        small.firstRead(layout, layouts.caller());
+      }
+      if (small != null && small.read(into, layout, (int) offset, length)) {
+        return length;
+      }
+      long startNanos = clock.nanos();
       int mark = into.position();
       try {
         // The kernel splits a few bytes off a large read whose buffer is not page-aligned. What
@@ -165,6 +185,9 @@ public final class HandleReader {
         fragmented = failedExtents.isEmpty() && fillFragmented(into, offset, length, layout);
         if (!fragmented) {
           fill(into, offset, length, layout, remainder ? none : window, consecutive);
+        }
+        if (small != null && first) {
+          small.missed(clock.nanos() - startNanos);
         }
         return length;
       } catch (PosixException e) {

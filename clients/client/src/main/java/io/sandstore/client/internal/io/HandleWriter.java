@@ -113,6 +113,16 @@ public final class HandleWriter {
     committer.useSmallReadCache(cache);
   }
 
+  /**
+   * Makes the writes fail if a written-back truncation is lost, since they would leave the old
+   * tail.
+   *
+   * @param losses {@code Journal.losses} before the truncation
+   */
+  public void truncatedAfter(long losses) {
+    committer.truncatedAfter(losses);
+  }
+
   /** Assumes that a predecessor process has written back through this handle. */
   public void inherit() {
     committer.inherit();

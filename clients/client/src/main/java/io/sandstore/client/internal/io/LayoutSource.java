@@ -11,6 +11,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
+import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Layout;
@@ -251,6 +252,10 @@ public final class LayoutSource {
               return file != null && file.version() == version;
             })
         .orElse(false);
+  }
+
+  Optional<Credentials> caller() {
+    return metadata.credentials();
   }
 
   /** Drops the cached layout. */

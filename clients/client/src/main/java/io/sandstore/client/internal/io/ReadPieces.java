@@ -100,6 +100,13 @@ public final class ReadPieces {
     }
   }
 
+  /** Returns true if the start of an extent is cached. Does not count as a use. */
+  synchronized boolean hasStartOf(Extent extent) {
+    int from = extent.getBlockOffset();
+    int to = Math.min(from / PIECE_BYTES * PIECE_BYTES + PIECE_BYTES, from + extent.getLength());
+    return pieces.containsKey(new Piece(extent.getBlock(), from, to));
+  }
+
   private static int weight(byte[] content) {
     return Math.max(content.length, PIECE_BYTES_MIN);
   }

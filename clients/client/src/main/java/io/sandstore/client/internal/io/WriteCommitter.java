@@ -191,6 +191,11 @@ public final class WriteCommitter {
     return outcome;
   }
 
+  void truncatedAfter(long losses) {
+    lossesBefore = losses;
+    file.watchWriteBack(this::writeBackLoss);
+  }
+
   /** Assumes that a predecessor process has written back through this handle. */
   void inherit() {
     lossesBefore = 0;

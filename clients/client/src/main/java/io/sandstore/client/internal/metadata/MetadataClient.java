@@ -8,6 +8,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheView;
 import io.sandstore.client.internal.cache.CachedQueries;
+import io.sandstore.client.internal.cache.ListingPrefetcher;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.HandoverState;
@@ -24,6 +25,7 @@ import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
+import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
@@ -38,6 +40,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadDirectory;
 import io.sandstore.wire.ReadLink;
+import io.sandstore.wire.ReadTree;
 import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -55,7 +58,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@code SandstoreClient} documents the semantics of each operation.
  */
-public final class MetadataClient implements Requester {
+public final class MetadataClient implements Requester, ListingPrefetcher.Source {
 
   /** The largest file whose contents {@link #lookupWithContents} returns. */
   private static final int CONTENTS_BYTES_MAX = 128 << 10;
@@ -248,7 +251,9 @@ public final class MetadataClient implements Requester {
     int count = limit <= 0 ? PAGE_MAX : Math.min(limit, PAGE_MAX);
     if (cluster.isForReaders()) { // Such a cluster allows no local changes.
       Optional<DirectoryPage> cached =
-          cache.read(Duration.ZERO, store -> store.page(inode, credentials, after, count));
+          cache.read(
+              Duration.ZERO,
+              store -> CachedQueries.page(store, inode, credentials, after, count, true));
       if (cached.isPresent()) {
         return cached.get();
       }
@@ -317,6 +322,16 @@ public final class MetadataClient implements Requester {
     return Responses.check(writeBack.query(built, () -> Waits.interruptibly(() -> ask(built))));
   }
 
+  /** Waits for no local change: the page is used only through the cache, which those overlay. */
+  @Override
+  public Answer prefetch(ReadTree query) throws IOException {
+    Ask.Builder ask =
+        Ask.newBuilder()
+            .setQuery(Query.newBuilder().setReadTree(query))
+            .setCache(CacheRequest.newBuilder().setPrefetch(true));
+    return Waits.interruptibly(() -> cache.call(prepare(ask), cluster.deadline())).getAnswer();
+  }
+
   /** Adds the credentials, and waits for commands whose outcome the query must reflect. */
   private Header.Builder prepare(Ask.Builder ask) throws IOException, InterruptedException {
     session.settle(cluster.deadline());
@@ -365,14 +380,6 @@ public final class MetadataClient implements Requester {
   /** Returns a file's fence and those of the calling thread. */
   public List<Fence> fences(Fence file) {
     return Stream.concat(Stream.of(file), fences().stream()).toList();
-  }
-
-  /** Commits the local changes if any of them is about this inode. */
-  public void settle(long inode) throws IOException {
-    WriteBackCache writeBack = enabledWriteBack.get();
-    if (writeBack != null) {
-      writeBack.settle(inode);
-    }
   }
 
   public FileStat setattr(SetAttributes.Builder op, AttributeChange change) throws IOException {

@@ -84,6 +84,7 @@ final class Conflicts {
       case CREATE -> List.of(step.getCreateBuilder().getLocationBuilder());
       case MKDIR -> List.of(step.getMkdirBuilder().getLocationBuilder());
       case SYMLINK -> List.of(step.getSymlinkBuilder().getLocationBuilder());
+      case LINK -> List.of(step.getLinkBuilder().getToBuilder());
       case UNLINK -> List.of(step.getUnlinkBuilder().getLocationBuilder());
       case RMDIR -> List.of(step.getRmdirBuilder().getLocationBuilder());
       case RENAME ->
@@ -111,7 +112,10 @@ final class Conflicts {
           || (entry.getRemovesSource() && writers.contains(entry.getCaller().getUid()))) {
         dependents.add(entry);
         locks.addAll(step.getFence().getFilesList());
-        if (LocalChange.addsContent(step) || changesAccess(step)) {
+        if (LocalChange.addsContent(step)
+            || changesAccess(step)
+            || step.hasLink()
+            || step.getSetAttributes().hasSize()) {
           incomplete.add(entry.getAffected(0));
         }
         if (step.hasWrite()) {

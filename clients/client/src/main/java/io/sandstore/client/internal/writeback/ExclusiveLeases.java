@@ -1,14 +1,22 @@
 package io.sandstore.client.internal.writeback;
 
+import io.sandstore.client.internal.cache.AccessTrail;
+import io.sandstore.client.internal.cache.CacheStore;
+import io.sandstore.client.internal.cache.Neighbors;
 import io.sandstore.host.Clock;
 import io.sandstore.wire.CacheUpdate;
 import io.sandstore.wire.Credentials;
+import io.sandstore.wire.ExclusiveLease;
+import io.sandstore.wire.FileType;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
+import java.util.function.LongPredicate;
 
 /**
  * The exclusive leases of a client. They are returned all at once, which ends their tenure. Not
@@ -25,11 +33,19 @@ final class ExclusiveLeases {
   /** The leases are returned when nothing was changed for this long. */
   static final Duration IDLE = Duration.ofSeconds(1);
 
+  /** The most further directories in a request. Each grant of a tenure allows a quarter of them. */
+  private static final int FURTHER_MAX = 256;
+
+  /** Further directories leave room for this many that are certainly needed. */
+  private static final int RESERVED = 32;
+
   final Map<Optional<Credentials>, Writer> writers = new HashMap<>();
 
   private final Clock clock;
   private final SequencedMap<Long, Long> refusedUntil = new LinkedHashMap<>();
+  private final AccessTrail trail = new AccessTrail();
   private long tenure = 1;
+  private int grantsInTenure;
 
   /** Identifies the cache epoch to which the leases belong; 0 if there are none. */
   private long grant;
@@ -108,6 +124,35 @@ final class ExclusiveLeases {
     return refusedUntil.containsKey(directory);
   }
 
+  /**
+   * Records that a caller needs a directory, and returns the cached ones that it is likely to need
+   * next.
+   *
+   * @param changed selects the directories with pending changes, which the primary cannot check
+   */
+  List<Long> predict(
+      CacheStore store, Optional<Credentials> caller, long directory, LongPredicate changed) {
+    long top = trail.record(store, directory, "");
+    Writer writer = writers.get(caller);
+    if (top == 0 || writer == null) {
+      return List.of();
+    }
+    int limit =
+        Math.min(
+            Math.min(grantsInTenure, 4) * FURTHER_MAX / 4,
+            DIRECTORIES_MAX - RESERVED - directories());
+    List<Long> further = new ArrayList<>();
+    Neighbors neighbors = new Neighbors(store, directory, "", top);
+    for (long id = neighbors.next(FileType.DIRECTORY);
+        id != 0 && further.size() < limit;
+        id = neighbors.next(FileType.DIRECTORY)) {
+      if (store.peek(id) != null && !writer.directories.containsKey(id) && !changed.test(id)) {
+        further.add(id);
+      }
+    }
+    return further;
+  }
+
   /** Applies the response to a request of a tenure. Returns true if the lease was granted. */
   boolean receive(long ofTenure, Optional<Credentials> caller, long directory, CacheUpdate update) {
     if (!update.hasExclusive()) {
@@ -122,10 +167,13 @@ final class ExclusiveLeases {
     syncedNanos = clock.nanos();
     usedNanos = syncedNanos;
     grant = update.getGrant();
-    writers
-        .computeIfAbsent(caller, _ -> new Writer(update.getExclusive().getWriter()))
-        .directories
-        .put(directory, update.getExclusive().getTerms());
+    grantsInTenure++;
+    ExclusiveLease lease = update.getExclusive();
+    Writer writer = writers.computeIfAbsent(caller, _ -> new Writer(lease.getWriter()));
+    writer.directories.put(directory, lease.getTerms());
+    lease
+        .getFurtherList()
+        .forEach(further -> writer.directories.put(further.getDirectory(), further.getTerms()));
     return true;
   }
 
@@ -140,6 +188,7 @@ final class ExclusiveLeases {
   long endReturn() {
     writers.clear();
     forgotten = 0;
+    grantsInTenure = 0;
     grant = 0;
     returning = false;
     return ++tenure;

@@ -39,8 +39,11 @@ record LocalChange(
     return step.hasCreate() || step.hasMkdir() || step.hasSymlink() || step.hasWrite();
   }
 
-  /** Returns the file that this change unlinks or replaces, or 0. */
+  /** Returns the file that this change unlinks, replaces or truncates, or 0. */
   long removed() {
+    if (step.getSetAttributes().hasSize()) {
+      return subject();
+    }
     return step.hasUnlink() ? step.getInode() : step.getReplaced();
   }
 }

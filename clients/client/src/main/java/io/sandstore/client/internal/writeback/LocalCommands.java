@@ -11,6 +11,7 @@ import io.sandstore.wire.Compound.Precondition;
 import io.sandstore.wire.Compound.Step;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.FileType;
+import io.sandstore.wire.Link;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Rename;
 import io.sandstore.wire.SetAttributes;
@@ -43,10 +44,10 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
    */
   static boolean mayHandle(Command command) {
     return switch (command.getOpCase()) {
-      case CREATE, SYMLINK, UNLINK, RENAME -> true;
+      case CREATE, SYMLINK, UNLINK, RENAME, SET_ATTRIBUTES -> true;
       case MKDIR -> !command.getMkdir().getImplicit() && command.getMkdir().getQuotaOf() == 0;
       case RMDIR -> !command.getRmdir().getOnlyImplicit();
-      case SET_ATTRIBUTES -> !command.getSetAttributes().hasSize();
+      case LINK -> command.getLink().getInode() != 0;
       case WRITE -> command.getWrite().getExtentsCount() == 0;
       default -> false;
     };
@@ -84,6 +85,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
               ? null
               : remove(step.setUnlink(command.getUnlink()), command.getUnlink().getLocation());
       case RMDIR -> remove(step.setRmdir(command.getRmdir()), command.getRmdir().getLocation());
+      case LINK -> link(step, command.getLink());
       case RENAME -> rename(step, command.getRename());
       case SET_ATTRIBUTES -> setAttributes(step, command.getSetAttributes());
       case WRITE -> write(step, command.getWrite());
@@ -124,6 +126,25 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
         Map.of(name, new CachedNames.Target(newInode, type)));
   }
 
+  /** Adds a second name next to the first, as git and mail servers do to publish a file. */
+  private @Nullable LocalChange link(Step.Builder step, Link op) {
+    CachedInode parent = parent(op.getTo());
+    CachedInode file = plain(op.getInode());
+    if (parent == null
+        || file == null
+        || file.scope != parent.id()
+        || file.attributes().getType() != FileType.REGULAR
+        || !writer.owns(file.attributes())
+        || !isFree(op.getTo())) {
+      return null;
+    }
+    CachedInode linked = file.with(file.attributes().toBuilder().setLinks(2).setCtimeMs(nowMs));
+    return new LocalChange(
+        step.setLink(op).setInode(file.id()).build(),
+        List.of(linked, touched(parent, 0)),
+        Map.of(op.getTo(), new CachedNames.Target(file.id(), FileType.REGULAR)));
+  }
+
   private @Nullable LocalChange remove(Step.Builder step, Location name) {
     CachedInode parent = parent(name);
     CachedInode file = parent == null ? null : removable(parent, name, step.hasRmdir());
@@ -150,6 +171,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
     if (from == null
         || to == null
         || moved == null
+        || moved.attributes().getLinks() != 1
         || writer.terms(from.id()).getProject() != writer.terms(to.id()).getProject()) {
       return null;
     }
@@ -189,7 +211,9 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
     return target != null && target.inode() == 0;
   }
 
-  /** Returns the file of a name, if that is its only name and the writer may remove it. */
+  /**
+   * Returns the file of a name, if it has none in another directory and the writer may remove it.
+   */
   private @Nullable CachedInode removable(CachedInode parent, Location name, boolean directory) {
     CachedNames.Target target = view.find(name.getBase(), name.getPath());
     CachedInode file = target == null ? null : view.inode(target.inode());
@@ -197,7 +221,8 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
       return null;
     }
     boolean sticky = (parent.attributes().getMode() & STICKY) != 0;
-    return ((directory || file.attributes().getLinks() == 1)
+    int links = file.attributes().getLinks();
+    return ((directory || links == 1 || (links == 2 && view.hasPendingSibling(name, file.id())))
             && (!sticky || writer.owns(parent.attributes()) || writer.owns(file.attributes())))
         ? file
         : null;
@@ -209,7 +234,9 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
   }
 
   private CachedInode unlinked(CachedInode file) {
-    return file.with(file.attributes().toBuilder().setLinks(0).setCtimeMs(nowMs));
+    Attributes was = file.attributes();
+    int links = was.getType() == FileType.DIRECTORY ? 0 : was.getLinks() - 1;
+    return file.with(was.toBuilder().setLinks(links).setCtimeMs(nowMs));
   }
 
   private Attributes.Builder modified(Attributes was) {
@@ -233,10 +260,15 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
 
   private @Nullable LocalChange setAttributes(Step.Builder step, SetAttributes op) {
     CachedInode file = plain(op.getInode());
-    if (file == null || !mayChange(file.attributes(), op)) {
+    if (file == null
+        || !mayChange(file.attributes(), op)
+        || (op.hasSize() && !mayTruncate(file, op))) {
       return null;
     }
-    Attributes.Builder now = file.attributes().toBuilder().setCtimeMs(nowMs);
+    Attributes was = file.attributes();
+    Attributes.Builder now =
+        op.hasSize() ? modified(was).setSize(op.getSize()) : was.toBuilder().setCtimeMs(nowMs);
+    now.setOverwrites(was.getOverwrites() + (now.getSize() < was.getSize() ? 1 : 0));
     now.setMode(op.hasMode() ? op.getMode() & 07777 : now.getMode());
     now.setUid(op.hasUid() ? op.getUid() : now.getUid());
     now.setGid(op.hasGid() ? op.getGid() : now.getGid());
@@ -250,8 +282,24 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
     } else if (op.hasMtimeMs()) {
       now.setMtimeMs(op.getMtimeMs()).setMtimeNs(op.getMtimeNs());
     }
-    step.setPrecondition(sameAttributes(file, op));
+    boolean onlyTruncates =
+        op.hasSize()
+            && !op.hasMode()
+            && !op.hasUid()
+            && !op.hasGid()
+            && !op.hasMtimeMs()
+            && !op.hasAtimeMs();
+    step.setPrecondition(onlyTruncates ? sameContent(file) : sameAttributes(file, op));
     return new LocalChange(step.setSetAttributes(op).build(), List.of(file.with(now)), Map.of());
+  }
+
+  private boolean mayTruncate(CachedInode file, SetAttributes op) {
+    Attributes was = file.attributes();
+    return was.getType() == FileType.REGULAR
+        && op.getSize() >= 0
+        && op.getSize() <= was.getSize()
+        && file.answer().getHoleBytes() == 0
+        && writer.may(was, CacheView.WRITE);
   }
 
   /** Every change of a file's bytes raises its size or its count of overwrites. */

@@ -171,6 +171,30 @@ final class Overlay {
       return created.containsKey(directory) ? CachedNames.MISSING : store.find(directory, name);
     }
 
+    @Override
+    public @Nullable CachedNames listing(long directory, String after, int limit) {
+      CachedNames committed =
+          created.containsKey(directory)
+              ? CachedNames.empty()
+              : store.listing(directory, after, limit);
+      Map<String, CachedNames.Target> changes = new HashMap<>();
+      names
+          .getOrDefault(directory, Map.of())
+          .forEach((name, entry) -> changes.put(name, entry.value));
+      return committed == null || changes.isEmpty()
+          ? committed
+          : committed.with(changes, after, limit);
+    }
+
+    /** Returns true if a pending change has given an inode another name in the same directory. */
+    boolean hasPendingSibling(Location name, long inode) {
+      return names.getOrDefault(name.getBase(), Map.of()).entrySet().stream()
+          .anyMatch(
+              other ->
+                  other.getValue().value.inode() == inode
+                      && !other.getKey().equals(name.getPath()));
+    }
+
     boolean isCommitted(long inode) {
       return !has(inode);
     }

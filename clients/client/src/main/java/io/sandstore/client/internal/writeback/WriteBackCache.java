@@ -102,6 +102,7 @@ public final class WriteBackCache implements CacheSession.Owner {
 
   private final Host host;
   private final ClusterClient cluster;
+  private final ClusterLevel level;
   private final Session session;
   private final CacheSession cache;
   private final Journal journal;
@@ -134,6 +135,7 @@ public final class WriteBackCache implements CacheSession.Owner {
     this.client = client;
     this.host = host;
     this.cluster = cluster;
+    this.level = level;
     this.session = session;
     this.cache = cache;
     this.journal = journal;
@@ -247,7 +249,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   }
 
   /** Commits the pending changes if any of them is about this inode. */
-  public void settle(long inode) throws IOException {
+  private void settle(long inode) throws IOException {
     synchronized (journal) {
       if (!journal.overlay.has(inode) && !journal.isReplaying()) {
         return;
@@ -336,7 +338,10 @@ public final class WriteBackCache implements CacheSession.Owner {
   private Outcome repeatOutcome(Requester caller, Command command, long inode) throws IOException {
     journal.drain();
     reportLoss(caller, command);
-    if (!command.hasCreate() && !command.hasMkdir() && !command.hasSymlink()) {
+    if (!command.hasCreate()
+        && !command.hasMkdir()
+        && !command.hasSymlink()
+        && !command.hasLink()) {
       return Outcome.getDefaultInstance();
     }
     Query.Builder stat = Query.newBuilder().setLookup(Lookup.newBuilder().setInode(inode));
@@ -360,6 +365,7 @@ public final class WriteBackCache implements CacheSession.Owner {
       throws IOException {
     if (caller.credentials().isEmpty()
         || !LocalCommands.mayHandle(command)
+        || (command.hasLink() && !level.isKnownToInclude(ClusterLevel.RELEASE_0_5))
         || session.numbers().isRepeating()) {
       return Optional.empty();
     }
@@ -531,6 +537,11 @@ public final class WriteBackCache implements CacheSession.Owner {
     long generation;
     synchronized (journal) {
       generation = leases.generation();
+      cache
+          .read(
+              Duration.ZERO,
+              store -> leases.predict(store, caller.credentials(), directory, journal.overlay::has))
+          .ifPresent(ask.getCacheBuilder()::addAllFurtherDirectories);
     }
     Header response =
         Waits.interruptibly(() -> cache.call(Header.newBuilder().setAsk(ask), cluster.deadline()));
@@ -542,6 +553,9 @@ public final class WriteBackCache implements CacheSession.Owner {
       }
       if (generation != leases.generation()) {
         leases.forget(caller.credentials(), directory);
+        ask.getCache()
+            .getFurtherDirectoriesList()
+            .forEach(further -> leases.forget(caller.credentials(), further));
       }
     }
   }

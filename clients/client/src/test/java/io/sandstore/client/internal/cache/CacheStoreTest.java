@@ -57,7 +57,7 @@ class CacheStoreTest {
   }
 
   private int names(long directory) {
-    CachedNames names = store.names(directory, Optional.empty(), 0);
+    CachedNames names = store.listing(directory, "", 1);
     return names == null ? 0 : names.size();
   }
 

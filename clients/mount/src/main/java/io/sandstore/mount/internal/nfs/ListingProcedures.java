@@ -41,10 +41,13 @@ final class ListingProcedures {
     int bytes = (int) Math.min(in.uint32(), REPLY_BYTES_MAX);
 
     String after = cookies.nameOf(directory, cookie);
-    // A cached listing has no attributes.
+
     DirectoryPage page =
         plus
-            ? export.caller().directory(directory).readdir(after, bytes / PLUS_ENTRY_BYTES_MIN + 1)
+            ? export
+                .inodes()
+                .listWithAttributes(
+                    export.caller(), directory, after, bytes / PLUS_ENTRY_BYTES_MIN + 1)
             : export.inodes().list(export.caller(), directory, after);
 
     int limit = out.size() + bytes - TRAILER_BYTES;

@@ -239,7 +239,12 @@ public record CompoundCommands(
 
   /** Gives a file the mtime that a late step has shown. Backups rely on a recent ctime. */
   private void keepMtime(Command compound, Compound.Step step, Attributes file) {
-    boolean dates = creates(step) || step.hasWrite() || step.getSetAttributes().getNowMtime();
+    SetAttributes change = step.getSetAttributes();
+    boolean dates =
+        creates(step)
+            || step.hasWrite()
+            || change.getNowMtime()
+            || (change.hasSize() && !change.hasMtimeMs());
     if (!dates || step.getTimeMs() <= 0 || step.getTimeMs() >= state.time.dateMs()) {
       return;
     }
@@ -313,7 +318,7 @@ public record CompoundCommands(
           ? names.publish(step.getPublish(), size(step), made -> fill(made, step, data))
           : contents.writeShared(step.getWrite(), data);
     }
-    List<Location> changed = names(step);
+    List<Location> changed = step.hasLink() ? List.of() : names(step); // A link replaces nothing.
     for (int i = 0; i < changed.size(); i++) {
       requireUnchanged(changed.get(i), i == 0 ? step.getInode() : step.getReplaced());
     }
@@ -367,6 +372,7 @@ public record CompoundCommands(
       case CREATE -> List.of(step.getCreate().getLocation());
       case MKDIR -> List.of(step.getMkdir().getLocation());
       case SYMLINK -> List.of(step.getSymlink().getLocation());
+      case LINK -> List.of(step.getLink().getTo());
       case UNLINK -> List.of(step.getUnlink().getLocation());
       case RMDIR -> List.of(step.getRmdir().getLocation());
       case RENAME -> List.of(step.getRename().getFrom(), step.getRename().getTo());
@@ -379,6 +385,7 @@ public record CompoundCommands(
     return switch (step.getOpCase()) {
       case SET_ATTRIBUTES -> step.getSetAttributes().getInode();
       case WRITE -> step.getWrite().getInode();
+      case LINK -> step.getLink().getInode();
       default -> step.getInode();
     };
   }

@@ -26,8 +26,9 @@ final class CompoundOp extends Operation<Compound> {
   private final Function<Command, Operation<?>> operations;
 
   CompoundOp(Command command, Function<Command, Operation<?>> operations) {
-    super(
-        command, command.getCompound(), FeatureLevel.RELEASE_0_3, WRITERS, FREES, Trait.UNAUDITED);
+    boolean links = command.getCompound().getStepsList().stream().anyMatch(Compound.Step::hasLink);
+    FeatureLevel level = links ? FeatureLevel.RELEASE_0_5 : FeatureLevel.RELEASE_0_3;
+    super(command, command.getCompound(), level, WRITERS, FREES, Trait.UNAUDITED);
     this.operations = operations;
   }
 

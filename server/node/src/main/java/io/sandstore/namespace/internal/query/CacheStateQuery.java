@@ -1,6 +1,8 @@
 package io.sandstore.namespace.internal.query;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.namespace.CacheStates;
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
@@ -15,10 +17,12 @@ import io.sandstore.wire.Answer;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.InodeState;
 import io.sandstore.wire.NameState;
+import io.sandstore.wire.Xattr;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -29,6 +33,9 @@ public final class CacheStateQuery {
 
   /** A layout with more extents is sent only on request. */
   private static final int EXTENTS_MAX = 4;
+
+  /** Longer extended attributes of one inode, names included, are sent only on request. */
+  private static final int XATTR_BYTES_MAX = 512;
 
   private CacheStateQuery() {}
 
@@ -103,10 +110,13 @@ public final class CacheStateQuery {
       allowed |= caller.may(inode, bit) ? bit : 0;
     }
     allowed &= inode.has(Inode.READ_ONLY) ? ~Access.WRITE : allowed;
-    // A confined caller needs capabilities with its extents, which a query for the layout issues.
+    // A confined caller needs capabilities, which older nodes issue only for a layout query.
+    boolean readable = (allowed & Access.READ) != 0;
+    boolean getsCapabilities = readable && state.level.includes(FeatureLevel.RELEASE_0_5);
+    boolean hasXattrs = state.xattrs.hasAny(inode.id());
     boolean hasLayout =
         inode.isRegular()
-            && !(caller instanceof Confined)
+            && (getsCapabilities || !(caller instanceof Confined))
             && Table.head(state.extents.of(inode.id()), EXTENTS_MAX + 1).size() <= EXTENTS_MAX;
     Answer.Builder answer =
         hasLayout
@@ -117,7 +127,27 @@ public final class CacheStateQuery {
         .setScope(Tree.scope(inode))
         .setAllowed(allowed)
         .setHasLayout(hasLayout)
-        .setHasXattrs(state.xattrs.hasAny(inode.id()));
+        .setHasXattrs(hasXattrs)
+        .addAllXattrs(hasXattrs && readable ? shortXattrs(state, inode) : List.of());
+  }
+
+  /**
+   * Returns all extended attributes if they are short and the same for every reader; otherwise
+   * none.
+   */
+  private static List<Xattr> shortXattrs(NamespaceState state, Inode inode) {
+    List<Xattr> all = new ArrayList<>();
+    int bytes = 0;
+    for (Map.Entry<Keys.Xattr, ByteString> stored : state.xattrs.of(inode.id()).entrySet()) {
+      Xattr xattr =
+          Xattr.newBuilder().setName(stored.getKey().name()).setValue(stored.getValue()).build();
+      bytes += xattr.getSerializedSize();
+      if (bytes > XATTR_BYTES_MAX || !xattr.getName().startsWith("user.")) {
+        return List.of();
+      }
+      all.add(xattr);
+    }
+    return all;
   }
 
   private static NameState describe(Tree tree, Touched.Name name) {

@@ -264,6 +264,7 @@ public final class CacheLeaseTable {
     if (update.isPresent() && holder.narrow) {
       grantNarrow(holder, states.inodes(), ticket, update.get());
     } else if (update.isPresent()) {
+      update.get().setDirectoriesMax(holder.confined ? DIRECTORIES_MAX : 0);
       Set<Long> granted = new LinkedHashSet<>();
       for (InodeState state : states.inodes()) {
         long inode = state.getAnswer().getAttributes().getInode();
@@ -387,6 +388,56 @@ public final class CacheLeaseTable {
         && covering.equals(Set.of(holder))
         && chain.getFirst() == directory
         && owners.grant(holder, request.getTenure(), directory, at);
+  }
+
+  /**
+   * Returns how many calls of {@link #own} one request may add, since each scans the narrow leases.
+   */
+  synchronized int affordableGrants() {
+    return NARROW_CHECKED / (1 + byInode.size());
+  }
+
+  /** See {@link DirectoryOwners#markSpeculative}. */
+  synchronized void markSpeculative(long directory) {
+    owners.markSpeculative(directory);
+  }
+
+  /**
+   * Asks the other holders of directories to release those that they do not use.
+   *
+   * @param directories only the first is worth the end of a subtree lease
+   */
+  synchronized List<CacheHolder.Wait> requestRelease(
+      CacheRequest from, List<Long> directories, long at) {
+    long first = directories.getFirst();
+    if (!owners.isAvailable(first, at)) {
+      return List.of();
+    }
+    Map<CacheHolder, Invalidation.Builder> requests = new LinkedHashMap<>();
+    for (long directory : directories) {
+      if (owners.isAvailable(directory, at)) {
+        for (CacheHolder other : byDirectory.getOrDefault(directory, Set.of())) {
+          requests
+              .computeIfAbsent(other, _ -> Invalidation.newBuilder())
+              .addWantedDirectories(directory);
+        }
+      }
+    }
+    for (long above : scopes.of(first, bySubtree.isEmpty() ? 1 : Integer.MAX_VALUE)) {
+      for (CacheHolder other : bySubtree.getOrDefault(above, Set.of())) {
+        requests.computeIfAbsent(other, _ -> Invalidation.newBuilder()).setWantedSubtree(true);
+      }
+    }
+    requests
+        .keySet()
+        .removeIf(other -> other.id.client() == from.getClient() || other.isExpired(at));
+    List<CacheHolder.Wait> responses = new ArrayList<>();
+    requests.forEach((other, request) -> responses.add(other.invalidate(request)));
+    return responses;
+  }
+
+  synchronized boolean hasOtherOwner(long directory, CacheRequest from) {
+    return owners.isForeign(directory, from.getClient());
   }
 
   /** Extends a tenure to new directories, as its holder assumes, or else recalls it. */

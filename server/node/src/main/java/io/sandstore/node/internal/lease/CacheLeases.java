@@ -7,7 +7,6 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
 import io.sandstore.rpc.internal.Waits;
-import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Attributes;
@@ -27,6 +26,7 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -45,13 +45,13 @@ public final class CacheLeases {
   /** The longest delay of a renewal's response. */
   private static final Duration POLL = Duration.ofMillis(250);
 
-  private static final int WRITE_AND_SEARCH = 3;
   private static final int READ_AND_SEARCH = 5;
 
   private final Clock clock;
   private final Namespace namespace;
   private final Leases leases;
   private final CacheLeaseTable table;
+  private final ExclusiveGrants exclusive;
   private final boolean answersAllQueries;
 
   /**
@@ -63,12 +63,33 @@ public final class CacheLeases {
     this.namespace = namespace;
     this.leases = leases;
     this.table = leases.cacheTable();
+    this.exclusive = new ExclusiveGrants(clock, namespace, leases, answersAllQueries);
+  }
+
+  /** Waits until other clients have returned the leases that are in the way of a query. */
+  public void prepare(Ask ask, Deadline deadline) throws IOException, InterruptedException {
+    if (!PrefetchedPages.isPrefetch(ask)) {
+      exclusive.takeOver(ask, deadline);
+      leases.recallFor(ask, deadline);
+    }
   }
 
   /** Runs a query, and leases the inodes and names that it is about. */
   public Header.Builder answer(Ask ask, Supplier<Answer> query) {
     Optional<CacheLeaseTable.Ticket> ticket = leases.ticket();
     Answer answer = query.get();
+    Optional<Credentials> caller =
+        Optional.of(ask.getCredentials()).filter(_ -> ask.hasCredentials());
+    if (PrefetchedPages.isPrefetch(ask)) {
+      Answer page =
+          PrefetchedPages.without(
+              directory -> table.hasOtherOwner(directory, ask.getCache()),
+              ask.getQuery().getReadTree(),
+              answer);
+      return with(
+          Header.newBuilder().setAnswer(page),
+          grant(ask.getCache(), caller, ticket, PrefetchedPages.inodes(page), Set.of()));
+    }
     if (ask.getCache().getNarrow()) {
       CacheStates states = narrowStates(ask.getQuery(), answer);
       return with(
@@ -95,12 +116,10 @@ public final class CacheLeases {
         inodes.add(entry.getAttributes().getInode());
       }
     }
-    Optional<Credentials> caller =
-        Optional.of(ask.getCredentials()).filter(_ -> ask.hasCredentials());
+
     Optional<CacheUpdate.Builder> update = grant(ask.getCache(), caller, ticket, inodes, names);
     boolean mayOwn = !answer.hasFault() && update.filter(u -> u.getInodesCount() > 0).isPresent();
-    Optional<ExclusiveLease.Builder> lease =
-        ask.getCache().getExclusive() && mayOwn ? own(ask) : Optional.empty();
+    Optional<ExclusiveLease.Builder> lease = mayOwn ? exclusive.grant(ask) : Optional.empty();
     if (lease.isPresent()) {
       // Again, to include the invalidation of any command that began before the exclusive lease.
       update = grant(ask.getCache(), caller, leases.ticket(), inodes, names);
@@ -132,24 +151,6 @@ public final class CacheLeases {
         .setScope(inode.getInode())
         .setAllowed(allowed)
         .build();
-  }
-
-  /** Grants an exclusive lease if possible. */
-  private Optional<ExclusiveLease.Builder> own(Ask ask) {
-    Access access = ask.getQuery().getAccess();
-    boolean possible =
-        answersAllQueries
-            && acceptsCompounds()
-            && ask.hasCredentials()
-            && access.getMask() == WRITE_AND_SEARCH;
-    return namespace
-        .identity(ask.getCredentials())
-        .filter(_ -> possible)
-        .flatMap(
-            ids ->
-                leases
-                    .own(ask.getCache(), access.getInode(), ids.getUid())
-                    .map(terms -> ExclusiveLease.newBuilder().setWriter(ids).setTerms(terms)));
   }
 
   private boolean acceptsCompounds() {

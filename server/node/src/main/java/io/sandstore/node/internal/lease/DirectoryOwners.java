@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +37,7 @@ final class DirectoryOwners {
     final CacheHolder holder;
     final long number;
     final List<Long> directories = new ArrayList<>();
+    final Set<Long> speculative = new HashSet<>();
     final CompletableFuture<Boolean> returned = new CompletableFuture<>();
     boolean recalled;
     long returnBy;
@@ -80,6 +82,21 @@ final class DirectoryOwners {
   boolean isForeign(long directory, long client) {
     Tenure owner = owners.get(directory);
     return owner != null && owner.holder.id.client() != client;
+  }
+
+  /** Returns true if a directory has no owner and was not recalled recently. */
+  boolean isAvailable(long directory, long at) {
+    return !owners.containsKey(directory) && contendedUntil.getOrDefault(directory, at) - at <= 0;
+  }
+
+  /**
+   * Records that the owner may never change a directory, so that its recall proves no contention.
+   */
+  void markSpeculative(long directory) {
+    Tenure owner = owners.get(directory);
+    if (owner != null) {
+      owner.speculative.add(directory);
+    }
   }
 
   /** Makes the holder the owner of a directory that no other client has cached, if it may be. */
@@ -133,7 +150,9 @@ final class DirectoryOwners {
     for (long directory : directories) {
       Tenure owner = owners.get(directory);
       if (owner != null && owner.holder.id.client() != client) {
-        contendedUntil.putLast(directory, at + CONTENDED.toNanos());
+        if (!owner.speculative.contains(directory)) {
+          contendedUntil.putLast(directory, at + CONTENDED.toNanos());
+        }
         Optional<CacheHolder.Wait> next = recall(owner, at);
         wait = next.isPresent() ? next : wait;
       }

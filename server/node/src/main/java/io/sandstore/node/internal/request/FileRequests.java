@@ -24,6 +24,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.GetLock;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.InodeState;
 import io.sandstore.wire.Mutate;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadRanges;
@@ -106,13 +107,15 @@ public final class FileRequests {
     }
     evictor.makeRoomInQuotas(effective, deadline);
     try {
-      return withRoute(
+      Header.Builder response =
           evictor.whereRoomIsMade(
               deadline,
               () ->
                   mutate.getForwarded()
                       ? router.mutateHere(effective.build(), deadline)
-                      : router.mutateRouted(effective.build(), deadline)));
+                      : router.mutateRouted(effective.build(), deadline));
+      issueForCache(principal, response);
+      return withRoute(response);
     } catch (PosixException e) {
       throw mutate.getForwarded()
           ? e
@@ -151,6 +154,7 @@ public final class FileRequests {
         || ask.getQuery().getReadTree().getLayoutBytes() != 0) {
       capabilities(principal).ifPresent(issuer -> issue(issuer, answer.getAnswerBuilder()));
     }
+    issueForCache(principal, answer);
     if (ask.hasCredentials() && !effective.getCredentials().equals(ask.getCredentials())) {
       answer.getAnswerBuilder().setOtherIdentity(true);
     }
@@ -158,6 +162,15 @@ public final class FileRequests {
       space.describe(answer.getAnswerBuilder().getStatsBuilder(), deadline);
     }
     return answer;
+  }
+
+  private void issueForCache(Principal principal, Header.Builder response) {
+    if (principal.capabilityKey().isPresent() && response.getCacheUpdate().getInodesCount() > 0) {
+      Capabilities issuer = capabilities(principal).orElseThrow();
+      for (InodeState.Builder state : response.getCacheUpdateBuilder().getInodesBuilderList()) {
+        issue(issuer, state.getAnswerBuilder());
+      }
+    }
   }
 
   private static void issue(Capabilities issuer, Answer.Builder answer) {

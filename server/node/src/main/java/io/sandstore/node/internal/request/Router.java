@@ -329,7 +329,7 @@ public final class Router implements Cluster {
       return Header.newBuilder().setAnswer(watch(ask, deadline));
     }
     log.readBarrier(deadline);
-    leases.recallFor(ask, deadline);
+    caches.prepare(ask, deadline);
     if (ask.getQuery().hasLayout()) {
       uses.read(ask.getQuery().getLayout().getInode());
     }

@@ -16,6 +16,7 @@ import io.sandstore.mount.MountPoint;
 import io.sandstore.mount.internal.handover.MountRelay;
 import io.sandstore.mount.internal.nfs.NfsMount;
 import io.sandstore.mount.internal.nfs.SystemMounts;
+import io.sandstore.rpc.Addresses;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
@@ -174,6 +175,9 @@ public final class MountCommand implements Callable<Integer> {
       diskCache.requireOutside(point.directory());
     }
     openJournal(point.directory());
+    if (!kept && !writeBack && !readOnly && handover.isEmpty()) {
+      SlowLinkHint.probe(Addresses.split(seeds.text())).ifPresent(Output::warn);
+    }
     if (handover.isPresent() && !kept) {
       relay(handover.get(), point);
     } else if (!foreground && !kept) {

@@ -1,0 +1,238 @@
+package io.sandstore.client.internal.io;
+
+import io.sandstore.client.internal.cache.AccessTrail;
+import io.sandstore.client.internal.cache.CacheSession;
+import io.sandstore.client.internal.cache.CacheStore;
+import io.sandstore.client.internal.cache.CacheView;
+import io.sandstore.client.internal.cache.CachedInode;
+import io.sandstore.client.internal.cache.Neighbors;
+import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.internal.Waits;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Extent;
+import io.sandstore.wire.FileType;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Fetches the small files around those that a program reads, in the background (decision 99). It
+ * uses only cached layouts, so the cluster records no use of these files. Each fetched byte costs
+ * credit, which hits and the time spent on misses earn. Thread-safe.
+ */
+public final class FilePrefetcher {
+  /** A request ends with the file that reaches this size, so it has at most twice as much. */
+  private static final int FILE_BYTES_MAX = RangeReader.BYTES_MAX / 2;
+
+  private static final int EXTENTS_MAX = 4;
+  private static final int REQUESTS_MAX = 3;
+  private static final long MEMORY_BYTES =
+      Math.min(48 << 20, Runtime.getRuntime().maxMemory() / 10);
+
+  /** The most credit, and the farthest that a hit looks ahead. */
+  private static final int WINDOW_BYTES = 4 << 20;
+
+  /** The credit after a pause, and the most that a miss earns. */
+  private static final int START_BYTES = 256 << 10;
+
+  /** Less credit is not worth a request. */
+  private static final int CREDIT_MIN = 32 << 10;
+
+  /** A miss earns a byte per this time beyond {@link #LOCAL_NANOS}. */
+  private static final int NANOS_PER_BYTE = 32;
+
+  private static final long LOCAL_NANOS = 1_000_000;
+
+  /** In a tree that does not fit into memory, a miss earns this many times less. */
+  private static final int LARGE_TREE_DIVISOR = 16;
+
+  /**
+   * This many misses in a row on files that were fetched before show that the kernel has dropped
+   * them.
+   */
+  private static final int REPEATS_PER_PASS = 4;
+
+  /** A read waits this long for its file to arrive, and then fetches it alone. */
+  private static final Duration WAIT_LIMIT = Duration.ofSeconds(2);
+
+  private final Host host;
+  private final ClusterClient cluster;
+  private final CacheSession cache;
+  private final ReadPieces smallReads;
+  private final PrefetchedFiles files = new PrefetchedFiles(MEMORY_BYTES);
+
+  // Guarded by this.
+  private final AccessTrail trail = new AccessTrail();
+  private long credit = START_BYTES;
+  private long hitBytesSinceScan;
+  private long lastReadNanos;
+  private boolean largeTree;
+  private int requests;
+  private int pass = 1;
+  private int repeats;
+
+  public FilePrefetcher(
+      Host host, ClusterClient cluster, CacheSession cache, ReadPieces smallReads) {
+    this.host = host;
+    this.cluster = cluster;
+    this.cache = cache;
+    this.smallReads = smallReads;
+  }
+
+  static boolean isSmall(Answer layout) {
+    return layout.getAttributes().getSize() <= FILE_BYTES_MAX
+        && layout.getExtentsCount() > 0
+        && layout.getExtentsCount() <= EXTENTS_MAX;
+  }
+
+  /** Records the first read of a handle of a small file, and may start to fetch its neighbors. */
+  synchronized void firstRead(Answer layout, Optional<Credentials> caller) {
+    boolean hit = files.find(layout) != null;
+    if (!cache.acceptsCompounds() || (!hit && smallReads.hasStartOf(layout.getExtents(0)))) {
+      return; // Compounds and RangeReader have the same feature level.
+    }
+    long now = host.clock().nanos();
+    credit = now - lastReadNanos < AccessTrail.RECENT_NANOS ? credit : START_BYTES;
+    lastReadNanos = now;
+    cache
+        .read(Duration.ZERO, store -> plan(store, layout.getAttributes().getInode(), caller, hit))
+        .ifPresent(this::start);
+  }
+
+  /** Copies a range of a file if it was prefetched with this layout. Otherwise returns false. */
+  boolean read(ByteBuffer into, Answer layout, int offset, int length) throws IOException {
+    PrefetchedFiles.File file = files.find(layout);
+    if (file == null) {
+      return false;
+    }
+    if (!Waits.interruptibly(() -> Waits.result(host.clock(), file.arrived, WAIT_LIMIT))
+        .orElse(false)) {
+      files.remove(file);
+      return false;
+    }
+    files.take(file, into, offset, length);
+    synchronized (this) {
+      long bytes = offset == 0 ? Math.max(length, PrefetchedFiles.WEIGHT_MIN) : length;
+      boolean byChance = largeTree && files.bytesAddedSince(file) > 2 * WINDOW_BYTES;
+      hitBytesSinceScan += bytes;
+      earn(byChance ? bytes : 2 * bytes);
+    }
+    return true;
+  }
+
+  /** Records the duration of a first read that was not prefetched. */
+  synchronized void missed(long nanos) {
+    long bytes = Math.clamp((nanos - LOCAL_NANOS) / NANOS_PER_BYTE, 0, START_BYTES);
+    earn(largeTree ? bytes / LARGE_TREE_DIVISOR : bytes);
+  }
+
+  private void earn(long bytes) {
+    credit = Math.min(WINDOW_BYTES, credit + bytes);
+  }
+
+  /** Returns the layouts of the files to fetch. */
+  private List<Answer> plan(
+      CacheStore store, long inode, Optional<Credentials> caller, boolean hit) {
+    CachedInode file = store.peek(inode);
+    if (file == null) {
+      return List.of();
+    }
+    repeats = !hit && file.fetchedInPass == pass ? repeats + 1 : 0;
+    pass += repeats == REPEATS_PER_PASS ? 1 : 0;
+    file.fetchedInPass = pass;
+    long top =
+        trail.record(store, file.scope, file.name().isEmpty() ? Long.toString(inode) : file.name());
+    if (top == 0
+        || credit < CREDIT_MIN
+        || requests >= REQUESTS_MAX
+        || (hit && hitBytesSinceScan < START_BYTES / 2)) {
+      return List.of();
+    }
+    hitBytesSinceScan = 0;
+    List<Answer> chosen =
+        choose(store, new Neighbors(store, file.scope, file.name(), top), caller, hit);
+    if (!hit && chosen.isEmpty()) {
+      credit -= CREDIT_MIN; // The search has a cost too.
+    }
+    return chosen;
+  }
+
+  /** Spends the credit on the nearest files. After a miss, also estimates the size of the tree. */
+  private List<Answer> choose(
+      CacheStore store, Neighbors neighbors, Optional<Credentials> caller, boolean hit) {
+    List<Answer> chosen = new ArrayList<>();
+    long room = (long) (REQUESTS_MAX - requests) * FILE_BYTES_MAX;
+    long horizon = hit ? WINDOW_BYTES : 2 * MEMORY_BYTES;
+    long unread = 0;
+    for (long id = neighbors.next(FileType.REGULAR);
+        id != 0 && unread < horizon;
+        id = neighbors.next(FileType.REGULAR)) {
+      CachedInode file = store.peek(id);
+      if (file == null || !file.hasLayout(lastReadNanos) || !isSmall(file.answer())) {
+        continue;
+      }
+      long weight = PrefetchedFiles.weight(file.answer());
+      boolean held = files.find(file.answer()) != null;
+      boolean wanted = !held && file.fetchedInPass != pass;
+      unread += held || wanted ? weight : 0;
+      if (wanted
+          && credit > 0
+          && room > 0
+          && file.allows(caller, CacheView.READ)
+          && !smallReads.hasStartOf(file.answer().getExtents(0))) {
+        file.fetchedInPass = pass;
+        chosen.add(file.answer());
+        credit -= weight;
+        room -= weight;
+      }
+    }
+    if (!hit) {
+      largeTree = unread >= horizon || neighbors.isTruncated();
+    }
+    return chosen;
+  }
+
+  private void start(List<Answer> layouts) {
+    for (Iterator<Answer> rest = layouts.iterator(); rest.hasNext(); ) {
+      List<PrefetchedFiles.File> batch = new ArrayList<>();
+      for (long bytes = 0; bytes < FILE_BYTES_MAX && rest.hasNext(); ) {
+        batch.add(files.add(rest.next()));
+        bytes += PrefetchedFiles.weight(batch.getLast().layout);
+      }
+      host.threads().start("prefetch files", () -> fetch(batch));
+      requests++;
+    }
+  }
+
+  private void fetch(List<PrefetchedFiles.File> batch) {
+    try {
+      List<RangeReader.Part> parts = new ArrayList<>();
+      for (PrefetchedFiles.File file : batch) {
+        file.layout.getExtentsList().forEach(extent -> parts.add(part(file, extent)));
+      }
+      RangeReader.fetch(cluster, parts);
+    } catch (IOException _) {
+      // An ordinary read of one of these files tries the other replicas, or reports the cause.
+    } finally {
+      synchronized (this) {
+        requests--;
+      }
+      batch.forEach(file -> file.arrived.complete(false));
+    }
+  }
+
+  private static RangeReader.Part part(PrefetchedFiles.File file, Extent extent) {
+    return new RangeReader.Part(
+        RangeReader.range(extent, extent.getOffset(), extent.getOffset() + extent.getLength()),
+        extent.getHoldersList(),
+        extent.getHoldersList(),
+        bytes -> file.fill(extent, bytes),
+        () -> file.arrived.complete(false));
+  }
+}
