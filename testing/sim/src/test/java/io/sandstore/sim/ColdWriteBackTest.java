@@ -74,7 +74,11 @@ class ColdWriteBackTest extends ColdTreeFixture {
         () -> {
           List<String> paths = tree(1, 50, 20);
           for (String path : paths) {
+            long inode = mount.stat(path).inode();
+            mount.rewrite(path, "one");
+            long version = mount.cache().statWithVersion(inode).version();
             mount.rewrite(path, "new");
+            assertThat(mount.cache().statWithVersion(inode).version()).isNotEqualTo(version);
             mount.link(path, path + ".link");
             mount.unlink(path);
             assertThat(mount.list("t/p0/s0")).hasSize(50).contains(path.substring(8) + ".link");

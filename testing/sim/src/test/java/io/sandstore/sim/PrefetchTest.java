@@ -147,6 +147,9 @@ class PrefetchTest extends ColdTreeFixture {
             assertThat(mount.read(".snapshots/s/" + path)).isEqualTo(contents(path, 100));
           }
           assertThat(queries + reads).isLessThanOrEqualTo(25);
+
+          new Snapshots(other).delete("/d", "s");
+          assertFails(() -> mount.stat(".snapshots"), Errno.ENOENT);
         });
   }
 

@@ -38,7 +38,10 @@ public final class CachedInode {
   /** The last pass of the file prefetcher in which the contents were fetched. */
   public int fetchedInPass;
 
-  /** Of the layout; 0 if that is not cached. */
+  /** Whether this is the result of a local change, whose extents are not known. */
+  private boolean local;
+
+  /** Of the contents; 0 if it is not known. */
   private long version;
 
   private long layoutNanos;
@@ -60,6 +63,9 @@ public final class CachedInode {
     this.scope = scope;
     this.hasXattrs = hasXattrs;
     this.answer = answer;
+    this.local = true;
+    // Every change of the bytes changes the size or the count of overwrites.
+    this.version = mix(versionOf(answer), answer.getAttributes().getOverwrites()) | 1;
   }
 
   /** Returns this inode after a local change of its attributes. */
@@ -127,7 +133,7 @@ public final class CachedInode {
   public boolean hasLayout(long nowNanos) {
     boolean expires =
         answer.getExtentsCount() > 0 && !answer.getExtents(0).getCapability().isEmpty();
-    return version != 0 && !(expires && nowNanos - layoutNanos > CAPABILITIES_NANOS);
+    return version != 0 && !local && !(expires && nowNanos - layoutNanos > CAPABILITIES_NANOS);
   }
 
   void setLayout(Answer layout, long nowNanos) {

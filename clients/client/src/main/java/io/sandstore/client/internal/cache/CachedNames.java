@@ -37,6 +37,9 @@ public final class CachedNames {
   /** The last listed name; empty before the first page, null after the last. */
   private @Nullable String listedThrough = "";
 
+  /** The result of a lookup of {@link #SNAPSHOTS} that has found it, or null. */
+  private @Nullable Target snapshots;
+
   /** The cluster's order. It differs from that of strings only at surrogates. */
   private static int compareAsUtf8(String a, String b) {
     for (int i = 0; i < Math.min(a.length(), b.length()); i++) {
@@ -89,7 +92,7 @@ public final class CachedNames {
   }
 
   @Nullable Target find(String name) {
-    Target target = names.get(name);
+    Target target = snapshots != null && name.equals(SNAPSHOTS) ? snapshots : names.get(name);
     if (target == null) {
       return isListed(name) && !name.equals(SNAPSHOTS) ? MISSING : null;
     }
@@ -107,6 +110,7 @@ public final class CachedNames {
       names.remove(name);
     } else if (name.equals(SNAPSHOTS)) {
       invalidate(name); // Only a listing shows whether it is hidden.
+      snapshots = target.inode == 0 ? null : target;
     } else {
       names.put(name, target);
     }
@@ -114,6 +118,7 @@ public final class CachedNames {
 
   /** An empty name invalidates all. */
   void invalidate(String name) {
+    snapshots = name.isEmpty() || name.equals(SNAPSHOTS) ? null : snapshots;
     if (name.isEmpty()) {
       names.clear();
       listedThrough = "";
