@@ -40,6 +40,7 @@ class TreeChangesTest {
   private StepBatch batch;
   private Target top;
   private int commands;
+  private int steps;
   private boolean losesNextOutcome;
 
   private interface Action {
@@ -70,6 +71,9 @@ class TreeChangesTest {
 
   private void observe(SimNetwork.Sent sent) {
     commands += sent.from().name.equals("writer") && sent.header().hasMutate() ? 1 : 0;
+    if (sent.from().name.equals("writer")) {
+      steps += sent.header().getMutate().getCommand().getCompound().getStepsCount();
+    }
     if (losesNextOutcome && sent.header().getMutate().getCommand().hasCompound()) {
       losesNextOutcome = false;
       cluster.cutOff("writer", cluster.names());
@@ -138,6 +142,19 @@ class TreeChangesTest {
           for (String name : List.of("a", "old", "z")) {
             assertThat(other.readdir("/d/" + name)).hasSize(1);
           }
+        });
+  }
+
+  @Test
+  void stepsThatAreInPlaceDoNotEachResendTheWholeBatch() throws Exception {
+    run(
+        "raft",
+        () -> {
+          for (int i = 0; i < 200; i++) {
+            batch.mkdir(top, "same", 0755, REQUIRED);
+          }
+          batch.flush();
+          assertThat(steps).isLessThan(10 * 200);
         });
   }
 

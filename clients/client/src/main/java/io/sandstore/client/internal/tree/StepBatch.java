@@ -245,7 +245,9 @@ public final class StepBatch {
       stepsMax = Math.ceilDiv(compound.getStepsCount(), 2);
       return;
     }
-    stepsMax = Math.min(2 * stepsMax, CompoundPacker.STEPS_MAX);
+    // Rejections come in runs, and the steps after each are sent and logged again.
+    long accepted = outcome.hasStepFault() ? Math.max(4, outcome.getValue()) : stepsMax;
+    stepsMax = (int) Math.min(2 * accepted, CompoundPacker.STEPS_MAX);
     for (int i = 0; i < outcome.getValue(); i++) {
       completeFirst(compound.getSteps(i).getInode());
     }

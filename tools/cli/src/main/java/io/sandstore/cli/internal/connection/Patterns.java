@@ -55,7 +55,8 @@ public final class Patterns {
       SandstoreClient client, List<String> directories, String name, boolean more)
       throws IOException {
     List<String> fitting = new ArrayList<>();
-    RequestPipeline<List<String>> queries = new RequestPipeline<>(client, fitting::addAll);
+    RequestPipeline<List<String>> queries =
+        new RequestPipeline<>(client.parts().host(), fitting::addAll);
     Pattern pattern = compile(name);
     for (String directory : directories) {
       queries.add(() -> matchesIn(client, directory, name, pattern, more));

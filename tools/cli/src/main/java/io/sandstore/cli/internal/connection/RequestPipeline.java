@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.connection;
 
-import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.internal.Waits;
@@ -27,8 +26,8 @@ public final class RequestPipeline<T> {
   private final Receiver<T> results;
   private final ArrayDeque<CompletableFuture<T>> inFlight = new ArrayDeque<>();
 
-  public RequestPipeline(SandstoreClient client, Receiver<T> results) {
-    this.host = client.parts().host();
+  public RequestPipeline(Host host, Receiver<T> results) {
+    this.host = host;
     this.results = results;
   }
 
@@ -43,9 +42,23 @@ public final class RequestPipeline<T> {
     drainTo(0);
   }
 
+  /**
+   * After a failure, the requests in flight may still take effect, so their results are passed on.
+   */
   private void drainTo(int count) throws IOException {
-    while (inFlight.size() > count) {
-      results.accept(Waits.join(host.clock(), inFlight.pop(), LIMIT));
+    IOException failure = null;
+    while (inFlight.size() > (failure == null ? count : 0)) {
+      T result;
+      try {
+        result = Waits.join(host.clock(), inFlight.pop(), LIMIT);
+      } catch (IOException e) {
+        failure = failure == null ? e : failure;
+        continue;
+      }
+      results.accept(result);
+    }
+    if (failure != null) {
+      throw failure;
     }
   }
 }

@@ -56,7 +56,7 @@ record WorkspaceRoutes(SandstoreClient client) {
         path -> entries.isEmpty() || !path.startsWith(entries.getLast().path() + "/");
     RequestPipeline<Optional<WorkspaceInfo>> origins =
         new RequestPipeline<>(
-            client,
+            client.parts().host(),
             found -> found.filter(clone -> outside.test(clone.path())).ifPresent(entries::add));
     Scan.Visitor collect =
         (path, entry) -> {

@@ -183,7 +183,7 @@ public final class Restoration {
   /** Copies files concurrently. Directories and reports follow in order, on the calling thread. */
   private final class Copies implements MissingEntries.Visitor {
     final RequestPipeline<Attempts.Task> requests =
-        new RequestPipeline<>(client, Attempts.Task::run);
+        new RequestPipeline<>(client.parts().host(), Attempts.Task::run);
 
     @Override
     public boolean visit(String source, String target) throws IOException {
