@@ -37,7 +37,7 @@ final class TreeRestore implements Closeable {
   private record Finished(Directory directory, Entry entry) {}
 
   /** The names that one file has in the window. */
-  private final class File implements SharedRanges.Candidate, RestoreBatches.Item {
+  private final class File implements SharedRanges.Candidate, SmallFiles.Item {
     final Entry entry;
     final List<Location> names = new ArrayList<>(1);
 
@@ -100,7 +100,7 @@ final class TreeRestore implements Closeable {
   private final Progress progress;
   private final SharedRanges shared;
   private final FileData data;
-  private final RestoreBatches batches;
+  private final SmallFiles batches;
 
   /** For each file with hard links, its restored inode or 0. */
   private final ScratchTable linked = new ScratchTable(1);
@@ -126,7 +126,7 @@ final class TreeRestore implements Closeable {
     this.progress = progress;
     this.shared = new SharedRanges(client, repository, top.handle());
     this.data = new FileData(repository, shared, progress);
-    this.batches = new RestoreBatches(client, data, parallel);
+    this.batches = new SmallFiles(client, data, parallel);
   }
 
   void run(Manifest manifest, Listener listener) throws IOException, InterruptedException {

@@ -776,7 +776,7 @@ public final class SandstoreClient implements Closeable {
    * @hidden
    */
   public ClientParts parts() {
-    return new ClientParts(host, cluster, level, metadata);
+    return new ClientParts(host, cluster, level, metadata, batchPacker);
   }
 
   // --- For the other entry points of this package ---

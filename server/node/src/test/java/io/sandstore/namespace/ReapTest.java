@@ -40,6 +40,35 @@ class ReapTest {
     return store.apply(Command.newBuilder().setReapOrphans(op)).getValue();
   }
 
+  private Outcome partial(int uid, String key, String version) {
+    CreateUnnamed.Builder op =
+        CreateUnnamed.newBuilder().setDirectory(TestNamespace.at("/")).setUid(uid);
+    return store.apply(
+        Command.newBuilder().setCreateUnnamed(op.setResumeKey(key).setResumeVersion(version)));
+  }
+
+  private long reapAfterHours(int hours) {
+    ReapOrphans.Builder op =
+        ReapOrphans.newBuilder().setUnusedSinceMs(namespace.ageMs() + hours * 3_600_000L);
+    return store.apply(Command.newBuilder().setReapOrphans(op)).getValue();
+  }
+
+  @Test
+  void partialUploadIsKeptForADayAndContinuedOnlyByItsOwnerAndVersion() {
+    String key = "k".repeat(64);
+    long first = partial(1, key, "a").getAttributes().getInode();
+    store.apply(
+        Command.newBuilder()
+            .setRetainOrphans(RetainOrphans.newBuilder().addInodes(first).setClosed(true)));
+    assertThat(reapAfterHours(23)).isZero();
+    assertThat(partial(2, key, "a").getValue()).isZero();
+    assertThat(partial(1, key, "a").getValue()).isEqualTo(first);
+    assertThat(partial(1, key, "b").getValue()).isZero();
+    assertThat(partial(1, key + "k", "b").hasFault()).isTrue();
+    assertThat(reapAfterHours(1)).as("the superseded ones").isEqualTo(2);
+    assertThat(reapAfterHours(25)).isEqualTo(2);
+  }
+
   @Test
   void nobodyGetsAFileBackOfWhichAPartIsGone() {
     long inode = unnamed();

@@ -496,6 +496,12 @@ class ArchitectureTest {
             // Read this machine's users and groups.
             "client.Identity",
             "client.nio.Principals",
+            // The local side of a copy: the user's files, and lists of them that exceed the heap.
+            "client.internal.tree.LocalSource",
+            "client.internal.tree.LocalTarget",
+            "client.internal.tree.LocalWalk",
+            "client.internal.tree.NameCollisions",
+            "client.internal.tree.Spool",
             // Maps a temporary local copy of a file.
             "client.nio.SandFileChannel",
             // Call Files with paths in the cluster.

@@ -335,30 +335,24 @@ class FileCommandsTest {
   void aCopyOverAFileThatIsKilledLeavesTheFile() throws Exception {
     byte[] old = TestCluster.content(1, 100_000);
     TestCluster.write(client, "/whole", old);
-    // The reader never gets more than the first line, so that the copy cannot have ended.
-    Run run =
-        shell(
-            Map.of(),
-            "mkfifo more; (seq 1 2000000; sleep 600) > more & w=$!; $S put -q more /whole & p=$!; "
-                + "until [ \"$($S ls / | grep -c sandstore-put)\" = 1 ]; do :; done; "
-                + "kill -9 $p; pkill -P $w; kill $w; true");
+    Run run = shell(Map.of(), killedPut("/whole"));
     assertThat(run.code()).isZero();
     assertThat(TestCluster.read(client, "/whole")).isEqualTo(old);
+  }
+
+  /** Kills a put that has read 15 MB from a pipe that is still open. */
+  private static String killedPut(String target) {
+    return "mkfifo pipe; $S put -q pipe %s & exec 3>pipe; seq 1 2000000 >&3; kill -9 $!; wait"
+        .formatted(target);
   }
 
   /** Killed half-way, a copy to a new name leaves nothing of that name. */
   @Test
   void aCopyOfANewFileThatIsKilledLeavesNoFile() throws Exception {
     client.mkdirs("/killed");
-    Run run =
-        shell(
-            Map.of(),
-            "mkfifo rest; (seq 1 2000000; sleep 600) > rest & w=$!; "
-                + "$S put -q rest /killed/new & p=$!; "
-                + "until [ -n \"$($S ls /killed)\" ]; do :; done; "
-                + "kill -9 $p; pkill -P $w; kill $w; true");
+    Run run = shell(Map.of(), killedPut("/killed/new"));
     assertThat(run.code()).isZero();
-    assertThat(names("/killed")).hasSize(1).doesNotContain("new");
+    assertThat(names("/killed")).isEmpty();
   }
 
   @Test

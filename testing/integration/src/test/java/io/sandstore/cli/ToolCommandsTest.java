@@ -1,11 +1,8 @@
 package io.sandstore.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.cli.internal.output.ExitCode;
-import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.cli.internal.transfer.TreeTransfer;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
@@ -13,15 +10,16 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.FileBytes;
+import io.sandstore.client.internal.tree.PartialFiles;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
-import io.sandstore.rpc.PosixException;
 import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStreamReader;
-import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -633,15 +631,9 @@ class ToolCommandsTest {
     write("/precious", "x");
     client.mkdir("/s", 0755);
     Path tree = local.resolve("tree");
-    TreeTransfer.Plan plan = TreeTransfer.plan(tree);
-    for (TreeTransfer.Item item : plan.files()) {
-      String begun = ".sandstore-put-" + TreeTransfer.begun(item, "/s/" + item.path());
-      client.symlink("/precious", "/s/" + begun);
-    }
-    TreeTransfer copy = new TreeTransfer(client, 1, TreeTransfer.Way.RESUME, false);
-    ProgressBar bar =
-        new ProgressBar(new PrintStream(OutputStream.nullOutputStream()), "put").of(0, 0);
-    assertThatThrownBy(() -> copy.put(plan, tree, "/s", bar)).isInstanceOf(PosixException.class);
+    Path file = tree.resolve("top");
+    client.symlink("/precious", "/s/" + partialName(file, "/s/top"));
+    refused(ExitCode.REFUSED, "ELOOP", "put", "-q", "--resume", file.toString(), "/s");
     assertThat(read("/precious")).isEqualTo("x");
   }
 
@@ -682,10 +674,15 @@ class ToolCommandsTest {
     assertThat(client.stat("/file").inode()).as("nothing to do").isEqualTo(inode);
   }
 
+  private static String partialName(Path file, String target) throws Exception {
+    return ".sandstore-put-"
+        + PartialFiles.resumeId(
+            target, Files.size(file), Files.getLastModifiedTime(file).toMillis());
+  }
+
   /** Leaves what a killed copy leaves, under the name that it gave it. */
   private static String interruptedPut(Path file, long length) throws Exception {
-    TreeTransfer.Item item = TreeTransfer.plan(file).files().getFirst();
-    String beside = ".sandstore-put-" + TreeTransfer.begun(item, "/file");
+    String beside = partialName(file, "/file");
     byte[] bytes = Files.readAllBytes(file);
     TestCluster.write(client, "/" + beside, Arrays.copyOf(bytes, (int) length));
     return beside;
@@ -696,12 +693,9 @@ class ToolCommandsTest {
     byte[] bytes = TestCluster.content(8, 3_000_000);
     TestCluster.write(client, "/file", bytes);
     Path target = local.resolve("file");
-    TreeTransfer.Item item =
-        new TreeTransfer(client, 1, TreeTransfer.Way.REPLACE, false)
-            .plan("/file")
-            .files()
-            .getFirst();
-    Path beside = local.resolve(".sandstore-get-" + TreeTransfer.begun(item, target.toString()));
+    String id =
+        PartialFiles.resumeId(target.toString(), bytes.length, client.stat("/file").mtimeMs());
+    Path beside = local.resolve(".sandstore-get-" + id);
     Files.write(beside, Arrays.copyOf(bytes, 2_000_000));
     Object key = Files.getAttribute(beside, "unix:ino");
     done("get", "-q", "--resume", "/file", target.toString());
@@ -712,21 +706,56 @@ class ToolCommandsTest {
     assertThat(Files.getAttribute(target, "unix:ino")).as("nothing to do").isEqualTo(key);
   }
 
+  private static long mismatch(Path file) throws Exception {
+    try (FileChannel here = FileChannel.open(file);
+        SandFile there = client.open("/file", TestCluster.READ, 0)) {
+      return FileBytes.mismatch(here::read, there::read);
+    }
+  }
+
+  @Test
+  void excludeAndFollowLinksApplyToEveryCopyCommand() throws Exception {
+    makeTree();
+    String tree = local.resolve("tree").toString();
+    done("put", "-q", tree, "/all");
+    done("put", "-q", "-L", "--exclude", "sub/", "--exclude=t?p", tree, "/put");
+    done("sync", "-q", "-L", "--exclude", "sub/", "--exclude=t?p", tree, "sand:/sync");
+    done("cp", "-qrL", "--exclude", "sub/", "--exclude=t?p", "/all", "/cp");
+    assertThat(lines("find", "/put", "/sync", "/cp", "-type", "f"))
+        .containsExactly("/put/link", "/sync/link", "/cp/link");
+    client.symlink("nowhere", "/all/broken");
+    Path back = local.resolve("back");
+    refused(ExitCode.DATA, "broken", "get", "-qL", "--exclude=[st]*", "/all", back.toString());
+    assertThat(back.toFile().list()).containsExactly("link");
+    assertThat(back.resolve("link")).hasContent("two");
+    refused(ExitCode.USAGE, "pattern", "put", "--exclude=[z-a]", tree, "/bad");
+  }
+
+  @Test
+  void releasedTreeCopyCopiesOnlyTheItemsOfAnEditedPlan() throws Exception {
+    makeTree();
+    client.mkdirs("/edited/sub");
+    TreeCopy.Plan plan = TreeCopy.plan(local.resolve("tree"));
+    plan.directories().clear();
+    plan.files().removeIf(item -> item.path().equals("top"));
+    new TreeCopy(client, 2).put(plan, local.resolve("tree"), "/edited/", null);
+    assertThat(lines("find", "/edited"))
+        .containsExactly("/edited", "/edited/link", "/edited/sub", "/edited/sub/file");
+  }
+
   @Test
   void mismatchReturnsTheOffsetOfTheFirstDifference() throws Exception {
     byte[] bytes = TestCluster.content(8, 1_500_000);
     TestCluster.write(client, "/file", bytes);
-    TreeTransfer copy = new TreeTransfer(client, 1, TreeTransfer.Way.REPLACE, false);
     Path file = Files.write(local.resolve("file"), bytes);
-    assertThat(copy.mismatch(file, "/file", bytes.length)).isEqualTo(-1);
+    assertThat(mismatch(file)).isEqualTo(-1);
     for (int length : new int[] {7, bytes.length + 1}) {
       Files.write(file, Arrays.copyOf(bytes, length));
-      assertThat(copy.mismatch(file, "/file", bytes.length))
-          .isEqualTo(Math.min(length, bytes.length));
+      assertThat(mismatch(file)).isEqualTo(Math.min(length, bytes.length));
     }
     bytes[1_200_000]++;
     Files.write(file, bytes);
-    assertThat(copy.mismatch(file, "/file", bytes.length)).isEqualTo(1_200_000);
+    assertThat(mismatch(file)).isEqualTo(1_200_000);
   }
 
   @Test

@@ -55,7 +55,7 @@ class BatchRestoreTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1024, 100, 1", "2500, 100, 3", "17, 262144, 2"})
+  @CsvSource({"512, 100, 1", "2500, 100, 5", "17, 262144, 2"})
   void batchTakesOneBlockAndOneCommand(int files, int bytes, int batches) throws Exception {
     cluster.run(
         () -> {

@@ -1,18 +1,32 @@
 package io.sandstore.cli;
 
-import static io.sandstore.cli.internal.output.ProgressBar.hidden;
-
-import io.sandstore.cli.internal.transfer.TreeTransfer;
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.transfer.CopyProgress;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.Copier;
+import io.sandstore.client.internal.tree.CopyEntry;
+import io.sandstore.client.internal.tree.CopyOptions;
+import io.sandstore.client.internal.tree.CopyPlan;
+import io.sandstore.client.internal.tree.Entries;
+import io.sandstore.client.internal.tree.LocalWalk;
+import io.sandstore.client.internal.tree.NotCopiedException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.time.temporal.ChronoField;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Copies trees into, out of and within a cluster. {@link TreeTransfer} describes each member. */
+/** Copies trees into, out of and within a cluster. A plan holds its whole tree on the heap. */
 public final class TreeCopy {
 
   public enum Way {
@@ -21,22 +35,7 @@ public final class TreeCopy {
     RESUME
   }
 
-  public record Plan(List<Item> directories, List<Item> files, List<String> skipped, long bytes) {
-    private static Plan of(TreeTransfer.Plan plan) {
-      var directories = plan.directories().stream().map(Item::of).toList();
-      var files = plan.files().stream().map(Item::of).toList();
-      return new Plan(
-          new ArrayList<>(directories), new ArrayList<>(files), plan.skipped(), plan.bytes());
-    }
-
-    private TreeTransfer.Plan internal() {
-      return new TreeTransfer.Plan(
-          directories.stream().map(Item::internal).toList(),
-          files.stream().map(Item::internal).toList(),
-          skipped,
-          bytes);
-    }
-  }
+  public record Plan(List<Item> directories, List<Item> files, List<String> skipped, long bytes) {}
 
   public record Item(
       String path,
@@ -47,51 +46,158 @@ public final class TreeCopy {
       Instant atime,
       Instant mtime,
       String linkTarget) {
-    private static Item of(TreeTransfer.Item i) {
+    private static Item of(CopyEntry entry) {
+      FileStat s = entry.stat();
       return new Item(
-          i.path(), i.size(), i.mode(), i.uid(), i.gid(), i.atime(), i.mtime(), i.linkTarget());
+          entry.path(),
+          s.size(),
+          s.mode(),
+          s.uid(),
+          s.gid(),
+          s.atime(),
+          s.mtime(),
+          entry.linkTarget());
     }
 
-    private TreeTransfer.Item internal() {
-      return new TreeTransfer.Item(path, size, mode, uid, gid, atime, mtime, linkTarget);
+    private CopyEntry entry(String relative, boolean directory) {
+      FileStat.Type type = linkTarget.isEmpty() ? FileStat.Type.FILE : FileStat.Type.SYMLINK;
+      FileStat stat =
+          new FileStat(
+              0,
+              directory ? FileStat.Type.DIRECTORY : type,
+              mode,
+              uid,
+              gid,
+              size,
+              1,
+              atime.toEpochMilli(),
+              mtime.toEpochMilli(),
+              0,
+              atime.get(ChronoField.NANO_OF_SECOND) % 1_000_000,
+              mtime.get(ChronoField.NANO_OF_SECOND) % 1_000_000,
+              0,
+              0);
+      int depth = relative.isEmpty() ? 0 : relative.split("/", -1).length;
+      return new CopyEntry(relative, depth, 0, stat, linkTarget, null);
     }
   }
 
-  private final TreeTransfer transfer;
+  private final SandstoreClient client;
+  private final int parallel;
+  private final Way way;
+  private final boolean keep;
 
   public TreeCopy(SandstoreClient client, int parallel) {
     this(client, parallel, Way.REPLACE, false);
   }
 
   public TreeCopy(SandstoreClient client, int parallel, Way way, boolean keep) {
-    transfer = new TreeTransfer(client, parallel, TreeTransfer.Way.valueOf(way.name()), keep);
+    this.client = client;
+    this.parallel = parallel;
+    this.way = way;
+    this.keep = keep;
   }
 
   public static Plan plan(Path root) throws IOException {
-    return Plan.of(TreeTransfer.plan(root));
+    return collect(LocalWalk.of(root), "");
   }
 
   public Plan plan(String root) throws IOException {
-    return Plan.of(transfer.plan(root));
+    return collect(copier(Copier.Direction.WITHIN, false).scan(root), root);
   }
 
   public void put(InputStream in, String target) throws IOException {
-    transfer.put(in, target);
+    copier(Copier.Direction.UPLOAD, false).upload(in, target);
   }
 
   public void put(Plan plan, Path root, String target, @Nullable ProgressBar bar)
       throws IOException, InterruptedException {
-    transfer.put(plan.internal(), root, target, hidden());
+    run(copier(Copier.Direction.UPLOAD, false), plan, root.toString(), trimmed(target));
   }
 
   public void get(Plan plan, String root, Path target, @Nullable ProgressBar bar)
       throws IOException, InterruptedException {
-    transfer.get(plan.internal(), root, target, hidden());
+    for (Item item : items(plan)) {
+      if (("/" + item.path + "/").contains("/../") || item.path.startsWith("/")) {
+        throw new IOException("refusing to write outside " + target + ": " + item.path);
+      }
+    }
+    run(copier(Copier.Direction.DOWNLOAD, false), plan, root, target.toString());
   }
 
   public void copy(
       Plan plan, String root, String target, boolean noReplace, @Nullable ProgressBar bar)
       throws IOException, InterruptedException {
-    transfer.copy(plan.internal(), root, target, noReplace, hidden());
+    run(copier(Copier.Direction.WITHIN, noReplace), plan, root, trimmed(target));
+  }
+
+  private static String trimmed(String path) {
+    return path.replaceFirst("(?<=.)/+$", "");
+  }
+
+  private Copier copier(Copier.Direction direction, boolean noReplace) {
+    CopyOptions options =
+        new CopyOptions(
+            noReplace ? CopyOptions.Way.KEEP_EXISTING : CopyOptions.Way.valueOf(way.name()));
+    return new Copier(
+        client, direction, options.parallel(parallel).preserve(keep), new CopyProgress());
+  }
+
+  private static Plan collect(Entries entries, String top) throws IOException {
+    List<Item> directories = new ArrayList<>();
+    List<Item> files = new ArrayList<>();
+    List<String> skipped = new ArrayList<>();
+    long bytes = 0;
+    try (entries) {
+      for (CopyEntry entry = entries.next(); entry != null; entry = entries.next()) {
+        if (entry.isSpecial()) {
+          skipped.add(entry.depth() == 0 ? top : entry.path());
+        } else {
+          (entry.stat().isDirectory() ? directories : files).add(Item.of(entry));
+          bytes += entry.stat().isFile() ? entry.stat().size() : 0;
+        }
+      }
+    }
+    return new Plan(directories, files, skipped, bytes);
+  }
+
+  private static List<Item> items(Plan plan) {
+    return Stream.concat(plan.directories.stream(), plan.files.stream())
+        .sorted(Comparator.comparing(Item::path, CopyEntry::compare))
+        .toList();
+  }
+
+  /** The caller may have edited the plan. An item without its directory is a tree of its own. */
+  private static void run(Copier copier, Plan plan, String from, String to) throws IOException {
+    Set<Item> directories = Set.copyOf(plan.directories);
+    Map<String, String> topOf = new HashMap<>();
+    Map<String, List<CopyEntry>> trees = new LinkedHashMap<>();
+    for (Item item : items(plan)) {
+      String top = topOf.getOrDefault(ClusterFiles.parent(item.path), item.path);
+      boolean directory = directories.contains(item);
+      if (directory) {
+        topOf.put(item.path, top);
+      }
+      String below = item.path.substring(top.length());
+      trees
+          .computeIfAbsent(top, _ -> new ArrayList<>())
+          .add(item.entry(below.startsWith("/") ? below.substring(1) : below, directory));
+    }
+    try (CopyPlan changes = new CopyPlan()) {
+      for (Map.Entry<String, List<CopyEntry>> tree : trees.entrySet()) {
+        String top = tree.getKey();
+        copier.plan(
+            changes,
+            Entries.of(tree.getValue()),
+            CopyEntry.join(from, top),
+            CopyEntry.join(to, top),
+            true);
+      }
+      copier.run(changes);
+    }
+    if (!copier.skipped().collisions().isEmpty()) {
+      throw new NotCopiedException(
+          copier.skipped().collisions().toString(), "the target disk cannot hold both names");
+    }
   }
 }

@@ -3,7 +3,7 @@ package io.sandstore.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.cli.internal.output.ExitCode;
-import io.sandstore.cli.internal.output.NotCopiedException;
+import io.sandstore.client.internal.tree.NotCopiedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.wire.Errno;

@@ -23,7 +23,7 @@ record Plan(long seed, String profile, List<Feature> features, boolean desk) {
         new SnapshotsFeature(),
         new ClonesFeature(),
         new LargeTreesFeature(),
-        new DeletesFeature(),
+        new TreeCopyFeature(),
         new CachesFeature(),
         new DiskCacheFeature(),
         new EvictionFeature(),

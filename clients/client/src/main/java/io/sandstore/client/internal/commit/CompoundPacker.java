@@ -70,7 +70,7 @@ public final class CompoundPacker {
   }
 
   /** Returns how many of the first items fit into one command. An oversized item goes alone. */
-  static int fitting(List<Item> items) {
+  public static int fitting(List<Item> items) {
     int count = 0;
     int dataBytes = 0;
     int stepBytes = 0;

@@ -7,6 +7,7 @@ import static io.sandstore.namespace.internal.table.Limits.checkCount;
 
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.PartialUploads;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.query.Consulted;
@@ -126,7 +127,12 @@ final class DirectoryOperations {
 
   static final class CreateUnnamedOp extends Operation<CreateUnnamed> {
     CreateUnnamedOp(Command command, CreateUnnamed op) {
-      super(command, op, FeatureLevel.POSIX, WRITERS, grows(0));
+      super(
+          command,
+          op,
+          FeatureLevel.POSIX,
+          WRITERS,
+          grows(op.getResumeKey().isEmpty() ? 0 : PartialUploads.MARK_BYTES));
     }
 
     @Override

@@ -9,6 +9,7 @@ import static io.sandstore.namespace.internal.table.Limits.checkRange;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Outcomes;
+import io.sandstore.namespace.internal.effect.PartialUploads;
 import io.sandstore.namespace.internal.effect.WriteRanges;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -332,6 +333,7 @@ final class FileOperations {
       boolean caches = state.level.includes(FeatureLevel.CACHE);
       boolean sidecars = state.level.includes(FeatureLevel.RELEASE_0_5);
       Inode changed = state.xattrs.set(op, state.time.dateMs(), state.caller, caches, sidecars);
+      PartialUploads.xattrChanged(state, changed.id(), op.getName());
       state.changes.attributes(changed);
       return Outcomes.attributes(changed);
     }

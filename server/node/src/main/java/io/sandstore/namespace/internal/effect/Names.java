@@ -201,6 +201,9 @@ public final class Names {
     }
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
     Inode inode = tree.draft(directory, draft, nowMs(), namespace.caller).withLinks(0, nowMs());
+    if (!op.getResumeKey().isEmpty() && namespace.level.includes(FeatureLevel.RELEASE_0_5)) {
+      return new PartialUploads(namespace).add(inode, op);
+    }
     namespace.requireQuota(null, inode);
     tree.add(inode);
     namespace.orphans.put(inode.id(), namespace.time.ageMs());
@@ -322,6 +325,7 @@ public final class Names {
       namespace.linked.follow(file);
     }
     tree.inodes.put(file.id(), named);
+    new PartialUploads(namespace).complete(file.id());
     namespace.orphans.remove(file.id());
     link(place, named);
     if (file.links() > 0) {
@@ -381,6 +385,9 @@ public final class Names {
             && found.mtimeNs() == expected.getMtimeNs();
     if (expected.hasOverwrites() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
       same &= found.overwrites() == expected.getOverwrites();
+    }
+    if (expected.getNoXattrs() && namespace.level.includes(FeatureLevel.RELEASE_0_5)) {
+      same &= !namespace.xattrs.hasAny(found.id());
     }
     if (!same) {
       throw new Refused(Errno.EEXIST, Reason.PUBLISH_CONFLICT, place.name());

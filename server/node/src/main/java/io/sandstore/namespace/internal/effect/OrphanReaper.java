@@ -51,6 +51,9 @@ public final class OrphanReaper {
       if (!state.isKeptOrphan(id) || (quotas && !mayRetain(tree.inode(id)))) {
         continue;
       }
+      if (new PartialUploads(state).retain(id)) {
+        continue;
+      }
       if (quotas) {
         tree.inodes.put(id, tree.inode(id).with(Inode.DELETED, op.getClosed()));
       }

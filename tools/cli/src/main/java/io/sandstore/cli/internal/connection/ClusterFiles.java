@@ -7,17 +7,11 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.EnumSet;
 import java.util.Optional;
 
 /** Operations on paths and files in a cluster that several commands need. */
 public final class ClusterFiles {
-
-  /** A positional read of a local file or of one in the cluster. */
-  public interface PositionalRead {
-    int read(ByteBuffer into, long offset) throws IOException;
-  }
 
   private ClusterFiles() {}
 
@@ -59,13 +53,5 @@ public final class ClusterFiles {
 
   public static SandFile openOrCreate(SandstoreClient client, String path) throws IOException {
     return client.open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644);
-  }
-
-  /** Reads from an offset into a cleared buffer, flips it, and returns the number of bytes. */
-  public static int fill(PositionalRead from, ByteBuffer buffer, long offset) throws IOException {
-    while (buffer.hasRemaining() && from.read(buffer, offset + buffer.position()) > 0) {
-      // Until the buffer is full or the file ends.
-    }
-    return buffer.flip().limit();
   }
 }

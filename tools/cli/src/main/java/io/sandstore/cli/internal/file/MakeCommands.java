@@ -4,7 +4,6 @@ import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.connection.Seeds;
-import io.sandstore.cli.internal.transfer.TemporaryFiles;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
@@ -87,7 +86,10 @@ public final class MakeCommands {
         return;
       }
       // Beside, then renamed: at every moment there is the old one or the new.
-      String beside = ClusterFiles.join(ClusterFiles.parent(path), TemporaryFiles.name("ln"));
+      String beside =
+          ClusterFiles.join(
+              ClusterFiles.parent(path),
+              ".sandstore-ln-%016x".formatted(ThreadLocalRandom.current().nextLong()));
       name(client, beside);
       try {
         client.rename(beside, path);

@@ -11,6 +11,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;
@@ -137,7 +138,7 @@ public final class Patches {
     try (SandFile file = ClusterFiles.openToRead(client, path.get())) {
       ByteBuffer bytes =
           ByteBuffer.allocate((int) Math.min(file.statWhenOpened().size(), FILE_BYTES_MAX + 1));
-      ClusterFiles.fill(file::read, bytes, 0);
+      FileBytes.fill(file::read, bytes, 0);
       return bytes;
     }
   }

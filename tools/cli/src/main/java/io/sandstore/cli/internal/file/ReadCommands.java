@@ -7,6 +7,7 @@ import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.Units;
 import java.io.IOException;
@@ -198,7 +199,7 @@ public final class ReadCommands {
       for (long end = size; end > 0; ) {
         int length = (int) Math.min(piece.length, end);
         long begin = end - length;
-        int count = ClusterFiles.fill(file::read, ByteBuffer.wrap(piece, 0, length), begin);
+        int count = FileBytes.fill(file::read, ByteBuffer.wrap(piece, 0, length), begin);
         for (int i = count - 1; i >= 0; i--) {
           // The end of the last line ends nothing that is shown.
           if (piece[i] == '\n' && begin + i < size - 1 && ++ends == lines) {

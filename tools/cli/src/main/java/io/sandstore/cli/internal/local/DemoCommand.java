@@ -1,20 +1,26 @@
 package io.sandstore.cli.internal.local;
 
+import io.sandstore.cli.TreeCopy;
+import io.sandstore.cli.TreeCopy.Item;
+import io.sandstore.cli.TreeCopy.Plan;
 import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.cli.internal.output.Text;
-import io.sandstore.cli.internal.transfer.TreeTransfer;
-import io.sandstore.cli.internal.transfer.TreeTransfer.Item;
-import io.sandstore.cli.internal.transfer.TreeTransfer.Plan;
-import io.sandstore.client.FileStat;
+import io.sandstore.cli.internal.transfer.CopyProgress;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.Copier;
+import io.sandstore.client.internal.tree.CopyOptions;
+import io.sandstore.client.internal.tree.CopyPlan;
+import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -67,7 +73,7 @@ public final class DemoCommand implements Callable<Integer> {
               .formatted(chosen.name()));
     }
     // Two copies, and the blocks that the kill leaves without a file.
-    long megabytes = Math.min(MEMORY_MB_MAX, 3 * (TreeTransfer.plan(tree).bytes() >> 20));
+    long megabytes = Math.min(MEMORY_MB_MAX, 3 * (TreeCopy.plan(tree).bytes() >> 20));
     Map<String, String> environment = LocalNodes.environment(profile, megabytes);
     Path work = Files.createTempDirectory("sandstore-demo");
     LocalCluster cluster =
@@ -117,18 +123,16 @@ public final class DemoCommand implements Callable<Integer> {
       if (!SmokeCommand.run(client, false, Optional.empty())) {
         return false;
       }
-      TreeTransfer copy = new TreeTransfer(client, 8, TreeTransfer.Way.REPLACE, false);
-      Plan plan = TreeTransfer.plan(tree);
+      Plan plan = TreeCopy.plan(tree);
       say("Copy %s: %d files, %s".formatted(tree, plan.files().size(), Text.bytes(plan.bytes())));
       try (ProgressBar bar = bar("put", plan)) {
-        copy.put(plan, tree, "/first", bar);
+        copy(client, Copier.Direction.UPLOAD, tree.toString(), "/first", bar);
         rate("into the cluster, durable on three nodes", plan, bar);
       }
       Path out = work.resolve("out");
-      Plan stored = copy.plan("/first");
-      try (ProgressBar bar = bar("get", stored)) {
-        copy.get(stored, "/first", out, bar);
-        rate("out of the cluster", stored, bar);
+      try (ProgressBar bar = bar("get", plan)) {
+        copy(client, Copier.Direction.DOWNLOAD, "/first", out.toString(), bar);
+        rate("out of the cluster", plan, bar);
       }
       if (!matches("", item -> difference(item, out))) {
         return false;
@@ -141,7 +145,7 @@ public final class DemoCommand implements Callable<Integer> {
       doors.copyByS3(client, "127.0.0.1:" + port, cluster.seeds());
 
       say("Copy again, and kill the primary halfway through");
-      boolean survived = copyAndKill(cluster, client, copy, plan);
+      boolean survived = copyAndKill(cluster, client, plan);
       if (!survived) {
         return false;
       }
@@ -149,6 +153,25 @@ public final class DemoCommand implements Callable<Integer> {
     System.out.println();
     System.out.print(table);
     return true;
+  }
+
+  private static void copy(
+      SandstoreClient client, Copier.Direction direction, String from, String to, ProgressBar bar)
+      throws IOException {
+    CopyProgress progress =
+        new CopyProgress() {
+          @Override
+          public void notice(String message) {
+            // The demo compares links as links, wherever they point.
+          }
+        };
+    progress.showOn(bar);
+    Copier copier =
+        new Copier(client, direction, new CopyOptions(CopyOptions.Way.REPLACE), progress);
+    try (CopyPlan plan = new CopyPlan()) {
+      copier.plan(plan, from, to, true);
+      copier.run(plan);
+    }
   }
 
   private static ProgressBar bar(String title, Plan plan) {
@@ -193,8 +216,8 @@ public final class DemoCommand implements Callable<Integer> {
         histogram.getValueAtPercentile(99) / 1e3);
   }
 
-  private boolean copyAndKill(
-      LocalCluster cluster, SandstoreClient client, TreeTransfer copy, Plan plan) throws Exception {
+  private boolean copyAndKill(LocalCluster cluster, SandstoreClient client, Plan plan)
+      throws Exception {
     AtomicReference<Exception> failure = new AtomicReference<>();
     ProgressBar bar = bar("put", plan);
     Thread copier =
@@ -202,8 +225,8 @@ public final class DemoCommand implements Callable<Integer> {
             .start(
                 () -> {
                   try (bar) {
-                    copy.put(plan, tree, "/second", bar);
-                  } catch (IOException | InterruptedException e) {
+                    copy(client, Copier.Direction.UPLOAD, tree.toString(), "/second", bar);
+                  } catch (IOException e) {
                     failure.set(e);
                   }
                 });
@@ -226,8 +249,8 @@ public final class DemoCommand implements Callable<Integer> {
     }
     System.out.println("the copy completed on two nodes; reading it back");
     boolean whole =
-        matches("/first: ", item -> difference(client, copy, item, "/first"))
-            && matches("/second: ", item -> difference(client, copy, item, "/second"));
+        matches("/first: ", item -> difference(client, item, "/first"))
+            && matches("/second: ", item -> difference(client, item, "/second"));
     cluster.start(primary);
     cluster.awaitPrimary(3, Duration.ofSeconds(60));
     System.out.printf("%s is back, caught up and ready%n", primary);
@@ -241,7 +264,7 @@ public final class DemoCommand implements Callable<Integer> {
 
   /** Compares every file of the tree with its copy, and prints the result after a label. */
   private boolean matches(String label, Comparison comparison) throws IOException {
-    List<Item> files = TreeTransfer.plan(tree).files();
+    List<Item> files = TreeCopy.plan(tree).files();
     for (Item item : files) {
       String problem;
       try {
@@ -258,13 +281,15 @@ public final class DemoCommand implements Callable<Integer> {
     return true;
   }
 
-  private String difference(SandstoreClient client, TreeTransfer copy, Item item, String root)
-      throws IOException {
+  private String difference(SandstoreClient client, Item item, String root) throws IOException {
     String path = ClusterFiles.join(root, item.path());
-    FileStat stat = client.lstat(path);
-    return stat.isSymlink()
-        ? linkDifference(item, client.readlink(path))
-        : differenceAt(copy.mismatch(tree.resolve(item.path()), path, stat.size()));
+    if (client.lstat(path).isSymlink()) {
+      return linkDifference(item, client.readlink(path));
+    }
+    try (FileChannel original = FileChannel.open(tree.resolve(item.path()));
+        SandFile copy = ClusterFiles.openToRead(client, path)) {
+      return differenceAt(FileBytes.mismatch(original::read, copy::read));
+    }
   }
 
   String difference(Item item, Path root) throws IOException {

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.output;
 
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.client.internal.tree.NotCopiedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.wire.Errno;

@@ -3,22 +3,27 @@ package io.sandstore.cli.internal.transfer;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Patterns;
-import io.sandstore.cli.internal.output.NotCopiedException;
+import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.cli.internal.transfer.TreeTransfer.Plan;
-import io.sandstore.cli.internal.transfer.TreeTransfer.Way;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.Copier;
+import io.sandstore.client.internal.tree.CopyOptions;
+import io.sandstore.client.internal.tree.CopyOptions.Way;
+import io.sandstore.client.internal.tree.CopyPlan;
+import io.sandstore.client.internal.tree.NotCopiedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -41,18 +46,71 @@ public final class CopyCommands {
     @Option(names = "--json", description = "print bytes, files and seconds as JSON at the end")
     boolean json;
 
-    final TemporaryFiles temporaries = new TemporaryFiles();
+    @Option(
+        names = "--exclude",
+        paramLabel = "PATTERN",
+        description =
+            "skip matching files and directories, as rsync does: '*.tmp', 'build/', "
+                + "'/top/only'; can be repeated")
+    List<String> excludes = new ArrayList<>();
 
-    abstract void transfer(SandstoreClient client) throws IOException, InterruptedException;
+    @Option(
+        names = {"-L", "--follow-links"},
+        description = "copy what symbolic links point to instead of the links")
+    boolean followLinks;
+
+    @Option(
+        names = "--outage-wait",
+        paramLabel = "SECONDS",
+        description =
+            "how long to wait if the cluster stops responding during the copy; 0 fails "
+                + "after --timeout (default: ${DEFAULT-VALUE})")
+    int outageSeconds = 86_400;
+
+    private final CopyProgress progress = new CopyProgress();
+
+    abstract Copier.Direction direction();
+
+    abstract CopyOptions options();
+
+    abstract void transfer(SandstoreClient client, Copier copier) throws IOException;
 
     @Override
-    protected final void run(SandstoreClient client) throws IOException, InterruptedException {
+    protected final void run(SandstoreClient client) throws IOException {
       checkParallel();
-      temporaries.removeOnSignalDuring(() -> transfer(client));
+      Quantity.inRange("--outage-wait", outageSeconds, 0, Integer.MAX_VALUE);
+      CopyOptions options =
+          options()
+              .parallel(parallel)
+              .preserve(keep)
+              .exclude(excludes)
+              .followLinks(followLinks)
+              .outageLimit(Duration.ofSeconds(outageSeconds));
+      Copier copier = new Copier(client, direction(), options, progress);
+      try (var _ = new CleanupOnSignal(copier::abandon)) {
+        transfer(client, copier);
+      }
+      requireAll(copier.skipped());
     }
 
-    ProgressBar bar(String title, Plan plan) {
-      return bar(title).of(plan.bytes(), plan.files().size());
+    /** Runs a plan with a progress bar, and prints its summary. */
+    void show(String title, CopyPlan plan, Attempts.Task copy) throws IOException {
+      try (ProgressBar bar = bar(title).of(plan.bytes(), plan.files())) {
+        progress.showOn(bar);
+        copy.run();
+        if (json) {
+          Output.json(
+              Map.of("bytes", plan.bytes(), "files", plan.files(), "seconds", bar.seconds()));
+        }
+      }
+    }
+
+    void copy(Copier copier, String from, String to, boolean named, String title)
+        throws IOException {
+      try (CopyPlan plan = new CopyPlan()) {
+        copier.plan(plan, from, to, named);
+        show(title, plan, () -> copier.run(plan));
+      }
     }
 
     /** On a terminal, numbers the bars of several sources, so that none looks like a restart. */
@@ -62,30 +120,18 @@ public final class CopyCommands {
           : command;
     }
 
-    /** What cannot be copied is said, once everything else was. */
-    static void requireAll(List<String> special, List<String> collisions)
-        throws NotCopiedException {
-      List<String> reasons = new ArrayList<>();
-      if (!special.isEmpty()) {
-        reasons.add("not a regular file, directory or symbolic link");
-      }
-      if (!collisions.isEmpty()) {
-        reasons.add("the target disk cannot hold both names");
-      }
-      if (!reasons.isEmpty()) {
+    /** Reports the skipped entries, after everything else was copied. */
+    private static void requireAll(CopyPlan.Skipped skipped) throws NotCopiedException {
+      Map<String, CopyPlan.Sample> byReason = new LinkedHashMap<>();
+      byReason.put("not a regular file, directory or symbolic link", skipped.special());
+      byReason.put(
+          "the link's target is missing, inaccessible or contains the link", skipped.brokenLinks());
+      byReason.put("the target disk cannot hold both names", skipped.collisions());
+      byReason.values().removeIf(CopyPlan.Sample::isEmpty);
+      if (!byReason.isEmpty()) {
         throw new NotCopiedException(
-            String.join(", ", Stream.concat(special.stream(), collisions.stream()).toList()),
-            "skipped: " + String.join(", or ", reasons) + "; everything else was copied");
-      }
-    }
-
-    void report(Plan plan, ProgressBar bar) throws IOException {
-      report(plan.bytes(), plan.files().size(), bar);
-    }
-
-    void report(long bytes, long files, ProgressBar bar) throws IOException {
-      if (json) {
-        Output.json(Map.of("bytes", bytes, "files", files, "seconds", bar.seconds()));
+            String.join(", ", byReason.values().stream().map(CopyPlan.Sample::toString).toList()),
+            "skipped: " + String.join(", or ", byReason.keySet()) + "; everything else was copied");
       }
     }
   }
@@ -105,12 +151,12 @@ public final class CopyCommands {
             "write directly to the target files; an interrupted copy leaves them partly written")
     boolean inPlace;
 
-    TreeTransfer copy(SandstoreClient client) {
+    @Override
+    CopyOptions options() {
       if (resume && inPlace) {
         throw new IllegalArgumentException("--resume and --in-place cannot be combined");
       }
-      Way way = resume ? Way.RESUME : inPlace ? Way.IN_PLACE : Way.REPLACE;
-      return new TreeTransfer(client, parallel, way, keep, temporaries);
+      return new CopyOptions(resume ? Way.RESUME : inPlace ? Way.IN_PLACE : Way.REPLACE);
     }
   }
 
@@ -128,27 +174,24 @@ public final class CopyCommands {
     List<String> paths = List.of();
 
     @Override
-    void transfer(SandstoreClient client) throws IOException, InterruptedException {
-      TreeTransfer copy = copy(client);
+    Copier.Direction direction() {
+      return Copier.Direction.DOWNLOAD;
+    }
+
+    @Override
+    void transfer(SandstoreClient client, Copier copier) throws IOException {
       Path to = Location.local(paths.getLast());
       List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
       checkTarget("copying", sources, to, Files.isDirectory(to));
-      NameCollisions collisions = new NameCollisions();
-      List<String> special = new ArrayList<>();
       for (int i = 0; i < sources.size(); i++) {
         String root = sources.get(i);
-        Plan plan = copy.plan(root);
         boolean into = Files.isDirectory(to) && !ClusterFiles.name(root).isEmpty();
         Path goal = into ? to.resolve(ClusterFiles.name(root)) : to;
-        checkSlash(paths.getLast(), into || !plan.directories().isEmpty());
-        plan = collisions.without(plan, root, goal, !into);
-        try (ProgressBar bar = bar(title("get", i, sources), plan)) {
-          copy.get(plan, root, goal, bar);
-          report(plan, bar);
+        if (!into && paths.getLast().endsWith("/")) {
+          checkSlash(paths.getLast(), copier.statInCluster(root).isDirectory());
         }
-        special.addAll(plan.skipped());
+        copy(copier, root, goal.toString(), !into, title("get", i, sources));
       }
-      requireAll(special, collisions.skipped());
     }
   }
 
@@ -166,15 +209,25 @@ public final class CopyCommands {
 
     @Option(
         names = {"-r", "-R"},
-        description = "copy directories recursively, without following symbolic links inside them")
+        description =
+            "copy directories recursively; links inside them stay links unless -L is given")
     boolean recursive;
 
     @Option(names = "-n", description = "do not overwrite existing files")
     boolean noReplace;
 
     @Override
-    void transfer(SandstoreClient client) throws IOException, InterruptedException {
-      TreeTransfer copy = new TreeTransfer(client, parallel, Way.REPLACE, keep, temporaries);
+    Copier.Direction direction() {
+      return Copier.Direction.WITHIN;
+    }
+
+    @Override
+    CopyOptions options() {
+      return new CopyOptions(noReplace ? Way.KEEP_EXISTING : Way.REPLACE);
+    }
+
+    @Override
+    void transfer(SandstoreClient client, Copier copier) throws IOException {
       String goal = absolute(paths.getLast());
       List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
       boolean into = ClusterFiles.isDirectory(client, goal);
@@ -186,31 +239,23 @@ public final class CopyCommands {
         String source = sources.get(i);
         checkSlash(paths.getLast(), into || client.stat(source).isDirectory());
         String path = into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal;
-        copy(client, copy, source, path, title("cp", i, sources));
+        check(copier, source, path);
+        copy(copier, source, path, !into, title("cp", i, sources));
       }
     }
 
-    private void copy(
-        SandstoreClient client, TreeTransfer copy, String source, String goal, String title)
-        throws IOException, InterruptedException {
-      FileStat stat = client.stat(source);
+    private void check(Copier copier, String source, String goal) throws IOException {
+      FileStat stat = copier.statInCluster(source);
       if (stat.isDirectory() && !recursive) {
         throw new PosixException(Errno.EISDIR, source + " is a directory; use -r");
       }
-      FileStat existing =
-          goal.equals(source) ? stat : ClusterFiles.find(client, goal, true).orElse(null);
+      FileStat existing = goal.equals(source) ? stat : copier.findInCluster(goal).orElse(null);
       if (existing != null && existing.inode() == stat.inode()) {
         throw new PosixException(Errno.EINVAL, source + " and " + goal + " are the same file");
       }
       if (stat.isDirectory() && (goal + "/").startsWith(source.equals("/") ? "/" : source + "/")) {
         throw new PosixException(Errno.EINVAL, "cannot copy " + source + " into itself");
       }
-      Plan plan = copy.plan(source);
-      try (ProgressBar bar = bar(title, plan)) {
-        copy.copy(plan, source, goal, noReplace, bar);
-        report(plan, bar);
-      }
-      requireAll(plan.skipped(), List.of());
     }
   }
 }

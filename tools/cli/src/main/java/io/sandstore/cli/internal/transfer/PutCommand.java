@@ -1,11 +1,12 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.backup.Parallel;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Location;
-import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.cli.internal.transfer.TreeTransfer.Plan;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.Copier;
+import io.sandstore.client.internal.tree.CopyPlan;
+import io.sandstore.client.internal.tree.Entries;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -28,8 +29,7 @@ import picocli.CommandLine.Spec;
     description =
         "Copy each SOURCE recursively. If TARGET is an existing directory, the sources are copied "
             + "into it, as with cp -r. The data is durable when the command returns. Each file "
-            + "is written to a temporary .sandstore-put-* file and then renamed, so it is "
-            + "replaced atomically; only SIGKILL or a crash leaves the temporary file behind. "
+            + "gets its name only when it is complete, so it is replaced atomically. "
             + "Permissions and modification times are preserved, 1 MiB runs of zeros become "
             + "holes, and hard links become separate files.")
 public final class PutCommand extends CopyCommands.InOrOut {
@@ -37,12 +37,8 @@ public final class PutCommand extends CopyCommands.InOrOut {
   private static final String OPERANDS = "SOURCE... TARGET";
   private static final String STANDARD_INPUT = "-";
 
-  /** A listed source, and the path that it gets in the cluster. */
-  private record Upload(Path root, Plan plan, String goal) {
-    boolean isFile() {
-      return plan.directories().isEmpty();
-    }
-  }
+  /** A source, and the path that it gets in the cluster. */
+  private record Upload(Path root, boolean isFile, String goal) {}
 
   // With an arity of two, picocli would reject an option between the operands.
   @Parameters(
@@ -72,13 +68,17 @@ public final class PutCommand extends CopyCommands.InOrOut {
   }
 
   @Override
-  void transfer(SandstoreClient client) throws IOException, InterruptedException {
-    TreeTransfer copy = copy(client);
+  Copier.Direction direction() {
+    return Copier.Direction.UPLOAD;
+  }
+
+  @Override
+  void transfer(SandstoreClient client, Copier copier) throws IOException {
     String to = paths.getLast();
     String directory = absolute(to);
     if (sources().contains(STANDARD_INPUT)) {
       checkSlash(to, false);
-      copy.put(System.in, directory);
+      copier.upload(System.in, directory);
       return;
     }
     List<Path> roots = sources().stream().map(Location::local).distinct().toList();
@@ -87,32 +87,51 @@ public final class PutCommand extends CopyCommands.InOrOut {
         throw new NoSuchFileException(root.toString());
       }
     }
-    boolean into = ClusterFiles.isDirectory(client, directory);
+    // The first source is scanned while the client connects.
+    Path first = roots.getFirst();
+    try (Entries scan = copier.scan(resolved(first).toString())) {
+      upload(copier, roots, scan);
+    }
+  }
+
+  /** A link that is given as a source is followed once. That of a pipe has no real path. */
+  private static Path resolved(Path root) throws IOException {
+    return isCopyable(root) ? root.toRealPath() : root;
+  }
+
+  private static boolean isCopyable(Path root) {
+    return Files.isDirectory(root) || Files.isRegularFile(root);
+  }
+
+  private void upload(Copier copier, List<Path> roots, Entries firstScan) throws IOException {
+    String to = paths.getLast();
+    String directory = absolute(to);
+    boolean into = copier.findInCluster(directory).filter(FileStat::isDirectory).isPresent();
     checkTarget("copying", sources(), directory, into);
     List<Upload> uploads = new ArrayList<>();
-    List<String> skipped = new ArrayList<>();
     for (Path root : roots) {
       checkSlash(to, into || Files.isDirectory(root));
       Path name = root.toAbsolutePath().normalize().getFileName();
       String goal =
           into && name != null ? ClusterFiles.join(directory, name.toString()) : directory;
-      if (Files.isDirectory(root) || Files.isRegularFile(root)) {
-        Path real = root.toRealPath(); // A link that is given as a source is followed.
-        Plan plan = TreeTransfer.plan(real);
-        uploads.add(new Upload(real, plan, goal));
-        plan.skipped().forEach(path -> skipped.add(roots.size() > 1 ? root + "/" + path : path));
-      } else if (roots.size() > 1) {
-        skipped.add(root.toString());
+      if (roots.size() > 1 || isCopyable(root)) {
+        uploads.add(new Upload(resolved(root), !Files.isDirectory(root), goal));
       } else {
         try (InputStream pipe = Files.newInputStream(root)) {
-          copy.put(pipe, goal);
+          copier.upload(pipe, goal);
         }
         return;
       }
     }
     requireDistinctGoals(uploads);
-    upload(copy, uploads);
-    requireAll(skipped, List.of());
+    try (CopyPlan plan = new CopyPlan()) {
+      Upload first = uploads.getFirst();
+      copier.plan(plan, firstScan, first.root.toString(), first.goal, !into);
+      for (Upload upload : uploads.subList(1, uploads.size())) {
+        copier.plan(plan, upload.root.toString(), upload.goal, !into);
+      }
+      show("put", plan, () -> copier.run(plan));
+    }
   }
 
   /** Rejects sources that would replace each other. Directories merge. */
@@ -126,29 +145,6 @@ public final class PutCommand extends CopyCommands.InOrOut {
             "%s and %s have the same name and would replace each other; nothing was changed"
                 .formatted(other.root, upload.root));
       }
-    }
-  }
-
-  /** Copies the single files concurrently and then each tree, with one progress bar for all. */
-  private void upload(TreeTransfer copy, List<Upload> uploads)
-      throws IOException, InterruptedException {
-    long bytes = uploads.stream().mapToLong(upload -> upload.plan.bytes()).sum();
-    long files = uploads.stream().mapToLong(upload -> upload.plan.files().size()).sum();
-    try (ProgressBar bar = bar("put").of(bytes, files)) {
-      Parallel.forEach(
-          parallel,
-          uploads.stream().filter(Upload::isFile).toList(),
-          file -> {
-            for (TreeTransfer.Item item : file.plan.files()) {
-              copy.putFile(item, file.root, file.goal, bar);
-            }
-          });
-      for (Upload upload : uploads) {
-        if (!upload.isFile()) {
-          copy.put(upload.plan, upload.root, upload.goal, bar);
-        }
-      }
-      report(bytes, files, bar);
     }
   }
 }

@@ -1,4 +1,4 @@
-package io.sandstore.cli.internal.output;
+package io.sandstore.client.internal.tree;
 
 import java.nio.file.FileSystemException;
 

@@ -1,4 +1,4 @@
-package io.sandstore.cli.internal.transfer;
+package io.sandstore.client.internal.tree;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -25,7 +25,7 @@ class TemporaryFilesTest {
     Path finished = create("finished");
     temporaries.forget("finished");
     Path unfinished = create("unfinished");
-    temporaries.removeAll();
+    temporaries.removeAll(_ -> {});
     assertThatThrownBy(() -> create("late")).hasMessageContaining("interrupted");
     assertThat(finished).exists();
     assertThat(unfinished).doesNotExist();

@@ -1,26 +1,28 @@
 package io.sandstore.backup;
 
-import io.sandstore.client.BatchWriter;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.NewFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
-import io.sandstore.rpc.PosixException;
+import io.sandstore.client.internal.tree.FileBatches;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.FileType;
+import io.sandstore.wire.Publish;
 import io.sandstore.wire.Xattr;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates the small files of a restore in batch writes. A batch requests their attributes too, and
- * its result shows which files still need some.
+ * Passes the small files of a restore to {@link FileBatches}. A batch requests their attributes
+ * too, and its result shows which files still need some.
  */
-final class RestoreBatches {
+final class SmallFiles {
 
   private static final int FILE_BYTES_MAX = 256 << 10;
 
@@ -41,7 +43,7 @@ final class RestoreBatches {
 
     /**
      * Reports that a batch has created the file. It is not called for a file that cannot be read or
-     * whose batch was rejected.
+     * that was rejected.
      *
      * @param missing the attributes that remain to be set, or null
      */
@@ -52,7 +54,7 @@ final class RestoreBatches {
   private final FileData data;
   private final int parallel;
 
-  RestoreBatches(SandstoreClient client, FileData data, int parallel) {
+  SmallFiles(SandstoreClient client, FileData data, int parallel) {
     this.client = client;
     this.data = data;
     this.parallel = parallel;
@@ -66,40 +68,33 @@ final class RestoreBatches {
   /** Creates files that it {@link #accepts}. */
   void create(List<? extends Item> files) throws IOException, InterruptedException {
     List<List<Item>> groups = new ArrayList<>();
-    long bytes = 0;
+    FileBatches<Item> batches = new FileBatches<>(groups::add);
     for (Item file : files) {
-      bytes += file.entry().size();
-      if (groups.isEmpty()
-          || groups.getLast().size() == BatchWriter.FILES_MAX
-          || bytes > BatchWriter.BYTES_MAX) {
-        groups.add(new ArrayList<>());
-        bytes = file.entry().size();
-      }
-      groups.getLast().add(file);
+      batches.add(file, file.entry().size());
     }
+    batches.flush();
     Parallel.untilFailure(Math.min(parallel, BATCHES_IN_FLIGHT), groups, this::createGroup);
   }
 
   private void createGroup(List<Item> group) throws IOException {
     Map<StoredRange, byte[]> readAhead = readAhead(group);
-    BatchWriter batch = new BatchWriter(client);
     List<Item> added = new ArrayList<>();
+    List<Compound.Step> steps = new ArrayList<>();
     for (Item item : group) {
-      NewFile file;
       try {
-        file = newFile(item, data.read(item.entry(), readAhead));
-      } catch (DamagedBackupException e) {
-        continue; // The error recurs and is reported when the file is restored on its own.
-      }
-      if (!batch.fits(file)) {
-        commit(batch, added);
-      }
-      if (batch.fits(file)) {
-        batch.add(file);
+        steps.add(step(item, data.read(item.entry(), readAhead)));
         added.add(item);
+      } catch (DamagedBackupException e) {
+        // The error recurs and is reported when the file is restored on its own.
       }
     }
-    commit(batch, added);
+    List<Optional<FileStat>> results = FileBatches.publish(client.parts(), steps);
+    for (int i = 0; i < added.size(); i++) {
+      Item item = added.get(i);
+      results
+          .get(i)
+          .ifPresent(file -> item.created(file.inode(), missing(file, item.entry().metadata())));
+    }
   }
 
   private Map<StoredRange, byte[]> readAhead(List<Item> group) throws IOException {
@@ -112,24 +107,22 @@ final class RestoreBatches {
     }
   }
 
-  private static NewFile newFile(Item item, byte[] bytes) {
+  private static Compound.Step step(Item item, byte[] bytes) {
     EntryWriter.Location at = item.location();
     DirectoryEntry entry = item.entry().metadata();
-    NewFile file = NewFile.in(at.directory(), at.name(), bytes).exclusive();
+    Publish.Builder file =
+        FileBatches.newFile(
+            MetadataClient.location(at.directory().inode(), at.name()), bytes, 0600);
     if (!fitsXattrs(entry)) {
-      return file.withMode(0600); // Without its times, a resumed restore sees it as incomplete.
-    }
-    for (Xattr xattr : entry.getXattrsList()) {
-      file = file.withXattr(xattr.getName(), xattr.getValue().toByteArray());
+      // Without its times, a resumed restore sees it as incomplete.
+      return Compound.Step.newBuilder().setPublish(file).build();
     }
     FileStat wanted = FromWire.stat(entry.getAttributes());
     FileStat directory = at.parent().before();
     // Set-ID bits, and access for a group that the directory imposes, wait for the right owner.
     boolean otherGroup = (directory.mode() & SET_GROUP_ID) != 0 && directory.gid() != wanted.gid();
-    return file.withMode(wanted.mode() & (otherGroup ? 0700 : 0777))
-        .withOwner(wanted.uid(), wanted.gid())
-        .withAtime(wanted.atime())
-        .withMtime(wanted.mtime());
+    file.addAllXattrs(entry.getXattrsList()).setMode(wanted.mode() & (otherGroup ? 0700 : 0777));
+    return FileBatches.step(file, wanted, true);
   }
 
   private static boolean fitsXattrs(DirectoryEntry entry) {
@@ -143,15 +136,6 @@ final class RestoreBatches {
     return entry.getXattrsCount() <= XATTRS_MAX && bytes <= XATTR_BYTES_MAX;
   }
 
-  private static void commit(BatchWriter batch, List<Item> added) throws IOException {
-    List<FileStat> created = tryCommit(batch);
-    for (int i = 0; i < created.size(); i++) {
-      FileStat file = created.get(i);
-      added.get(i).created(file.inode(), missing(file, added.get(i).entry().metadata()));
-    }
-    added.clear();
-  }
-
   private static @Nullable DirectoryEntry missing(FileStat created, DirectoryEntry entry) {
     if (!fitsXattrs(entry)) {
       return entry;
@@ -159,19 +143,5 @@ final class RestoreBatches {
     return EntryWriter.hasAttributes(created, FromWire.stat(entry.getAttributes()))
         ? null
         : entry.toBuilder().clearXattrs().build();
-  }
-
-  /** Returns no files if the batch was rejected. */
-  private static List<FileStat> tryCommit(BatchWriter batch) throws IOException {
-    try {
-      return batch.commit();
-    } catch (BatchWriter.RejectedException e) {
-      return List.of();
-    } catch (PosixException e) {
-      if (!RestoreLog.affectsOneEntry(e)) {
-        throw e;
-      }
-      return List.of();
-    }
   }
 }

@@ -1,0 +1,76 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Reads files of a cluster, and waits out its outages.
+ *
+ * @param layoutBytes the size up to which listings include the extents of a file
+ */
+record ClusterSource(SandstoreClient client, Outages outages, int layoutBytes)
+    implements CopySource {
+
+  @Override
+  public Optional<FileStat> find(String path, boolean followLink) throws IOException {
+    return outages.get(
+        () ->
+            Attempts.get(() -> followLink ? client.stat(path) : client.lstat(path), Errno.ENOENT));
+  }
+
+  @Override
+  public Entries list(String path, FileStat top, Scan scan) {
+    return new ClusterEntries(client, outages, path, top, scan, layoutBytes);
+  }
+
+  @Override
+  public OpenFile open(String path) throws IOException {
+    return new OpenFile(
+        outages.get(() -> client.open(path, EnumSet.of(OpenFlag.O_RDONLY), 0)), outages);
+  }
+
+  @Override
+  public List<Optional<byte[]>> read(List<SmallFile> files) throws IOException {
+    return outages.get(() -> SmallReads.read(client, files));
+  }
+
+  record OpenFile(SandFile file, Outages outages) implements Reader {
+    @Override
+    public int read(ByteBuffer into, long offset) throws IOException {
+      int start = into.position();
+      return outages.get(() -> file.read(into.position(start), offset));
+    }
+
+    @Override
+    public long nextData(long offset) throws IOException {
+      Optional<Long> data =
+          outages.get(() -> Attempts.get(() -> file.seekData(offset), Errno.ENXIO));
+      return data.isPresent() ? data.get() : Math.max(offset, outages.get(file::stat).size());
+    }
+
+    @Override
+    public FileStat version() {
+      return file.statWhenOpened();
+    }
+
+    @Override
+    public boolean hasChanged() throws IOException {
+      FileStat now = outages.get(file::stat);
+      return now.links() > 0 && !PartialFiles.sameVersion(now, version());
+    }
+
+    @Override
+    public void close() throws IOException {
+      file.close();
+    }
+  }
+}

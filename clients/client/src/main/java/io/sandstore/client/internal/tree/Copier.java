@@ -1,0 +1,120 @@
+package io.sandstore.client.internal.tree;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.NotDirectoryException;
+import java.util.Optional;
+
+/**
+ * Copies files and trees of any size into, out of and within a cluster, in bounded memory.
+ *
+ * <p>{@link #plan} compares a source with its target, and {@link #run} makes the changes. A source
+ * that cannot be listed, or a conflict of file types, therefore fails before anything has changed.
+ * Paths are absolute in a cluster. One instance serves one command. Not thread-safe.
+ */
+public final class Copier {
+  public enum Direction {
+    UPLOAD,
+    DOWNLOAD,
+    WITHIN
+  }
+
+  private final CopyContext context;
+  private final Direction direction;
+  private final ClusterSource cluster;
+  private final CopySource source;
+  private final CopyPlanner planner;
+
+  public Copier(
+      SandstoreClient client, Direction direction, CopyOptions options, CopyListener listener) {
+    Outages outages = new Outages(client, options.outageLimit, listener);
+    boolean downloads = direction == Direction.DOWNLOAD;
+    this.context = new CopyContext(client, options, listener, outages, new TemporaryFiles());
+    this.direction = direction;
+    this.cluster = new ClusterSource(client, outages, downloads ? FileBatches.BYTES_MAX : 0);
+    this.source = direction == Direction.UPLOAD ? new LocalSource() : cluster;
+    this.planner = new CopyPlanner(context, source, downloads ? new LocalSource() : cluster);
+  }
+
+  /** Looks up a path in the cluster. Once it has responded, the copy waits out its outages. */
+  public Optional<FileStat> findInCluster(String path) throws IOException {
+    return cluster.find(path, true);
+  }
+
+  /** Like {@link #findInCluster}, but fails with ENOENT. */
+  public FileStat statInCluster(String path) throws IOException {
+    return context.outages().get(() -> context.client().stat(path));
+  }
+
+  /** Starts to list a source in the background. A link at its top is followed. */
+  public Entries scan(String from) throws IOException {
+    CopyOptions options = context.options();
+    FileStat top =
+        direction == Direction.UPLOAD
+            ? LocalWalk.stat(LocalSource.path(from), true)
+            : statInCluster(from);
+    if (options.syncs() && !top.isDirectory()) {
+      throw new NotDirectoryException(from);
+    }
+    Entries all =
+        source.list(
+            from,
+            top,
+            options.followLinks ? CopySource.Scan.FOLLOWING_LINKS : CopySource.Scan.SOURCE);
+    return top.isDirectory()
+        ? new SourceScan(context.client().parts().host(), all, options.excludes)
+        : all;
+  }
+
+  /**
+   * Adds the changes that make {@code to} a copy of {@code from}.
+   *
+   * @param named false if the last name of {@code to} was taken from the source. It can then be
+   *     excluded, or collide with a local name
+   */
+  public void plan(CopyPlan plan, String from, String to, boolean named) throws IOException {
+    try (Entries entries = scan(from)) {
+      plan(plan, entries, from, to, named);
+    }
+  }
+
+  /** Likewise, for given entries of the source, each of which follows its directory. */
+  public void plan(CopyPlan plan, Entries entries, String from, String to, boolean named)
+      throws IOException {
+    planner.add(plan, new CopyStep.Root(from, to), requireNonNull(entries.next()), entries, named);
+  }
+
+  public void run(CopyPlan plan) throws IOException {
+    run(plan, new Protection(context.client()));
+  }
+
+  /**
+   * @param protection takes the snapshot before a deletion in the cluster
+   */
+  public void run(CopyPlan plan, Protection protection) throws IOException {
+    CopyTarget target =
+        direction == Direction.DOWNLOAD
+            ? new LocalTarget(context, cluster)
+            : new ClusterTarget(context, source, protection);
+    new CopyRun(context, target, direction == Direction.WITHIN).run(plan);
+  }
+
+  /** Copies a stream into a file of the cluster. */
+  public void upload(InputStream in, String to) throws IOException {
+    new ClusterWrites(context, source).write(in, to);
+  }
+
+  /** Returns what all plans so far have left out. */
+  public CopyPlan.Skipped skipped() {
+    return planner.skipped;
+  }
+
+  /** Removes the temporary files of a process that is about to exit. Any thread may call it. */
+  public void abandon() {
+    context.temporaries().removeAll(context.listener());
+  }
+}

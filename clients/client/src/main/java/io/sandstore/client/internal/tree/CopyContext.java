@@ -1,0 +1,47 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.SandstoreClient;
+import java.io.IOException;
+import java.util.function.LongConsumer;
+
+/** The parts of a copy that both kinds of target use. */
+record CopyContext(
+    SandstoreClient client,
+    CopyOptions options,
+    CopyListener listener,
+    Outages outages,
+    TemporaryFiles temporaries) {
+
+  private static final int PASSES_MAX = 3;
+
+  Workers workers() {
+    return new Workers(client.parts().host(), options.parallel);
+  }
+
+  /**
+   * Copies a file from an offset to its end. If the source is overwritten meanwhile, as during a
+   * long outage, it starts again, so that the copy does not join two versions.
+   */
+  void transfer(
+      CopySource source,
+      String path,
+      CopySource.Reader in,
+      FileBytes.Output out,
+      long start,
+      LongConsumer reached)
+      throws IOException {
+    FileBytes.copy(in, out, start, reached);
+    boolean changed = in.hasChanged();
+    for (int pass = 1; changed && out.isRegular() && pass < PASSES_MAX; pass++) {
+      try (CopySource.Reader again = source.open(path)) {
+        out.setSize(0);
+        FileBytes.copy(again, out, 0, reached);
+        changed = again.hasChanged();
+      }
+    }
+    if (changed) {
+      listener.notice(
+          "warning: " + path + " changed while it was read; its copy may be inconsistent");
+    }
+  }
+}

@@ -1,0 +1,146 @@
+package io.sandstore.client.internal.tree;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.Predicate;
+
+/**
+ * The changes that a copy will make, as a list for each phase. Together the lists hold at most 48
+ * MiB on the heap. Not thread-safe.
+ */
+public final class CopyPlan implements Closeable {
+  /** The first 100 of any number of paths. */
+  public static final class Sample {
+    private static final int SHOWN_MAX = 100;
+
+    private final List<String> shown = new ArrayList<>();
+    private long count;
+
+    public void add(String path) {
+      if (count++ < SHOWN_MAX) {
+        shown.add(path);
+      }
+    }
+
+    public boolean isEmpty() {
+      return count == 0;
+    }
+
+    @Override
+    public String toString() {
+      return String.join(", ", shown)
+          + (count > SHOWN_MAX ? " and " + (count - SHOWN_MAX) + " more" : "");
+    }
+  }
+
+  /** The entries that cannot be copied, by cause. */
+  public record Skipped(Sample special, Sample brokenLinks, Sample collisions) {
+    Skipped() {
+      this(new Sample(), new Sample(), new Sample());
+    }
+  }
+
+  final Spool<CopyStep> inTheWay = CopyStep.spool(4);
+  final Spool<CopyStep> creations = CopyStep.spool(4);
+  final Spool<CopyStep> contents = CopyStep.spool(32);
+  final Spool<CopyStep> surplus = CopyStep.spool(4);
+  final Spool<CopyStep> attributes = CopyStep.spool(4);
+
+  /** Paths in the target that are left out with their contents, because their names collide. */
+  final Set<String> dropped = new HashSet<>();
+
+  /** Set after a rename that the target's disk does not see as one, such as a change of case. */
+  boolean removesSurplusFirst;
+
+  long files;
+  long bytes;
+
+  /** The part of the totals that is in place already. */
+  long keptFiles;
+
+  long keptBytes;
+
+  /** Returns the number of files and links to copy. */
+  public long files() {
+    return files;
+  }
+
+  public long bytes() {
+    return bytes;
+  }
+
+  /** Reports each change as "delete", "mkdir" or "copy" and a relative path, phase by phase. */
+  public void describe(BiConsumer<String, String> out) throws IOException {
+    describe(inTheWay, _ -> true, "delete", out);
+    describe(
+        creations,
+        step -> step.kind() == CopyStep.Kind.CREATE && step.stat().isDirectory(),
+        "mkdir",
+        out);
+    describe(creations, step -> step.stat().isSymlink(), "copy", out);
+    describe(contents, _ -> true, "copy", out);
+    describe(surplus, step -> step.kind() != CopyStep.Kind.LEFTOVER, "delete", out);
+  }
+
+  private void describe(
+      Spool<CopyStep> phase, Predicate<CopyStep> shown, String verb, BiConsumer<String, String> out)
+      throws IOException {
+    steps(phase)
+        .forEach(
+            step -> {
+              if (shown.test(step)) {
+                out.accept(verb, step.entry().path());
+              }
+            });
+  }
+
+  Spool.Cursor<CopyStep> steps(Spool<CopyStep> phase) {
+    Spool.Cursor<CopyStep> all = phase.cursor();
+    return () -> {
+      CopyStep step = all.next();
+      while (step != null && !dropped.isEmpty() && isDropped(step.to())) {
+        step = all.next();
+      }
+      return step;
+    };
+  }
+
+  boolean isDropped(String path) {
+    for (int end = path.length(); end > 0; end = path.lastIndexOf('/', end - 1)) {
+      if (dropped.contains(path.substring(0, end))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  void count(CopyStep step) {
+    files += step.stat().isDirectory() ? 0 : 1;
+    bytes += step.stat().isFile() ? step.stat().size() : 0;
+  }
+
+  /** Takes the dropped entries out of the totals. */
+  void recount() throws IOException {
+    if (!dropped.isEmpty()) {
+      files = keptFiles;
+      bytes = keptBytes;
+      steps(creations).forEach(this::count);
+      steps(contents).forEach(this::count);
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    try (inTheWay;
+        creations;
+        contents;
+        surplus) {
+      attributes.close();
+    }
+  }
+}

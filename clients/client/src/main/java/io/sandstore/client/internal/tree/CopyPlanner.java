@@ -1,0 +1,157 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.file.NotDirectoryException;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** Lists the two sides of a copy for a {@link ListingMerge}, and records what cannot be copied. */
+final class CopyPlanner {
+  /** Files are copied by path, and neither a cluster nor Linux accepts a longer one. */
+  private static final int PATH_MAX = 4096;
+
+  final CopyPlan.Skipped skipped = new CopyPlan.Skipped();
+
+  private final CopyContext context;
+  private final CopyOptions options;
+  private final CopySource source;
+  private final CopySource target;
+
+  /** The sources of each local top so far. One download must not overwrite its own files. */
+  private final Map<String, Set<String>> downloaded = new HashMap<>();
+
+  private int sources;
+
+  CopyPlanner(CopyContext context, CopySource source, CopySource target) {
+    this.context = context;
+    this.options = context.options();
+    this.source = source;
+    this.target = target;
+  }
+
+  void add(CopyPlan plan, CopyStep.Root root, CopyEntry top, Entries rest, boolean named)
+      throws IOException {
+    sources++;
+    if (!named && options.excludes.matches(CopyEntry.nameOf(root.to()), top.stat().isDirectory())) {
+      return;
+    }
+    try (Entries present = listTarget(root.to(), top.stat());
+        NameCollisions collisions = new NameCollisions(root, plan, skipped.collisions())) {
+      Checks checks = new Checks(root, collisions);
+      if (checks.downloads && !named && !collisions.admitsTop()) {
+        return;
+      }
+      new ListingMerge(
+              options, plan, root, present, new ContentComparison(context, source, target), checks)
+          .run(top, rest);
+      if (!options.dryRun) { // It may write to the target's disk.
+        collisions.resolve();
+      }
+      plan.recount();
+      checks.finish();
+    }
+  }
+
+  private Entries listTarget(String path, FileStat wanted) throws IOException {
+    // A single file needs no lookup, unless it is to be compared.
+    Optional<FileStat> top =
+        wanted.isDirectory() || options.resumes()
+            ? target.find(path, wanted.isDirectory())
+            : Optional.empty();
+    if (top.isEmpty()) {
+      return Entries.of(List.of());
+    } else if (options.syncs() && !top.get().isDirectory()) {
+      throw new NotDirectoryException(path);
+    }
+    return target.list(
+        path,
+        top.get(),
+        options.syncs() ? CopySource.Scan.TARGET : CopySource.Scan.READABLE_TARGET);
+  }
+
+  private final class Checks implements ListingMerge.Observer {
+    final boolean downloads = target instanceof LocalSource;
+    private final CopyStep.Root root;
+    private final NameCollisions collisions;
+    private long outsideLinks;
+    private String firstOutsideLink = "";
+
+    Checks(CopyStep.Root root, NameCollisions collisions) {
+      this.root = root;
+      this.collisions = collisions;
+    }
+
+    @Override
+    public boolean admits(CopyStep step) throws IOException {
+      CopyEntry entry = step.entry();
+      if (entry.path().length() + root.to().length() > PATH_MAX) {
+        throw new PosixException(
+            Errno.ENAMETOOLONG,
+            "cannot copy " + step.from() + ": its path would exceed " + PATH_MAX + " bytes");
+      }
+      if (entry.isSpecial() || (options.followLinks && entry.stat().isSymlink())) {
+        (entry.isSpecial() ? skipped.special() : skipped.brokenLinks())
+            .add(step.isTop() || sources > 1 ? step.from() : entry.path());
+        return false;
+      }
+      return !downloads || admitsLocally(step);
+    }
+
+    private boolean admitsLocally(CopyStep step) throws IOException {
+      String path = step.entry().path();
+      boolean directory = step.stat().isDirectory();
+      if (!directory && (step.isTop() || step.old() != null)) {
+        for (String earlier : downloaded.getOrDefault(root.to(), Set.of())) {
+          String other = CopyEntry.join(earlier, path);
+          if (!earlier.equals(root.from()) && source.find(other, false).isPresent()) {
+            collisions.drop(path, other);
+            return false;
+          }
+        }
+      }
+      if (!step.isTop()) {
+        NameCollisions.Origin ifNew =
+            directory ? NameCollisions.Origin.NEW_DIRECTORY : NameCollisions.Origin.NEW_FILE;
+        collisions.add(path, step.old() == null ? ifNew : NameCollisions.Origin.KEPT);
+      }
+      return true;
+    }
+
+    @Override
+    public void removes(CopyEntry entry) throws IOException {
+      if (downloads) {
+        collisions.add(entry.path(), NameCollisions.Origin.TO_DELETE);
+      }
+    }
+
+    @Override
+    public void copiesLink(CopyEntry link) {
+      if (link.pointsOutside() && outsideLinks++ == 0) {
+        firstOutsideLink = link.path() + " -> " + link.linkTarget();
+      }
+    }
+
+    void finish() {
+      if (downloads) {
+        downloaded.computeIfAbsent(root.to(), _ -> new LinkedHashSet<>()).add(root.from());
+      }
+      if (outsideLinks > 0) {
+        String links =
+            outsideLinks == 1 ? "1 symbolic link points" : outsideLinks + " symbolic links point";
+        context
+            .listener()
+            .notice(
+                "warning: %s out of %s (%s%s); use -L to copy the files instead of the links"
+                    .formatted(
+                        links, root.from(), firstOutsideLink, outsideLinks == 1 ? "" : ", ..."));
+      }
+    }
+  }
+}

@@ -1,0 +1,47 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.wire.Extent;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Reads one side of a copy: this machine or a cluster. Thread-safe. */
+interface CopySource {
+  /** How a tree is listed. A link at the top is always followed. */
+  enum Scan {
+    SOURCE,
+    /** A link appears as its target, or as itself if it dangles or would form a cycle. */
+    FOLLOWING_LINKS,
+    TARGET,
+    /** Leaves out what cannot be listed, such as the contents of a write-only directory. */
+    READABLE_TARGET
+  }
+
+  /** An open file. Not thread-safe. */
+  interface Reader extends FileBytes.Input, Closeable {
+    /** Returns the attributes from when it was opened. */
+    FileStat version();
+
+    /** Returns true if it was written to since then. */
+    boolean hasChanged() throws IOException;
+  }
+
+  /** A file of at most {@link FileBatches#BYTES_MAX}; see {@link CopyEntry}. */
+  record SmallFile(String path, int size, @Nullable List<Extent> layout) {
+    static SmallFile sourceOf(CopyStep step) {
+      return new SmallFile(step.from(), (int) step.stat().size(), step.entry().layout());
+    }
+  }
+
+  Optional<FileStat> find(String path, boolean followLink) throws IOException;
+
+  Entries list(String path, FileStat top, Scan scan);
+
+  Reader open(String path) throws IOException;
+
+  /** Returns the bytes of each file, or empty if it cannot be read this way or has another size. */
+  List<Optional<byte[]>> read(List<SmallFile> files) throws IOException;
+}

@@ -1,0 +1,77 @@
+package io.sandstore.client.internal.tree;
+
+import java.util.List;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.regex.PatternSyntaxException;
+
+/**
+ * Matches paths against patterns in the style of rsync. A pattern matches the last components of a
+ * path, or with a leading slash the whole path. With a trailing slash it matches only directories.
+ * {@code *}, {@code ?} and {@code [a-z]} stay within one name, and {@code **} does not. Immutable.
+ */
+final class Excludes {
+  private record Rule(Pattern pattern, boolean nameOnly, boolean directoryOnly) {}
+
+  private final List<Rule> rules;
+
+  /**
+   * @throws IllegalArgumentException if a pattern is malformed
+   */
+  Excludes(List<String> patterns) {
+    rules = patterns.stream().map(Excludes::parse).toList();
+  }
+
+  boolean matches(CopyEntry entry) {
+    return !rules.isEmpty()
+        && entry.depth() > 0
+        && matches(entry.path(), entry.stat().isDirectory());
+  }
+
+  boolean matches(String path, boolean directory) {
+    String name = CopyEntry.nameOf(path);
+    for (Rule rule : rules) {
+      if ((directory || !rule.directoryOnly)
+          && rule.pattern.matcher(rule.nameOnly ? name : path).matches()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static Rule parse(String text) {
+    String glob = text.replaceAll("^\\.?/+|/+$", "");
+    if (glob.isEmpty()) {
+      throw new IllegalArgumentException("the exclude pattern '" + text + "' has no name");
+    }
+    boolean anchored = text.startsWith("/") || text.startsWith("./");
+    boolean nameOnly = !anchored && !glob.contains("/") && !glob.contains("**");
+    String regex = (anchored || nameOnly ? "" : "(?:.*/)?") + regex(glob);
+    try {
+      return new Rule(Pattern.compile(regex, Pattern.DOTALL), nameOnly, text.endsWith("/"));
+    } catch (PatternSyntaxException e) {
+      throw new IllegalArgumentException(
+          "invalid exclude pattern '" + text + "': " + e.getDescription(), e);
+    }
+  }
+
+  private static String regex(String glob) {
+    return Pattern.compile("(?s)(?<![^/])\\*\\*/|\\*+|\\[([!^]?+)(.[^]]*)]|\\\\?(.)")
+        .matcher(glob)
+        .replaceAll(token -> Matcher.quoteReplacement(translate(token)));
+  }
+
+  private static String translate(MatchResult token) {
+    if (token.group(2) != null) {
+      String members = token.group(2).replaceAll("[\\[\\]\\\\&^]", "\\\\$0");
+      return "(?!/)[" + (token.group(1).isEmpty() ? "" : "^") + members + "]";
+    }
+    return switch (token.group()) {
+      case "?" -> "[^/]";
+      case "*" -> "[^/]*";
+      case "**/" -> "(?:.*/)?";
+      default -> token.group(3) == null ? ".*" : Pattern.quote(token.group(3));
+    };
+  }
+}

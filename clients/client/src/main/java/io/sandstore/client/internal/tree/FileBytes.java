@@ -1,0 +1,151 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.SandFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.util.function.LongConsumer;
+
+/** Copies and compares the bytes of open files. Long runs of zeros become holes. */
+public final class FileBytes {
+  /** Files in /proc report a size of 0. */
+  private static final int BUFFER_BYTES_MIN = 64 << 10;
+
+  private static final int BUFFER_BYTES_MAX = 4 << 20;
+
+  /** Shorter runs are written, because each hole costs the cluster an extent. */
+  static final int HOLE_BYTES = 1 << 20;
+
+  public interface Input {
+    int read(ByteBuffer into, long offset) throws IOException;
+
+    /** Returns the end of the hole at an offset, as far as it is known. */
+    default long nextData(long offset) throws IOException {
+      return offset;
+    }
+  }
+
+  /** A file that is written in ascending order. */
+  interface Output {
+    /** Writes all remaining bytes. */
+    void write(ByteBuffer from, long offset) throws IOException;
+
+    /** Cuts the file, or extends it with a hole. */
+    void setSize(long size) throws IOException;
+
+    /** Returns false for a pipe or device, which can neither have holes nor start again. */
+    default boolean isRegular() {
+      return true;
+    }
+  }
+
+  private FileBytes() {}
+
+  static Output to(SandFile file) {
+    return new Output() {
+      @Override
+      public void write(ByteBuffer from, long offset) throws IOException {
+        file.write(from, offset);
+      }
+
+      @Override
+      public void setSize(long size) throws IOException {
+        file.truncate(size);
+      }
+    };
+  }
+
+  static Output to(FileChannel file, boolean regular) {
+    return new Output() {
+      @Override
+      public void write(ByteBuffer from, long offset) throws IOException {
+        long at = offset;
+        while (from.hasRemaining()) {
+          at += regular ? file.write(from, at) : file.write(from);
+        }
+      }
+
+      @Override
+      public void setSize(long size) throws IOException {
+        if (file.truncate(size).size() < size) {
+          write(ByteBuffer.allocate(1), size - 1);
+        }
+      }
+
+      @Override
+      public boolean isRegular() {
+        return regular;
+      }
+    };
+  }
+
+  /** Copies from an offset to the end. The output must end at that offset. */
+  static void copy(CopySource.Reader in, Output out, long start, LongConsumer reached)
+      throws IOException {
+    ByteBuffer buffer = buffer(in.version().size() + 1);
+    long offset = start;
+    boolean hole = false;
+    do {
+      int length = fill(in, buffer.clear(), offset);
+      for (int at = 0; at < length; at += HOLE_BYTES) {
+        ByteBuffer chunk = buffer.slice(at, Math.min(length - at, HOLE_BYTES));
+        hole = out.isRegular() && isHole(chunk);
+        if (!hole) {
+          out.write(chunk, offset + at);
+        }
+      }
+      offset = hole ? in.nextData(offset + length) : offset + length;
+      reached.accept(offset);
+    } while (buffer.limit() == buffer.capacity());
+    if (hole) {
+      out.setSize(offset);
+    }
+  }
+
+  private static ByteBuffer buffer(long size) {
+    int bytes = Math.clamp(size, BUFFER_BYTES_MIN, BUFFER_BYTES_MAX);
+    return bytes < HOLE_BYTES ? ByteBuffer.allocate(bytes) : ByteBuffer.allocateDirect(bytes);
+  }
+
+  static boolean hasHole(byte[] bytes) {
+    for (int at = 0; at + HOLE_BYTES <= bytes.length; at += HOLE_BYTES) {
+      if (isHole(ByteBuffer.wrap(bytes).slice(at, HOLE_BYTES))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static boolean isHole(ByteBuffer chunk) {
+    return chunk.limit() == HOLE_BYTES && isZero(chunk);
+  }
+
+  /** The bytes are all zero if the first one is, and each equals the next. */
+  static boolean isZero(ByteBuffer bytes) {
+    int rest = bytes.limit() - 1;
+    return bytes.get(0) == 0 && bytes.slice(0, rest).mismatch(bytes.slice(1, rest)) < 0;
+  }
+
+  /** Returns the first offset at which two files differ, or -1 if they are equal. */
+  public static long mismatch(Input first, Input second) throws IOException {
+    ByteBuffer left = ByteBuffer.allocate(HOLE_BYTES);
+    ByteBuffer right = ByteBuffer.allocate(HOLE_BYTES);
+    for (long offset = 0; left.limit() == left.capacity(); offset += left.limit()) {
+      fill(first, left.clear(), offset);
+      fill(second, right.clear(), offset);
+      int index = left.mismatch(right);
+      if (index >= 0) {
+        return offset + index;
+      }
+    }
+    return -1;
+  }
+
+  /** Reads from an offset into a cleared buffer, flips it, and returns the number of bytes. */
+  public static int fill(Input from, ByteBuffer buffer, long offset) throws IOException {
+    while (buffer.hasRemaining() && from.read(buffer, offset + buffer.position()) > 0) {
+      // Until the buffer is full or the file ends.
+    }
+    return buffer.flip().limit();
+  }
+}

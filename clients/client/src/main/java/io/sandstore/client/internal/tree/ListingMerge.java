@@ -1,0 +1,287 @@
+package io.sandstore.client.internal.tree;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.tree.CopyStep.Kind;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Merges the sorted listings of a source and its target into a plan. It changes neither, and holds
+ * only the directories above its position. For one use.
+ */
+final class ListingMerge {
+  /** Entries whose contents are compared together. */
+  private static final int WINDOW = 4096;
+
+  /** After this many entries that only the target has, a new listing is cheaper than reading on. */
+  private static final int SEEK_AFTER = 8192;
+
+  interface Comparison {
+    /** Returns the relative paths of the files that have the same bytes on both sides. */
+    Set<String> equalAmong(List<CopyStep> files) throws IOException;
+  }
+
+  /** Sees the paths that the copy covers. */
+  interface Observer {
+    /** Returns false to leave out an entry of the source that is no directory. */
+    boolean admits(CopyStep step) throws IOException;
+
+    default void removes(CopyEntry entry) throws IOException {}
+
+    default void copiesLink(CopyEntry link) {}
+  }
+
+  private static final class Directory {
+    final CopyStep step;
+
+    /** The copy adds or removes an entry, which changes the directory's time. */
+    boolean changed;
+
+    Directory(CopyStep step) {
+      this.step = step;
+    }
+  }
+
+  private final CopyOptions options;
+  private final CopyPlan plan;
+  private final CopyStep.Root root;
+  private final Entries target;
+  private final Comparison comparison;
+  private final Observer observer;
+  private final ArrayDeque<Directory> open = new ArrayDeque<>();
+  private final List<CopyStep> uncompared = new ArrayList<>();
+
+  /** Decisions that wait for a comparison, in the order of the walk. */
+  private final List<Spool.Sink<Set<String>>> deferred = new ArrayList<>();
+
+  /** The first entry of the target that is not handled yet. */
+  private @Nullable CopyEntry present;
+
+  ListingMerge(
+      CopyOptions options,
+      CopyPlan plan,
+      CopyStep.Root root,
+      Entries target,
+      Comparison comparison,
+      Observer observer) {
+    this.options = options;
+    this.plan = plan;
+    this.root = root;
+    this.target = target;
+    this.comparison = comparison;
+    this.observer = observer;
+  }
+
+  void run(CopyEntry top, Entries rest) throws IOException {
+    present = target.next();
+    for (CopyEntry entry = top; entry != null; entry = rest.next()) {
+      CopyEntry old = advanceTo(entry.path());
+      leaveTo(entry.depth());
+      visit(entry, old);
+    }
+    while (present != null && options.syncs()) {
+      visitSurplus(present);
+    }
+    leaveTo(0);
+    decideDeferred();
+  }
+
+  /** Returns the target's entry at a path, if it has one. */
+  private @Nullable CopyEntry advanceTo(String path) throws IOException {
+    for (long passed = 1; present != null && !present.path().equals(path); passed++) {
+      if (CopyEntry.compare(present.path(), path) > 0) {
+        return null;
+      }
+      if (passed == SEEK_AFTER && !options.delete) {
+        target.seek(path);
+        present = target.next();
+      } else {
+        visitSurplus(present);
+      }
+    }
+    return present;
+  }
+
+  private void visit(CopyEntry entry, @Nullable CopyEntry old) throws IOException {
+    Directory parent = open.peek();
+    FileStat above = parent == null ? null : parent.step.old();
+    Kind kind = entry.stat().isFile() ? Kind.FILE : Kind.CREATE;
+    CopyStep step =
+        new CopyStep(
+            kind, root, entry, old == null ? null : old.stat(), above == null ? 0 : above.inode());
+    if (!observer.admits(step)) {
+      if (old != null) {
+        pass(old);
+      }
+    } else if (old == null) {
+      copy(step, parent);
+    } else if (entry.stat().isDirectory() && old.stat().isDirectory()) {
+      open.push(new Directory(step));
+      present = target.next();
+    } else if (options.syncs() && entry.stat().type() != old.stat().type() && !old.isSpecial()) {
+      removeInTheWay(old);
+      copy(new CopyStep(kind, root, entry, null, step.inode()), parent);
+    } else if (entry.stat().isDirectory()) {
+      throw new PosixException(Errno.EEXIST, step.to() + " exists and is not a directory");
+    } else {
+      pass(old);
+      update(step, old, parent);
+    }
+  }
+
+  private void update(CopyStep step, CopyEntry old, @Nullable Directory parent) throws IOException {
+    FileStat wanted = step.stat();
+    if (options.way == CopyOptions.Way.KEEP_EXISTING) {
+      countKept(step);
+    } else if (wanted.isSymlink()) {
+      if (!options.syncs() || !step.entry().linkTarget().equals(old.linkTarget())) {
+        copy(step, parent);
+      }
+    } else if (!options.resumes() || !old.stat().isFile() || wanted.size() != old.stat().size()) {
+      copy(step, parent);
+    } else if (options.syncs() && !options.checksum) {
+      keepIf(wanted.mtimeMs() == old.stat().mtimeMs(), step, parent);
+    } else {
+      uncompared.add(step);
+      defer(equal -> keepIf(equal.contains(step.entry().path()), step, parent));
+    }
+  }
+
+  private void keepIf(boolean equal, CopyStep step, @Nullable Directory parent) throws IOException {
+    if (!equal) {
+      copy(step, parent);
+      return;
+    }
+    updateAttributes(step, false);
+    if (!options.syncs()) {
+      countKept(step);
+    }
+  }
+
+  private void updateAttributes(CopyStep step, boolean changed) throws IOException {
+    FileStat old = requireNonNull(step.old());
+    if (changed || !options.syncs() || !options.sameAttributes(step.stat(), old)) {
+      plan.attributes.add(step.as(Kind.ATTRIBUTES, old.inode()));
+    }
+  }
+
+  private void countKept(CopyStep step) {
+    plan.count(step);
+    plan.keptFiles++;
+    plan.keptBytes += step.stat().isFile() ? step.stat().size() : 0;
+  }
+
+  private void copy(CopyStep step, @Nullable Directory parent) throws IOException {
+    (step.kind() == Kind.FILE ? plan.contents : plan.creations).add(step);
+    plan.count(step);
+    if (parent != null) {
+      parent.changed = true;
+    }
+    if (step.stat().isDirectory()) {
+      open.push(new Directory(step));
+    } else if (step.stat().isSymlink()) {
+      observer.copiesLink(step.entry());
+    }
+  }
+
+  private void leaveTo(int depth) throws IOException {
+    while (open.size() > depth) {
+      Directory left = open.pop();
+      if (left.step.old() == null) {
+        plan.creations.add(left.step.as(Kind.LEAVE, 0));
+      } else {
+        defer(_ -> updateAttributes(left.step, left.changed));
+      }
+    }
+  }
+
+  private void defer(Spool.Sink<Set<String>> decision) throws IOException {
+    deferred.add(decision);
+    if (deferred.size() == WINDOW) {
+      decideDeferred();
+    }
+  }
+
+  private void decideDeferred() throws IOException {
+    Set<String> equal = uncompared.isEmpty() ? Set.of() : comparison.equalAmong(uncompared);
+    for (Spool.Sink<Set<String>> decision : deferred) {
+      decision.accept(equal);
+    }
+    uncompared.clear();
+    deferred.clear();
+  }
+
+  private void visitSurplus(CopyEntry entry) throws IOException {
+    leaveTo(entry.depth());
+    if (options.syncs() && PartialFiles.isOfSync(entry)) {
+      plan.surplus.add(removal(Kind.LEFTOVER, entry));
+      open.getFirst().changed = true;
+      pass(entry);
+    } else if (options.delete && !entry.isSpecial()) {
+      if (remove(entry, plan.surplus)) {
+        open.getFirst().changed = true;
+        observer.removes(entry);
+      }
+    } else {
+      pass(entry);
+    }
+  }
+
+  private void removeInTheWay(CopyEntry old) throws IOException {
+    String conflict = root.to() + ": " + old.path() + " has a different file type in the target";
+    if (!options.delete) {
+      throw new PosixException(Errno.EEXIST, conflict + "; use --delete to replace it");
+    } else if (!remove(old, plan.inTheWay)) {
+      throw new PosixException(
+          Errno.EEXIST, conflict + ", and replacing it would delete excluded files");
+    }
+  }
+
+  /** Plans a removal, contents first. Returns false if the entry stays for an exclude pattern. */
+  private boolean remove(CopyEntry top, Spool<CopyStep> phase) throws IOException {
+    try (Spool<CopyStep> removals = CopyStep.spool(4)) {
+      ArrayDeque<CopyEntry> removable = new ArrayDeque<>();
+      CopyEntry entry = top;
+      do {
+        if (options.excludes.matches(entry)) {
+          removable.clear(); // All of them are above it.
+          pass(entry);
+        } else {
+          removable.push(entry);
+          present = target.next();
+        }
+        entry = present;
+        int depth = Math.max(top.depth() + 1, entry == null ? 0 : entry.depth());
+        while (!removable.isEmpty() && removable.getFirst().depth() >= depth) {
+          removals.add(removal(Kind.REMOVE, removable.pop()));
+        }
+      } while (entry != null && entry.depth() > top.depth());
+      boolean whole = !removable.isEmpty();
+      removals.cursor().forEach(step -> phase.add(whole ? step.as(Kind.IN_TREE, 0) : step));
+      if (whole) {
+        phase.add(removal(top.stat().isDirectory() ? Kind.REMOVE_TREE : Kind.REMOVE, top));
+      }
+      return whole;
+    }
+  }
+
+  private CopyStep removal(Kind kind, CopyEntry entry) {
+    return new CopyStep(kind, root, entry, null, 0);
+  }
+
+  /** Moves past the target's current entry and its contents. */
+  private void pass(CopyEntry entry) throws IOException {
+    target.skip();
+    do {
+      present = target.next();
+    } while (present != null && present.depth() > entry.depth());
+  }
+}

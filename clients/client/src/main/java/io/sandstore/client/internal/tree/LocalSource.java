@@ -1,0 +1,85 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.FileStat;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/** Reads files of this machine. */
+final class LocalSource implements CopySource {
+  @Override
+  public Optional<FileStat> find(String path, boolean followLink) throws IOException {
+    try {
+      return Optional.of(LocalWalk.stat(path(path), followLink));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  static Path path(String text) throws NotCopiedException {
+    try {
+      return Path.of(text);
+    } catch (InvalidPathException e) {
+      throw new NotCopiedException(
+          text, "file name cannot be encoded in this locale; use a UTF-8 locale (LC_ALL=C.UTF-8)");
+    }
+  }
+
+  @Override
+  public Entries list(String path, FileStat top, Scan scan) {
+    return new LocalWalk(Path.of(path), top, scan);
+  }
+
+  @Override
+  public Reader open(String path) throws IOException {
+    FileStat version = LocalWalk.stat(path(path), true);
+    FileChannel file = FileChannel.open(path(path));
+    return new Reader() {
+      @Override
+      public int read(ByteBuffer into, long offset) throws IOException {
+        return file.read(into, offset);
+      }
+
+      @Override
+      public FileStat version() {
+        return version;
+      }
+
+      @Override
+      public boolean hasChanged() throws IOException {
+        return find(path, true)
+            .filter(
+                now -> now.inode() == version.inode() && !PartialFiles.sameVersion(now, version))
+            .isPresent();
+      }
+
+      @Override
+      public void close() throws IOException {
+        file.close();
+      }
+    };
+  }
+
+  @Override
+  public List<Optional<byte[]>> read(List<SmallFile> files) {
+    return files.stream().map(LocalSource::read).toList();
+  }
+
+  /** In a JVM that has just started, a stream costs much less than a channel. */
+  private static Optional<byte[]> read(SmallFile file) {
+    try (InputStream in = new FileInputStream(file.path())) {
+      byte[] bytes = new byte[file.size()];
+      boolean whole = in.readNBytes(bytes, 0, bytes.length) == bytes.length && in.read() < 0;
+      return whole ? Optional.of(bytes) : Optional.empty();
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+}

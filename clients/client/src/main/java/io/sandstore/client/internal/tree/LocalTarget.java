@@ -1,0 +1,238 @@
+package io.sandstore.client.internal.tree;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.OpenOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributeView;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.LongConsumer;
+
+/** Writes a download to this machine. */
+final class LocalTarget implements CopyTarget {
+  /** The permissions of a file until it is complete. */
+  private static final FileAttribute<?> OWNER_ONLY =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
+  private static final Set<OpenOption> EXCLUSIVE = Set.of(WRITE, CREATE_NEW);
+
+  private final CopyContext context;
+  private final CopyOptions options;
+  private final ClusterSource source;
+  private final Host host;
+
+  LocalTarget(CopyContext context, ClusterSource source) {
+    this.context = context;
+    this.options = context.options();
+    this.source = source;
+    this.host = context.client().parts().host();
+  }
+
+  @Override
+  public void remove(Spool.Cursor<CopyStep> steps) throws IOException {
+    steps.forEach(step -> Files.deleteIfExists(Path.of(step.to())));
+  }
+
+  @Override
+  public void create(Spool.Cursor<CopyStep> steps, Spool.Sink<CopyStep> unfinished)
+      throws IOException {
+    for (CopyStep step = steps.next(); step != null; step = steps.next()) {
+      if (step.kind() == CopyStep.Kind.LEAVE) {
+        unfinished.accept(step.as(CopyStep.Kind.ATTRIBUTES, 0));
+      } else if (step.stat().isSymlink()) {
+        createLink(step, Path.of(step.to()));
+      } else if (step.isTop()) {
+        Files.createDirectories(Path.of(step.to()));
+      } else {
+        createDirectory(Path.of(step.to()));
+      }
+    }
+  }
+
+  private static void createDirectory(Path path) throws IOException {
+    try {
+      Files.createDirectory(path);
+    } catch (FileAlreadyExistsException e) {
+      if (!Files.isDirectory(path, NOFOLLOW_LINKS)) {
+        throw new FileAlreadyExistsException(
+            path.toString(), null, "exists and is not a directory");
+      }
+    }
+  }
+
+  private void createLink(CopyStep step, Path path) throws IOException {
+    Path target = LocalSource.path(step.entry().linkTarget());
+    try {
+      Files.createSymbolicLink(path, target);
+    } catch (FileAlreadyExistsException e) {
+      Files.delete(path);
+      Files.createSymbolicLink(path, target);
+    }
+    if (options.preserve) {
+      setAttributes(path, step.stat());
+    }
+    context.listener().file();
+  }
+
+  @Override
+  public boolean batches(CopyStep file) {
+    FileStat old = file.old();
+    return !file.isTop()
+        && (old == null || (old.isFile() && options.way != CopyOptions.Way.IN_PLACE));
+  }
+
+  @Override
+  public List<CopyStep> writeBatch(List<CopyStep> files) throws IOException {
+    List<Optional<byte[]>> contents =
+        source.read(files.stream().map(CopySource.SmallFile::sourceOf).toList());
+    List<CopyStep> remaining = new ArrayList<>();
+    for (int i = 0; i < files.size(); i++) {
+      byte[] bytes = contents.get(i).orElse(null);
+      if (bytes == null || FileBytes.hasHole(bytes) || !tryWrite(files.get(i), bytes)) {
+        remaining.add(files.get(i));
+      } else {
+        context.listener().bytes(bytes.length);
+        context.listener().file();
+      }
+    }
+    return remaining;
+  }
+
+  private boolean tryWrite(CopyStep file, byte[] bytes) throws IOException {
+    Path path = Path.of(file.to());
+    Spool.Sink<FileChannel> content =
+        out -> FileBytes.to(out, true).write(ByteBuffer.wrap(bytes), 0);
+    try {
+      if (file.old() == null) {
+        fill(path, EXCLUSIVE, content);
+        setAttributes(path, file.stat());
+      } else {
+        replace(path, file.stat(), content);
+      }
+      return true;
+    } catch (FileSystemException e) {
+      return false;
+    }
+  }
+
+  @Override
+  public void write(CopyStep file, LongConsumer reached) throws IOException {
+    Path path = Path.of(file.to());
+    boolean isFile = Files.isRegularFile(path, NOFOLLOW_LINKS);
+    boolean isLinkInTree = !file.isTop() && Files.isSymbolicLink(path);
+    boolean regular = isLinkInTree || !Files.exists(path) || Files.isRegularFile(path);
+    try (CopySource.Reader in = source.open(file.from())) {
+      Spool.Sink<FileChannel> content =
+          out -> context.transfer(source, file.from(), in, FileBytes.to(out, regular), 0, reached);
+      if (options.resumes() && (isFile || !Files.exists(path))) {
+        resume(file, in, reached);
+      } else if (isLinkInTree || (isFile && options.way != CopyOptions.Way.IN_PLACE)) {
+        replace(path, file.stat(), content);
+      } else {
+        fill(path, Set.of(WRITE, CREATE, TRUNCATE_EXISTING), content);
+        if (regular) {
+          setAttributes(path, file.stat());
+        }
+      }
+    } catch (PosixException e) {
+      // Another attempt would write the start of the file into the pipe again.
+      throw regular || !Outages.isStale(e)
+          ? e
+          : new PosixException(Errno.EIO, file.from() + ": " + e.getMessage());
+    }
+  }
+
+  private void resume(CopyStep file, CopySource.Reader in, LongConsumer reached)
+      throws IOException {
+    FileStat version = in.version();
+    Path partial = Path.of(PartialFiles.path(options, "get", file.to(), version));
+    try (FileChannel out =
+        FileChannel.open(partial, Set.of(READ, WRITE, CREATE, NOFOLLOW_LINKS), OWNER_ONLY)) {
+      long size = out.size();
+      long kept =
+          PartialFiles.verifiedLength(
+              context.client().parts(), version.inode(), out::read, Math.min(size, version.size()));
+      if (kept < size) {
+        out.truncate(kept);
+      }
+      context.transfer(source, file.from(), in, FileBytes.to(out, true), kept, reached);
+    }
+    setAttributes(partial, file.stat());
+    Files.move(partial, Path.of(file.to()), StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  private void replace(Path path, FileStat stat, Spool.Sink<FileChannel> content)
+      throws IOException {
+    Path temporary = path.resolveSibling(PartialFiles.temporaryName(host));
+    String key = temporary.toString();
+    try {
+      try (FileChannel out =
+          context
+              .temporaries()
+              .create(
+                  key,
+                  () -> FileChannel.open(temporary, EXCLUSIVE, OWNER_ONLY),
+                  () -> Files.deleteIfExists(temporary))) {
+        content.accept(out);
+      }
+      setAttributes(temporary, stat);
+      Files.move(temporary, path, StandardCopyOption.ATOMIC_MOVE);
+    } catch (IOException | RuntimeException e) {
+      Files.deleteIfExists(temporary);
+      throw e;
+    } finally {
+      context.temporaries().forget(key);
+    }
+  }
+
+  private static void fill(Path path, Set<OpenOption> flags, Spool.Sink<FileChannel> content)
+      throws IOException {
+    try (FileChannel out = FileChannel.open(path, flags, OWNER_ONLY)) {
+      content.accept(out);
+    }
+  }
+
+  @Override
+  public void setAttributes(Spool.Cursor<CopyStep> steps) throws IOException {
+    steps.forEach(step -> setAttributes(Path.of(step.to()), step.stat()));
+  }
+
+  private void setAttributes(Path path, FileStat stat) throws IOException {
+    LinkOption[] itself = stat.isSymlink() ? new LinkOption[] {NOFOLLOW_LINKS} : new LinkOption[0];
+    if (options.preserve) { // Before the mode, because a change of owner clears set-ID bits.
+      Files.setAttribute(path, "unix:uid", stat.uid(), itself);
+      Files.setAttribute(path, "unix:gid", stat.gid(), itself);
+    }
+    // Without an access time, the JDK would read the current one first.
+    FileTime atime =
+        options.preserve ? FileTime.from(stat.atime()) : FileTime.fromMillis(host.clock().millis());
+    Files.getFileAttributeView(path, BasicFileAttributeView.class, itself)
+        .setTimes(FileTime.from(stat.mtime()), atime, null);
+    if (!stat.isSymlink()) {
+      Files.setAttribute(path, "unix:mode", options.mode(stat));
+    }
+  }
+}

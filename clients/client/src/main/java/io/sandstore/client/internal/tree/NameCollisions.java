@@ -1,0 +1,190 @@
+package io.sandstore.client.internal.tree;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.util.Objects.requireNonNull;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.text.Normalizer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * Finds the entries of a download that would overwrite each other, or a local file of another name.
+ * Many disks ignore case, Unicode normalization or trailing dots. Sorting brings names together
+ * that look alike, and the disk decides whether they collide. One instance serves one source.
+ */
+class NameCollisions implements Closeable {
+  private static final Pattern IGNORABLE = Pattern.compile("\\p{Cf}|[. ]+$");
+
+  /** Where a name exists. Among names that collide, the first in this order wins. */
+  enum Origin {
+    KEPT,
+    TO_DELETE,
+    NEW_DIRECTORY,
+    NEW_FILE
+  }
+
+  private static final Origin[] ORIGINS = Origin.values();
+
+  private record Name(Origin origin, Path local) {
+    boolean isNew() {
+      return origin == Origin.NEW_DIRECTORY || origin == Origin.NEW_FILE;
+    }
+  }
+
+  private final CopyStep.Root root;
+  private final CopyPlan plan;
+  private final CopyPlan.Sample skipped;
+
+  /** Each is a directory, a folded name, NUL, an origin and the name. */
+  private final SortedNames keys = new SortedNames(16 << 20);
+
+  private boolean anyNew;
+
+  NameCollisions(CopyStep.Root root, CopyPlan plan, CopyPlan.Sample skipped) {
+    this.root = root;
+    this.plan = plan;
+    this.skipped = skipped;
+  }
+
+  void add(String path, Origin origin) throws IOException {
+    String name = CopyEntry.nameOf(path);
+    keys.add(
+        CopyEntry.directoryOf(path) + fold(name) + '\0' + (char) ('0' + origin.ordinal()) + name);
+    anyNew |= origin.compareTo(Origin.NEW_DIRECTORY) >= 0;
+  }
+
+  /** Drops the colliding entries from the plan. */
+  void resolve() throws IOException {
+    if (!anyNew) {
+      return;
+    }
+    boolean targetExists = exists(LocalSource.path(root.to()));
+    Spool.Cursor<String> sorted = keys.sorted();
+    List<Name> similar = new ArrayList<>();
+    String previous = "";
+    for (String key = sorted.next(); key != null; key = sorted.next()) {
+      int split = key.indexOf('\0') + 1;
+      if (!key.regionMatches(0, previous, 0, split)) {
+        similar.clear();
+      }
+      previous = key;
+      String path = CopyEntry.directoryOf(key) + key.substring(split + 1);
+      Name name =
+          new Name(
+              ORIGINS[key.charAt(split) - '0'], LocalSource.path(CopyEntry.join(root.to(), path)));
+      Optional<String> other =
+          name.isNew() ? rival(name.local, similar, targetExists) : Optional.empty();
+      if (other.isPresent()) {
+        drop(path, other.get());
+      } else {
+        similar.add(name);
+      }
+    }
+  }
+
+  /** Checks the top, whose directory has not been listed. Returns false if it collides. */
+  boolean admitsTop() throws IOException {
+    Path local = LocalSource.path(root.to());
+    Optional<String> other = exists(local) ? storedName(local) : Optional.empty();
+    other.ifPresent(name -> drop("", name));
+    return other.isEmpty();
+  }
+
+  void drop(String path, String other) {
+    skipped.add("%s (collides with %s)".formatted(CopyEntry.join(root.from(), path), other));
+    plan.dropped.add(CopyEntry.join(root.to(), path));
+  }
+
+  private Optional<String> rival(Path local, List<Name> similar, boolean targetExists)
+      throws IOException {
+    for (Name other : similar) {
+      if (other.isNew()
+          ? isSameName(other.local, local)
+          : other.origin == Origin.KEPT && exists(local)) {
+        return Optional.of(other.local.toString());
+      }
+    }
+    if (!targetExists || !exists(local)) {
+      return Optional.empty();
+    } else if (similar.stream().anyMatch(other -> other.origin == Origin.TO_DELETE)) {
+      plan.removesSurplusFirst = true;
+      return Optional.empty();
+    }
+    return storedName(local);
+  }
+
+  /** Returns the other name under which an existing path is stored. Normalization may differ. */
+  private static Optional<String> storedName(Path local) throws IOException {
+    Path parent = requireNonNull(local.toAbsolutePath().getParent());
+    String composed = composed(local);
+    String folded = fold(composed);
+    String other = "another file in " + parent;
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(parent)) {
+      for (Path entry : entries) {
+        if (composed(entry).equals(composed)) {
+          return Optional.empty();
+        } else if (fold(name(entry)).equals(folded)) {
+          other = entry.toString();
+        }
+      }
+    } catch (AccessDeniedException writeOnly) {
+      return Optional.empty();
+    }
+    return Optional.of(other);
+  }
+
+  boolean exists(Path path) {
+    return Files.exists(path, NOFOLLOW_LINKS);
+  }
+
+  /** Tries two names in a scratch directory on the disk that will hold them. */
+  private boolean isSameName(Path first, Path second) throws IOException {
+    Path existing = requireNonNull(first.toAbsolutePath().getParent());
+    while (!Files.isDirectory(existing) && existing.getParent() != null) {
+      existing = existing.getParent();
+    }
+    Path scratch = Files.createTempDirectory(existing, ".sandstore-get-");
+    try {
+      Files.createFile(scratch.resolve(name(first)));
+      return exists(scratch.resolve(name(second)));
+    } finally {
+      Files.deleteIfExists(scratch.resolve(name(first)));
+      Files.delete(scratch);
+    }
+  }
+
+  private static String name(Path path) {
+    return String.valueOf(path.getFileName());
+  }
+
+  private static String composed(Path path) {
+    return Normalizer.normalize(name(path), Normalizer.Form.NFC);
+  }
+
+  private static String fold(String name) {
+    boolean plain = !name.endsWith(".") && !name.endsWith(" ");
+    for (int i = 0; plain && i < name.length(); i++) {
+      plain = name.charAt(i) < 128;
+    }
+    if (plain) {
+      return name.toUpperCase(Locale.ROOT);
+    }
+    String cased = name.toLowerCase(Locale.ROOT).toUpperCase(Locale.ROOT);
+    String decomposed = Normalizer.normalize(cased, Normalizer.Form.NFKD);
+    return IGNORABLE.matcher(decomposed).replaceAll("").replace('/', '_');
+  }
+
+  @Override
+  public void close() throws IOException {
+    keys.close();
+  }
+}

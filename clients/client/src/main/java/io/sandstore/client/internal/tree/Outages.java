@@ -1,0 +1,121 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Waits;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Repeats the requests of a copy until an outage ends. A cluster that has not yet responded to any
+ * of them gets no second attempt. Thread-safe.
+ */
+final class Outages {
+  private static final Duration PAUSE = Duration.ofSeconds(1);
+  private static final int STALE_ATTEMPTS_MAX = 10;
+
+  private final SandstoreClient client;
+  private final Clock clock;
+  private final Duration limit;
+  private final CopyListener listener;
+  private final AtomicBoolean down = new AtomicBoolean();
+  private volatile boolean reached;
+  private volatile boolean gaveUp;
+
+  Outages(SandstoreClient client, Duration limit, CopyListener listener) {
+    this.client = client;
+    this.clock = client.parts().host().clock();
+    this.limit = limit;
+    this.listener = listener;
+  }
+
+  /** Also recognizes the later errors of a handle whose write has timed out. */
+  static boolean isOutage(Throwable failure) {
+    Throwable cause = failure.getCause();
+    return (failure instanceof PosixException e && e.errno() == Errno.ETIMEDOUT)
+        || (cause != null && isOutage(cause));
+  }
+
+  /** Returns true if the cluster has dropped a file or block that this client left for too long. */
+  static boolean isStale(Throwable failure) {
+    Throwable cause = failure.getCause();
+    return (failure instanceof PosixException e && e.errno() == Errno.ESTALE)
+        || (cause != null && isStale(cause));
+  }
+
+  /** Runs a request that has a fallback. Returns false if it is rejected, but throws a timeout. */
+  static boolean succeeds(Attempts.Task request) throws IOException {
+    try {
+      request.run();
+      return true;
+    } catch (PosixException e) {
+      if (isOutage(e)) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  void run(Attempts.Task task) throws IOException {
+    get(task.asAction());
+  }
+
+  /** Also repeats the task if its open files or blocks have expired, as when this machine slept. */
+  void runOnFile(String path, Attempts.Task task) throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        run(task);
+        return;
+      } catch (IOException e) {
+        if (!isStale(e) || gaveUp || attempt == STALE_ATTEMPTS_MAX) {
+          throw e;
+        }
+        listener.notice("retrying " + path + ": " + e.getMessage());
+      }
+    }
+  }
+
+  /** The action must be safe to repeat, whether or not its last request was applied. */
+  <T> T get(Uninterrupted.Action<T> action) throws IOException {
+    Duration left = limit;
+    while (true) {
+      try {
+        T result = action.run();
+        reached = true;
+        return result;
+      } catch (IOException e) {
+        if (!reached || !isOutage(e)) {
+          throw e;
+        }
+        // The timeout counts too, which bounds a request that fails while others succeed.
+        left = await(e, clock.deadline(left)).minus(client.parts().cluster().timeout());
+      }
+    }
+  }
+
+  /** Returns the time that is left when the cluster responds again. */
+  private Duration await(IOException cause, Deadline deadline) throws IOException {
+    if (!gaveUp && !deadline.passed() && down.compareAndSet(false, true)) {
+      listener.notice(
+          "the cluster is not responding; waiting up to %d s for it (%s)"
+              .formatted(limit.toSeconds(), cause.getMessage()));
+    }
+    while (!gaveUp && !deadline.passed()) {
+      Waits.sleep(clock, PAUSE);
+      if (!down.get() || Attempts.run(() -> succeeds(client::statfs), Errno.ETIMEDOUT)) {
+        if (down.compareAndSet(true, false)) {
+          listener.notice("the cluster is responding again; continuing");
+        }
+        return deadline.left();
+      }
+    }
+    gaveUp = true;
+    throw cause;
+  }
+}

@@ -1,0 +1,63 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.EnumSet;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Uploads a large file so that a later attempt can continue it. From feature level 12 on, the
+ * cluster keeps the partial file for a day without a name. Below that level it needs a name, and
+ * only a sync or {@code --resume} leaves one.
+ */
+record ResumableUpload(
+    CopyContext context, String path, CopySource.Reader in, Rest rest, AtomicFile atomic) {
+  interface Rest {
+    void write(SandFile out, long start) throws IOException;
+  }
+
+  /** Returns empty, and has written nothing, if the file needs an ordinary upload. */
+  Optional<FileStat> tryWrite() throws IOException {
+    SandstoreClient client = context.client();
+    boolean large = in.version().size() > FileBatches.BYTES_MAX;
+    boolean unnamed = large && client.parts().level().includes(ClusterLevel.RELEASE_0_5);
+    if (context.options().resumes()) {
+      String partial = PartialFiles.path(context.options(), "put", path, in.version());
+      if ((large && !unnamed) || Attempts.run(() -> client.lstat(partial), Errno.ENOENT)) {
+        return Optional.of(writeNamed(partial));
+      }
+    }
+    return unnamed ? Optional.of(writeUnnamed()) : Optional.empty();
+  }
+
+  private FileStat writeNamed(String partial) throws IOException {
+    // Other users can predict the name.
+    Set<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_NOFOLLOW);
+    try (SandFile out = context.client().open(partial, flags, AtomicFile.PRIVATE)) {
+      complete(out, out.statWhenOpened().size());
+      return atomic.renameFrom(partial, out);
+    }
+  }
+
+  private FileStat writeUnnamed() throws IOException {
+    PartialUpload partial =
+        PartialUpload.create(context, path, AtomicFile.PRIVATE, PartialFiles.version(in.version()));
+    return partial.complete(
+        out -> complete(out, partial.takeOver(out)), atomic, context.options().resumes());
+  }
+
+  private void complete(SandFile out, long size) throws IOException {
+    long kept = PartialFiles.verifiedLength(context.client().parts(), out.inode(), in, size);
+    if (kept < size) {
+      out.truncate(kept);
+    }
+    rest.write(out, kept);
+  }
+}

@@ -1,0 +1,101 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Passes the removals of a sync to {@link TreeDelete}, after checking all of its trees. */
+final class SyncRemovals {
+  private static final TreeDelete.Failures STOP =
+      cause -> {
+        throw cause;
+      };
+
+  private final CopyContext context;
+  private final SandstoreClient client;
+  private final Outages outages;
+  private final Protection protection;
+
+  /** Trees with schedules or snapshots. They need the protection, which is not thread-safe. */
+  private final Set<Long> protectedTrees = ConcurrentHashMap.newKeySet();
+
+  SyncRemovals(CopyContext context, Protection protection) {
+    this.context = context;
+    this.client = context.client();
+    this.outages = context.outages();
+    this.protection = protection;
+  }
+
+  void prepare(CopyPlan plan) throws IOException {
+    Set<String> tops = new LinkedHashSet<>();
+    try (Workers workers = context.workers()) {
+      for (Spool<CopyStep> phase : List.of(plan.inTheWay, plan.surplus)) {
+        plan.steps(phase)
+            .forEach(
+                step -> {
+                  if (step.kind() != CopyStep.Kind.LEFTOVER) {
+                    tops.add(step.root().to());
+                  }
+                  if (step.kind() == CopyStep.Kind.REMOVE_TREE) {
+                    workers.start(Workers.STREAM, () -> outages.run(() -> check(named(step))));
+                  }
+                });
+      }
+    }
+    for (String top : tops) {
+      outages.run(() -> protection.before(top, top));
+    }
+  }
+
+  private void check(NamedEntry tree) throws IOException {
+    try {
+      DeletionCheck check = DeletionCheck.of(client, tree);
+      if (check.snapshots() > 0 || check.scheduledTtlMs() != 0) {
+        protectedTrees.add(tree.stat().inode());
+      }
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw tree.cannotRemove(e);
+      }
+    }
+  }
+
+  void remove(Spool.Cursor<CopyStep> steps) throws IOException {
+    StepBatch batch = new StepBatch(client.parts());
+    try (Workers workers = context.workers()) {
+      steps.forEach(step -> remove(step, batch, workers));
+      outages.run(batch::flush);
+    }
+  }
+
+  private void remove(CopyStep step, StepBatch batch, Workers workers) throws IOException {
+    if (step.kind() == CopyStep.Kind.IN_TREE) {
+      return;
+    }
+    NamedEntry entry = named(step);
+    long inode = entry.stat().inode();
+    if (!entry.stat().isDirectory() || protectedTrees.contains(inode)) {
+      remove(entry, protection, batch);
+    } else if (step.kind() == CopyStep.Kind.REMOVE_TREE) {
+      workers.start(
+          Workers.STREAM,
+          () -> remove(entry, Protection.none(client), new StepBatch(client.parts())));
+    } else {
+      outages.run(
+          () -> batch.rmdir(entry.parent(), entry.name(), inode, StepBatch.orFail(entry.path())));
+    }
+  }
+
+  private void remove(NamedEntry entry, Protection rules, StepBatch batch) throws IOException {
+    outages.run(() -> new TreeDelete(client, rules).remove(entry, batch, STOP));
+  }
+
+  private static NamedEntry named(CopyStep step) {
+    return new NamedEntry(step.to(), step.entry().parent(), step.stat());
+  }
+}

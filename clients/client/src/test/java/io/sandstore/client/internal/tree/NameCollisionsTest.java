@@ -1,0 +1,99 @@
+package io.sandstore.client.internal.tree;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.internal.tree.NameCollisions.Origin;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class NameCollisionsTest {
+  @TempDir Path target;
+
+  private final CopyPlan plan = new CopyPlan();
+  private final CopyPlan.Sample skipped = new CopyPlan.Sample();
+
+  /** Looks names up as a case-insensitive disk does. */
+  private NameCollisions ignoringCase(Path top) {
+    return new NameCollisions(new CopyStep.Root("/t", top.toString()), plan, skipped) {
+      @Override
+      boolean exists(Path path) {
+        String[] names = path.toFile().getParentFile().list();
+        return names != null
+            && Stream.of(names).anyMatch(path.getFileName().toString()::equalsIgnoreCase);
+      }
+    };
+  }
+
+  private String resolve(Origin origin, List<String> paths, String... newFiles) throws IOException {
+    try (NameCollisions collisions = ignoringCase(target)) {
+      for (String path : paths) {
+        collisions.add(path, origin);
+      }
+      for (String path : newFiles) {
+        collisions.add(path, Origin.NEW_FILE);
+      }
+      collisions.resolve();
+    }
+    return skipped.toString().replace(target + "/", "");
+  }
+
+  @Test
+  void everyCollisionIsSkippedWithItsContentsAndReported() throws IOException {
+    assertThat(
+            resolve(
+                    Origin.NEW_DIRECTORY,
+                    List.of("Doc", "doc", "doc/sub"),
+                    "DOC",
+                    "README",
+                    "ReadMe",
+                    "readme",
+                    "Doc/a",
+                    "doc/sub/b")
+                .split(", "))
+        .containsExactly(
+            "/t/doc (collides with Doc)",
+            "/t/DOC (collides with Doc)",
+            "/t/ReadMe (collides with README)",
+            "/t/readme (collides with README)");
+    assertThat(plan.isDropped(target + "/doc/sub/b")).isTrue();
+    assertThat(plan.isDropped(target + "/Doc/a")).isFalse();
+    assertThat(target).isEmptyDirectory();
+  }
+
+  @Test
+  void localFileIsReplacedOnlyByItsOwnName() throws IOException {
+    Files.createFile(target.resolve("readme"));
+    Files.createFile(target.resolve("x"));
+    assertThat(resolve(Origin.KEPT, List.of("readme"), "README", "X"))
+        .isEqualTo("/t/README (collides with readme), /t/X (collides with x)");
+    assertThat(ignoringCase(target.resolve("Readme")).admitsTop()).isFalse();
+    assertThat(ignoringCase(target.resolve("readme")).admitsTop()).isTrue();
+  }
+
+  @Test
+  void changeOfCaseDeletesTheOldNameFirst() throws IOException {
+    Files.createFile(target.resolve("readme"));
+    assertThat(resolve(Origin.TO_DELETE, List.of("readme"), "README")).isEmpty();
+    assertThat(plan.removesSurplusFirst).isTrue();
+  }
+
+  @Test
+  void similarNamesAreKeptIfTheDiskTellsThemApart() throws IOException {
+    assertThat(resolve(Origin.NEW_FILE, List.of("a", "a.", "a "))).isEmpty();
+  }
+
+  @Test
+  void directoryThatAlreadyHoldsBothNamesIsNotWrittenTo() throws IOException {
+    Files.createFile(target.resolve("a"));
+    Files.createFile(target.resolve("a."));
+    Files.setLastModifiedTime(target, FileTime.fromMillis(0));
+    assertThat(resolve(Origin.KEPT, List.of("a", "a."), "b")).isEmpty();
+    assertThat(Files.getLastModifiedTime(target).toMillis()).isZero();
+  }
+}

@@ -1,0 +1,106 @@
+package io.sandstore.namespace.internal.effect;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.wire.CreateUnnamed;
+import io.sandstore.wire.Outcome;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the unnamed file of an interrupted upload, so that its owner can continue it. Such a file
+ * is an orphan with a mark, whose time of last use lies a day ahead. It counts toward quotas.
+ */
+public final class PartialUploads {
+  /** More than the heap that a mark takes. */
+  public static final int MARK_BYTES = 1024;
+
+  private static final String MARK = "user.sandstore.partial";
+  private static final int KEY_LENGTH_MAX = 64;
+  private static final long KEPT_MS = 24 * 3_600_000L;
+
+  private final NamespaceState state;
+
+  PartialUploads(NamespaceState state) {
+    this.state = state;
+  }
+
+  /** Adds a new file in place of the earlier attempt, if there is one. */
+  Outcome add(Inode file, CreateUnnamed op) {
+    Limits.checkCount("characters of a resume key", op.getResumeKey().length(), 1, KEY_LENGTH_MAX);
+    Limits.checkCount(
+        "characters of a resume version", op.getResumeVersion().length(), 0, KEY_LENGTH_MAX);
+    ByteString key = ByteString.copyFromUtf8(op.getResumeKey() + "/");
+    ByteString mark = ByteString.copyFromUtf8(op.getResumeKey() + "/" + op.getResumeVersion());
+    Inode earlier = earlier(file, key);
+    Outcome.Builder outcome = Outcomes.attributes(file).toBuilder();
+    if (earlier == null) {
+      state.requireQuota(null, file);
+    } else {
+      outcome.setValue(mark.equals(markOf(earlier.id())) ? earlier.id() : 0);
+      state.xattrs.drop(new Keys.Xattr(earlier.id(), MARK));
+      state.tree.inodes.put(earlier.id(), earlier.with(Inode.DELETED, true));
+      state.orphans.put(earlier.id(), state.time.ageMs());
+    }
+    state.tree.add(file);
+    state.xattrs.keep(new Keys.Xattr(file.id(), MARK), mark);
+    state.orphans.put(file.id(), state.time.ageMs() + KEPT_MS);
+    return outcome.build();
+  }
+
+  private @Nullable Inode earlier(Inode file, ByteString key) {
+    for (Map.Entry<Long, Long> orphan : state.orphans.live.entrySet()) {
+      Inode other =
+          orphan.getValue() > state.time.ageMs() ? state.tree.inodes.get(orphan.getKey()) : null;
+      if (other != null
+          && other.uid() == file.uid()
+          && other.parent() == file.parent()
+          && markOf(other.id()).startsWith(key)) {
+        return other;
+      }
+    }
+    return null;
+  }
+
+  /** Renews an orphan that has its mark. Returns false if the ordinary rules apply to it. */
+  boolean retain(long inode) {
+    long now = state.time.ageMs();
+    if (!isKept(inode)) {
+      return false;
+    }
+    boolean marked = !markOf(inode).isEmpty();
+    state.orphans.put(inode, marked ? now + KEPT_MS : now);
+    return marked;
+  }
+
+  /** Ends the long retention of a file whose mark was just removed. */
+  public static void xattrChanged(NamespaceState state, long inode, String name) {
+    if (name.equals(MARK)) {
+      new PartialUploads(state).retain(inode);
+    }
+  }
+
+  /** Removes the mark of a file that is about to get a name. */
+  void complete(long inode) {
+    if (isKept(inode) && !markOf(inode).isEmpty()) {
+      state.xattrs.drop(new Keys.Xattr(inode, MARK));
+    }
+  }
+
+  private boolean isKept(long inode) {
+    Long usedMs = state.orphans.get(inode);
+    return usedMs != null
+        && usedMs > state.time.ageMs()
+        && state.level.includes(FeatureLevel.RELEASE_0_5);
+  }
+
+  private ByteString markOf(long inode) {
+    return Objects.requireNonNullElse(
+        state.xattrs.values.get(new Keys.Xattr(inode, MARK)), ByteString.EMPTY);
+  }
+}
