@@ -118,6 +118,12 @@ class SqliteWal(Sqlite):
         return super().uri() + ("?immutable=1" if immutable else "")
 
 
+class SqliteWalNormal(SqliteWal):
+    """Syncs no commit. Without a competitor or a power loss, every one must survive even so."""
+
+    synchronous = "normal"
+
+
 class Lmdb(Database):
     shares_memory = True
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from .databases import Lmdb, Sqlite, SqliteExtra, SqliteReader, SqliteWal
+from .databases import Lmdb, Sqlite, SqliteExtra, SqliteReader, SqliteWal, SqliteWalNormal
 from .git import Git
 from .hdf5 import Hdf5, Hdf5Handoff
 from .program import Program
@@ -45,7 +45,8 @@ class Job:
 def _jobs_on(mount: str) -> Iterator[Job]:
     databases: dict[str, type[Program]] = {"sqlite": Sqlite, "sqlite-wal": SqliteWal, "lmdb": Lmdb}
     for name, program in databases.items():
-        yield Job(f"{name}.alone", program, mount, (Worker("writer2", program, mount),))
+        first = SqliteWalNormal if program is SqliteWal else program
+        yield Job(f"{name}.alone", first, mount, (Worker("writer2", program, mount),))
         competitor = Worker("writer2", program, "server")
         if program is Sqlite:
             durable = SqliteExtra if mount == "writeback" else Sqlite

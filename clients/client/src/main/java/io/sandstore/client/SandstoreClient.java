@@ -797,7 +797,8 @@ public final class SandstoreClient implements Closeable {
             new JournalSender(host, cluster, config.inlineBytes()),
             new JournalStore(storage.disk(), host.random(), warnings),
             storage.memory(),
-            caller -> metadata.as(caller, 0));
+            caller -> metadata.as(caller, 0),
+            lockKeeper::breakLocks);
     journal.load(session.numbers());
     WriteBackCache changes =
         new WriteBackCache(host, cluster, level, session, cache, metadata, journal);

@@ -382,6 +382,7 @@ final class FileOperations {
       writePages(file, data, offset);
     } else if (!completed) {
       memory.checkWrite(file.inode());
+      locks.orderWrite(request, file);
       fences.change(
           request,
           file,

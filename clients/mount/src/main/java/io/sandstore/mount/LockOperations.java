@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -234,12 +235,36 @@ final class LockOperations {
         continue;
       }
       files.settle(holder.inode(), null);
-      try {
-        holder.checkLocks();
-      } catch (PosixException e) {
-        if (holder.isOpen()) {
-          throw e;
-        }
+      requireIntact(holder);
+    }
+  }
+
+  /**
+   * Precedes a write. A process's writes to a file with fcntl locks stay in order with its other
+   * writes, so that a database and its journal match after a kill even if it syncs neither.
+   */
+  void orderWrite(FuseRequest request, OpenFile target) throws IOException {
+    if (memory.concerns(target.inode())) {
+      return;
+    }
+    List<Long> locked = fences.rangeHolders(request).stream().map(SandFile::inode).toList();
+    for (OpenFile earlier : locked.isEmpty() ? Set.<OpenFile>of() : fences.writtenBy(request)) {
+      if (earlier.inode() != target.inode()
+          && (locked.contains(target.inode()) || locked.contains(earlier.inode()))
+          && !memory.concerns(earlier.inode())
+          && files.hasUnflushed(earlier.inode())) {
+        flush(List.of(earlier));
+        requireIntact(earlier.file());
+      }
+    }
+  }
+
+  private static void requireIntact(SandFile file) throws IOException {
+    try {
+      file.checkLocks();
+    } catch (PosixException e) {
+      if (file.isOpen()) {
+        throw e;
       }
     }
   }

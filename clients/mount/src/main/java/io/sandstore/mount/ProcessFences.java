@@ -218,6 +218,12 @@ final class ProcessFences {
         : locker.claims.keySet().stream().filter(file -> !isFlocked(file)).toList();
   }
 
+  /** Returns the open files that a request's process has written to while it held a lock. */
+  Set<OpenFile> writtenBy(FuseRequest request) {
+    Locker locker = lockers.get(processOf(request));
+    return locker == null ? Set.of() : locker.written;
+  }
+
   // --- Fencing ---
 
   /** Returns the process, and the ancestors or exited processes whose flocked files it has open. */

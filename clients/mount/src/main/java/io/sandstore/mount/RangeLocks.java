@@ -41,6 +41,10 @@ final class RangeLocks {
   SandFile holder(OpenFile file, long process) throws IOException {
     Owner owner = new Owner(file.inode(), process);
     long through = file.file().id();
+    Holder same = holders.get(owner);
+    if (same != null && same.equals(new Holder(same.file, through))) {
+      return same.file;
+    }
     // The kernel reuses an OFD's owner ID, even before it has reported the release of the last one.
     Holder known = holders.computeIfPresent(owner, (_, was) -> new Holder(was.file, through));
     if (known != null) {

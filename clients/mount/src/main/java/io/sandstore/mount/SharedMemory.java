@@ -141,6 +141,11 @@ final class SharedMemory {
     return stripe;
   }
 
+  /** Returns true for shared memory, and for the database and log that belong to it. */
+  boolean concerns(long inode) {
+    return isReserved(inode) || byCompanion.containsKey(inode);
+  }
+
   boolean isReserved(long inode) {
     return regions.containsKey(inode);
   }

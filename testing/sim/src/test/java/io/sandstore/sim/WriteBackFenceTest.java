@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.LockFence;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -13,6 +14,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -23,6 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class WriteBackFenceTest extends WriteBackFixture {
   private static final Set<OpenFlag> CREATE = Set.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT);
 
+  private final CompletableFuture<Boolean> reclaims = new CompletableFuture<>();
   private LockFence fence;
   private SandFile lock;
 
@@ -143,6 +146,53 @@ class WriteBackFenceTest extends WriteBackFixture {
               },
               Errno.ESTALE);
           assertThat(text("/lock0")).isEmpty();
+          assertFails(lock::checkLocks, Errno.ESTALE);
+        });
+  }
+
+  @Test
+  void skippedChangeOfTimesKeepsTheLockAndTheLaterChanges() throws Exception {
+    run(
+        () -> {
+          mount.create("stamp", 0644, "");
+          lock(1);
+          long stamp = mount.stat("stamp").inode();
+          fence.call(() -> mount.caller().inode(stamp).setattr(AttributeChange.NONE.withMtime(1)));
+          save("a");
+          overtake(() -> overwrite("/d/stamp", "theirs"));
+          assertThat(warnings).hasSize(1);
+          assertThat(text("/d/a")).isEqualTo("ours");
+          lock.checkLocks();
+        });
+  }
+
+  @Test
+  void nextMountCommitsChangesWhoseLocksTheKilledOneHadReclaimed() throws Exception {
+    run(
+        () -> {
+          lock(1);
+          save("a");
+          overtake(
+              () -> {
+                sleep(120);
+                cluster.observe(
+                    sent -> {
+                      if (sent.from().name.equals("mount")
+                          && sent.header().getMutate().getCommand().hasOpenSession()) {
+                        reclaims.complete(true);
+                      }
+                    });
+                cluster.heal();
+                host.clock().await(reclaims, Duration.ofMinutes(1));
+                cluster.pause("mount", Duration.ofSeconds(5));
+                sleep(1);
+                cluster.end("mount");
+              });
+          assertThat(pending()).isEqualTo(2);
+          storage = WriteBack.Storage.of(Optional.of(disk));
+          start("next");
+          sleep(5);
+          assertThat(text("/d/a")).isEqualTo("ours");
         });
   }
 

@@ -157,6 +157,19 @@ class MountFenceTest {
     }
   }
 
+  /**
+   * Without syncs, only this order keeps a kill from damaging a database with a rollback journal.
+   */
+  @ParameterizedTest
+  @MethodSource("mounts")
+  void writesToALockedFileAndToOthersAreFlushedInOrder(Path mount) throws IOException {
+    process(mount, "ordered")
+        .run(
+            "db, journal = rw(A), rw(A + '-journal'); lockf(db, LOCK_EX)",
+            "os.write(journal, b'old'); os.write(db, b'new'); assert open(B + '-journal').read() == 'old'",
+            "os.write(db, b'er'); os.write(journal, b'end'); assert open(B).read() == 'newer'");
+  }
+
   @ParameterizedTest
   @MethodSource("mounts")
   void killedMountLosesNoWalCommit(Path mount) throws Exception {

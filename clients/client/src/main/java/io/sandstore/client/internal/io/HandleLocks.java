@@ -162,7 +162,7 @@ public final class HandleLocks {
     }
   }
 
-  private synchronized void lose() {
+  synchronized void lose() {
     lost = true;
     groups.forEach(group -> group.fail(Session.lost()));
   }

@@ -94,9 +94,10 @@ final class LockDelegation {
   }
 
   private void store(long id, FileLocks changed) {
-    ReturnLocks.Builder op = returning.getReturnLocks().toBuilder().setDelegation(id).clearLocks();
+    ReturnLocks.Builder op =
+        ReturnLocks.newBuilder().setInode(returning().getInode()).setDelegation(id);
     changed.held().forEach(lock -> op.addLocks(LockMessages.message(lock).clearSession()));
-    returning = returning.toBuilder().setReturnLocks(op).build();
+    returning = Command.newBuilder().setSession(session).setReturnLocks(op).build();
     locks = changed;
     record.write(slot, returning);
   }

@@ -57,11 +57,11 @@ public sealed class LockGroup implements Fence permits FileFences.File {
       }
       holders.forEach(holder -> fence.addFiles(holder.inode()));
     }
-    fence.setSession(session);
+    fence.setSession(session).setNonce(clientSession.nonce());
     return session != 0 && clientSession.isConfirmed(session);
   }
 
-  @Override
+  /** Makes every later use fail. The first cause is kept. */
   public synchronized void fail(PosixException cause) {
     if (failure == null) {
       failure = cause;

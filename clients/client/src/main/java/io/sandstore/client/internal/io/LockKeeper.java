@@ -102,6 +102,13 @@ public final class LockKeeper {
     handles.remove(handle);
   }
 
+  /**
+   * Treats this client's locks on a file as lost. The cluster has them until their handles close.
+   */
+  public void breakLocks(long inode) {
+    handles.stream().filter(handle -> handle.inode() == inode).forEach(HandleLocks::lose);
+  }
+
   private void start() {
     if (keeping.compareAndSet(false, true)) {
       host.threads().start("keep locks", this::loop);

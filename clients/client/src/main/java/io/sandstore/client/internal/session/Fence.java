@@ -4,6 +4,8 @@ import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Compound;
 import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Locks that a command must not outlive. The command is sent in the session that holds them, so the
@@ -28,6 +30,14 @@ public interface Fence {
    */
   boolean addTo(Compound.Fence.Builder fence);
 
-  /** Makes every later use fail. The first cause is kept. */
-  void fail(PosixException cause);
+  /** Returns the locks of all fences, or null if a change under them must go to the cluster. */
+  static Compound.@Nullable Fence describe(List<Fence> fences) {
+    Compound.Fence.Builder locks = Compound.Fence.newBuilder();
+    for (Fence fence : fences) {
+      if (!fence.addTo(locks)) {
+        return null;
+      }
+    }
+    return locks.build();
+  }
 }

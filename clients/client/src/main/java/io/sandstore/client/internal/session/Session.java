@@ -72,7 +72,7 @@ public final class Session {
   private record Confirmation(long session, Moment sent) {}
 
   /** Of the session, or of the attempt to begin one; 0 before that. */
-  private long nonce;
+  private volatile long nonce;
 
   private boolean closed;
 
@@ -242,6 +242,11 @@ public final class Session {
   public boolean isConfirmed(long session) {
     Confirmation last = confirmed;
     return last != null && last.session == session && last.sent.isLessAgoThan(TRUSTED_FOR);
+  }
+
+  /** Returns the number that all of this client's sessions share. */
+  public long nonce() {
+    return nonce;
   }
 
   private Outcome send(Mutate.Builder request, Deadline deadline)

@@ -111,7 +111,7 @@ final class Conflicts {
           || !Collections.disjoint(locks, step.getFence().getFilesList())
           || (entry.getRemovesSource() && writers.contains(entry.getCaller().getUid()))) {
         dependents.add(entry);
-        locks.addAll(step.getFence().getFilesList());
+        locks.addAll(locksRelyingOn(entry));
         if (LocalChange.addsContent(step)
             || changesAccess(step)
             || step.hasLink()
@@ -124,6 +124,16 @@ final class Conflicts {
       }
     }
     return dependents;
+  }
+
+  /**
+   * Returns the locked files whose holders cannot continue without a change. Times do not count.
+   */
+  static List<Long> locksRelyingOn(JournalEntry change) {
+    Compound.Step step = change.getStep();
+    boolean onlyTimes =
+        step.hasSetAttributes() && !step.getSetAttributes().hasSize() && !changesAccess(step);
+    return onlyTimes ? List.of() : step.getFence().getFilesList();
   }
 
   /** Returns true if a step sets its subject's mode, owner, group or directory. */

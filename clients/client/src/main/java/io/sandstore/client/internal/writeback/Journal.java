@@ -11,6 +11,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Logs;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.JournalEntry;
@@ -26,6 +27,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -55,10 +57,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private static final int LISTED_MAX = 20;
 
   /** An uncommitted change. */
-  record Entry(JournalEntry change, CompoundPacker.Item item, StepFence fence)
-      implements CommitQueue.Step {
-    Entry(JournalEntry change, Requester caller, StepFence fence) {
-      this(change, new CompoundPacker.Item(caller, change.getStep()), fence);
+  record Entry(JournalEntry change, CompoundPacker.Item item) implements CommitQueue.Step {
+    Entry(JournalEntry change, Requester caller) {
+      this(change, new CompoundPacker.Item(caller, change.getStep()));
     }
 
     long number() {
@@ -83,6 +84,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private final JournalSender sender;
   private final JournalStore store;
   private final Function<Credentials, Requester> callers;
+
+  /** Makes the locks on a file fail, because their holders rely on a change that was rejected. */
+  private final LongConsumer breakLocks;
 
   @GuardedBy("this")
   private final LossRecord record;
@@ -136,12 +140,14 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       JournalSender sender,
       JournalStore store,
       ByteBuffer memory,
-      Function<Credentials, Requester> callers) {
+      Function<Credentials, Requester> callers,
+      LongConsumer breakLocks) {
     super(host);
     this.collectUntil = host.clock().deadline(DELAY);
     this.sender = sender;
     this.store = store;
     this.callers = callers;
+    this.breakLocks = breakLocks;
     this.record = new LossRecord(memory, host.random());
     this.reports = new LossReports(host.clock(), record);
   }
@@ -165,7 +171,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       if (sameMount && change.getStep().getNumber() > record.appended()) {
         requests.recoverLocal(change);
       }
-      queue.add(new Entry(change, callers.apply(change.getCaller()), StepFence.NONE));
+      queue.add(new Entry(change, callers.apply(change.getCaller())));
     }
     record.skipTo(left.lastNumber());
     record.settleThrough(queue.isEmpty() ? record.appended() : queue.getFirst().number() - 1);
@@ -238,12 +244,13 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   synchronized boolean append(
       Requester caller,
       LocalChange change,
-      StepFence fence,
+      Compound.Fence fence,
       JournalEntry.Builder details,
       Consumer<JournalEntry> stored) {
     assert !isFull() && !recovering : "the journal accepts no change now";
-    details.setStep(fence.attachTo(change.step().toBuilder()).setNumber(record.appended() + 1));
-    Entry entry = new Entry(details.build(), caller, fence);
+    Compound.Step.Builder step = change.step().toBuilder().setNumber(record.appended() + 1);
+    details.setStep(fence.getFilesCount() == 0 ? step : step.setFence(fence));
+    Entry entry = new Entry(details.build(), caller);
     if (!store.append(entry.change)) {
       return false;
     }
@@ -533,12 +540,13 @@ public final class Journal extends CommitQueue<Journal.Entry> {
         report(changes, failure.errno(), reason.toString());
       }
     }
+    changes.stream()
+        .flatMap(change -> Conflicts.locksRelyingOn(change).stream())
+        .distinct()
+        .forEach(breakLocks::accept);
     store.recordRescue(changes); // After the report, which a successor would not repeat.
     synchronized (this) {
       if (!stopped) {
-        queue.stream()
-            .filter(entry -> numbers.contains(entry.number()))
-            .forEach(entry -> entry.fence.fail());
         queue.removeIf(entry -> numbers.contains(entry.number()));
         publishProgress();
       }
@@ -554,10 +562,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   }
 
   private synchronized void replace(List<JournalEntry> changes) {
-    for (JournalEntry change : changes) {
-      queue.addLast(
-          new Entry(change, callers.apply(change.getCaller()), queue.removeFirst().fence));
-    }
+    queue.clear();
+    changes.forEach(change -> queue.add(new Entry(change, callers.apply(change.getCaller()))));
   }
 
   @GuardedBy("this")
@@ -574,12 +580,17 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   }
 
   /** See {@link LossReports#count}. */
-  public synchronized long losses() {
+  public long losses() {
     return reports.count();
   }
 
   /** See {@link LossReports#since}. */
-  public synchronized @Nullable PosixException lossSince(long inode, long earlierLosses) {
-    return reports.since(inode, earlierLosses);
+  public @Nullable PosixException lossSince(long inode, long earlierLosses) {
+    if (losses() == earlierLosses) {
+      return null;
+    }
+    synchronized (this) {
+      return reports.since(inode, earlierLosses);
+    }
   }
 }

@@ -12,6 +12,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.SequencedMap;
 import java.util.SequencedSet;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,7 +36,7 @@ final class LossReports {
   /** The inodes that lost changes, and the count of losses at that time. */
   private final SequencedMap<Long, Long> lostAt = new LinkedHashMap<>();
 
-  private long count;
+  private final AtomicLong count = new AtomicLong();
   private long countBeforePause;
   private @Nullable Deadline pausedUntil;
   private Errno errno = Errno.EIO;
@@ -48,8 +49,8 @@ final class LossReports {
 
   /** Records that completed changes were not committed as they were made. */
   void add(List<Victim> affected, Errno cause, String why) {
-    countBeforePause = isPaused() ? countBeforePause : count;
-    count++;
+    countBeforePause = isPaused() ? countBeforePause : count();
+    count.incrementAndGet();
     pausedUntil = clock.deadline(PAUSE);
     errno = cause == Errno.ENOSPC || cause == Errno.EDQUOT ? cause : Errno.EIO;
     reason = why;
@@ -61,7 +62,7 @@ final class LossReports {
     }
     for (Victim victim : victims) {
       record.lose(victim);
-      lostAt.putLast(victim.inode(), count);
+      lostAt.putLast(victim.inode(), count());
     }
     while (lostAt.size() > LossRecord.LOST_MAX) {
       lostAt.pollFirstEntry();
@@ -72,9 +73,9 @@ final class LossReports {
     return pausedUntil != null && !pausedUntil.passed();
   }
 
-  /** Returns how often changes were lost. */
+  /** Returns how often changes were lost. Needs no lock. */
   long count() {
-    return count;
+    return count.get();
   }
 
   /** Returns the error if the inode has lost changes since there were this many losses. */

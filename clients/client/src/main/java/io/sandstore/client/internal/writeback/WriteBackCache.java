@@ -372,7 +372,7 @@ public final class WriteBackCache implements CacheSession.Owner {
     for (int i = 0; i < ATTEMPTS; i++) {
       long tenure;
       Attempt attempt;
-      StepFence fence = StepFence.of(fences);
+      Compound.Fence fence = Fence.describe(fences);
       if (fence == null) {
         break;
       }
@@ -381,7 +381,7 @@ public final class WriteBackCache implements CacheSession.Owner {
         tenure = leases.tenure();
         attempt = attempt(caller, command);
         if (attempt instanceof Ready(Writer writer, LocalChange change)) {
-          return fence.isEmpty() || journal.isReplayable()
+          return fence.getFilesCount() == 0 || journal.isReplayable()
               ? append(caller, writer, change, fence, file, bytes)
               : Optional.empty();
         }
@@ -467,7 +467,7 @@ public final class WriteBackCache implements CacheSession.Owner {
       Requester caller,
       Writer writer,
       LocalChange change,
-      StepFence fence,
+      Compound.Fence fence,
       HandoverState.@Nullable Open file,
       long bytes) {
     Compound.Step step = change.step();

@@ -38,6 +38,7 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -170,7 +171,7 @@ public record CompoundCommands(
           continue;
         }
         if (journal != null && step.hasFence()) {
-          checkFence(command.getSession(), step.getFence());
+          checkFence(step.getFence());
         }
         boolean current = checkPrecondition(command, step);
         state.time = step.getTimeMs() == 0 || !current ? now : backdated(now, step.getTimeMs());
@@ -202,18 +203,26 @@ public record CompoundCommands(
   }
 
   /** A client commits its journal before it takes or releases a lock in the cluster. */
-  private void checkFence(long sender, Compound.Fence fence) {
+  private void checkFence(Compound.Fence fence) {
     if (state.sessions.sessions.get(fence.getSession()) != null) {
       return;
     }
     for (long file : fence.getFilesList()) {
-      FileLocks locks = state.locks.of(file);
-      if (locks.heldBy(sender).isEmpty()
-          && locks.delegationOf(sender).isEmpty()
-          && locks.lapsed().stream().noneMatch(lapsed -> lapsed.session() == fence.getSession())) {
+      if (!hasLocks(fence.getNonce(), state.locks.of(file))) {
         throw new Refused(Errno.ENOLCK, Reason.FENCE_LOST);
       }
     }
+  }
+
+  private boolean hasLocks(long nonce, FileLocks file) {
+    return file.lapsed().stream().anyMatch(lapsed -> lapsed.nonce() == nonce)
+        || Stream.concat(
+                file.held().stream().map(lock -> lock.owner().session()),
+                file.delegations().stream().map(FileLocks.Delegation::session))
+            .anyMatch(
+                id ->
+                    state.sessions.sessions.get(id) instanceof Keys.Session holder
+                        && holder.nonce() == nonce);
   }
 
   /** A journal keeps the number of a rejected create, so that it can try another name. */
