@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.cache;
 
-import io.sandstore.rpc.internal.TreeListings;
+import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CacheUpdate;
 import io.sandstore.wire.Credentials;

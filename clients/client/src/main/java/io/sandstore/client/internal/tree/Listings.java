@@ -3,8 +3,8 @@ package io.sandstore.client.internal.tree;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.rpc.internal.TreeListings;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Query;
@@ -56,6 +56,7 @@ final class Listings {
   private final List<CompletableFuture<Answer>> queries = new ArrayList<>();
 
   private int pageSize = FIRST_PAGE;
+  private boolean sawRemoval;
 
   /** The entries and listings that have arrived and are not taken yet. */
   private int buffered;
@@ -86,6 +87,13 @@ final class Listings {
       send(client.level().isKnownToInclude(ClusterLevel.RELEASE_0_5));
     }
     return answer;
+  }
+
+  /** Returns true if a directory was found removed since the last call. */
+  boolean takeRemoval() {
+    boolean seen = sawRemoval;
+    sawRemoval = false;
+    return seen;
   }
 
   /** Discards a listing that was not taken, and all that follow from it. */
@@ -155,6 +163,7 @@ final class Listings {
     for (Answer answer : answers) {
       Listing listing = pending.pop();
       listing.answer = answer;
+      sawRemoval |= answer.getFault().getErrno() == Errno.ESTALE;
       buffered += listing.dropped ? 0 : weight(answer);
       for (ReadTree.Listing position : TreeListings.successors(listing.position, answer)) {
         Listing successor = new Listing(position);

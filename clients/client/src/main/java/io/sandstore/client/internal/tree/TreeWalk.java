@@ -6,11 +6,10 @@ import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.Listings.Listing;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.rpc.internal.TreeListings;
+import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadTree;
@@ -215,9 +214,10 @@ public final class TreeWalk {
    * A tree that is deleted during the walk, such as an expired snapshot, must not look complete.
    */
   private void requireTop() throws IOException {
-    Location directory = MetadataClient.location(top.inode());
     if (sawRemoval
-        && !Attempts.run(() -> client.metadata().readdir(directory, "", 1), Errno.ESTALE)) {
+        && !Attempts.run(
+            () -> client.metadata().readdir(MetadataClient.location(top.inode()), "", 1),
+            Errno.ESTALE)) {
       throw new PosixException(Errno.ESTALE, path + " was removed while it was being listed");
     }
     sawRemoval = false;
@@ -242,8 +242,8 @@ public final class TreeWalk {
     level.position = listing.position;
     level.successors = listing.successors;
     level.entries = answer.getEntriesList().iterator();
+    sawRemoval = fetched.takeRemoval();
     if (answer.hasFault()) {
-      sawRemoval = answer.getFault().getErrno() == Errno.ESTALE;
       fail(level.directory, PosixException.of(answer.getFault()));
     }
   }

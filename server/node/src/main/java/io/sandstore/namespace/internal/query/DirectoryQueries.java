@@ -9,7 +9,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Limits;
-import io.sandstore.rpc.internal.TreeListings;
+import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.DirectoryEntry;

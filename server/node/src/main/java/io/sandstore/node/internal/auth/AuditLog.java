@@ -8,7 +8,7 @@ import io.sandstore.namespace.Steps;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.rpc.Caller;
-import io.sandstore.rpc.internal.TreeListings;
+import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;

@@ -1,6 +1,6 @@
 package io.sandstore.node.internal.lease;
 
-import io.sandstore.rpc.internal.TreeListings;
+import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.DirectoryEntry;

@@ -18,6 +18,10 @@ public final class TrainingCommands {
       throws IOException {
     Path local = Files.createDirectory(cluster.directory().resolve("commands"));
     Path file = Files.write(local.resolve("file"), new byte[100_000]);
+    Path tree = local.resolve("tree");
+    for (int i = 0; i < 4; i++) {
+      Files.write(Files.createDirectories(tree.resolve("d" + i)).resolve("file"), new byte[20_000]);
+    }
     List.of(
             List.of("--help"),
             List.of("--version"),
@@ -32,6 +36,10 @@ public final class TrainingCommands {
             cluster.client("ls", "-l", "/commands/*"),
             cluster.client("stat", "/commands/file"),
             cluster.client("get", "/commands/file", local.resolve("copy").toString()),
+            cluster.client("put", tree.toString(), "/commands/tree"),
+            cluster.client("sync", tree.toString(), "sand:/commands/tree"),
+            cluster.client("get", "/commands/tree", local.resolve("tree-copy").toString()),
+            cluster.client("find", "/commands"),
             cluster.client("mv", "/commands/file", "/commands/moved"),
             cluster.client("rm", "-r", "/commands"))
         .forEach(commands);

@@ -1,4 +1,4 @@
-package io.sandstore.rpc.internal;
+package io.sandstore.tree.internal;
 
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DirectoryEntry;
