@@ -192,7 +192,7 @@ class PlantedBugsTest {
             "return ")),
     QUERY_DOES_NOT_RECALL_AN_EXCLUSIVE_LEASE(
         Guests.WRITING_BACK,
-        edit("node", "node/internal/request/Router", "    leases.recallFor(ask, deadline);\n", "")),
+        edit("node", "node/internal/request/Router", "    caches.prepare(ask, deadline);\n", "")),
     COMMAND_DOES_NOT_RECALL_AN_EXCLUSIVE_LEASE(
         Guests.WRITING_BACK,
         edit(
