@@ -8,6 +8,7 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
@@ -391,6 +392,25 @@ class ArchitectureTest {
         .should()
         .dependOnClassesThat()
         .resideInAPackage("io.sandstore.cli..")
+        .check(all);
+  }
+
+  @Test
+  void frontEndsListOnlySingleDirectoriesWithoutTreeWalk() {
+    noClasses()
+        .that()
+        .resideInAnyPackage(
+            "io.sandstore.cli..",
+            "io.sandstore.mcp..",
+            "io.sandstore.csi..",
+            "io.sandstore.backup..")
+        .and()
+        .haveNameNotMatching(
+            ".*\\.(BackupSource|BrowseTools|ClusterCommand|EntryTools|FileCommands|FileRoutes|Patterns|Restore)(\\$.*)?")
+        .should()
+        .accessTargetWhere(
+            DescribedPredicate.describe("is readdir", access -> access.getName().equals("readdir")))
+        .because("a loop over directories waits for a round trip each, and TreeWalk does not")
         .check(all);
   }
 
