@@ -4,7 +4,9 @@ import io.sandstore.client.FrozenTree;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeReader;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.DirectoryEntry;
@@ -142,6 +144,13 @@ final class BackupSource implements AutoCloseable {
 
   TreeReader reader() {
     return reader;
+  }
+
+  /** Lists a directory of a source that is not live, with contents. */
+  TreeWalk walk(DirectoryEntry top) {
+    return new TreeWalk(client.parts(), path, FromWire.stat(top.getAttributes()))
+        .withContents()
+        .immutable();
   }
 
   boolean isLive() {

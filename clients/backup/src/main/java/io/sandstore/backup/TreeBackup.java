@@ -3,6 +3,8 @@ package io.sandstore.backup;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.FrozenTree;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.TreeEntry;
+import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.DirectoryEntry;
@@ -83,7 +85,8 @@ final class TreeBackup {
   /** Returns the entry of the top directory. */
   Entry run(TreePath path, @Nullable Base base) throws IOException, InterruptedException {
     since = base == null ? 0 : base.snapshot;
-    Directory top = new Directory(path, source.reader().root(), base == null ? null : base.root);
+    Directory top =
+        new Directory(path, source.reader().root(), base == null ? null : base.root, null);
     ArrayDeque<Directory> open = new ArrayDeque<>(List.of(top));
     try (Background background = new Background(parallel)) {
       while (!open.isEmpty()) {
@@ -120,7 +123,7 @@ final class TreeBackup {
       at.listContents();
       return;
     } else if (entry.getAttributes().getType() == FileType.DIRECTORY) {
-      open.push(new Directory(at.path.resolve(entry.getName()), entry, previous));
+      open.push(new Directory(at.path.resolve(entry.getName()), entry, previous, at.walk));
     } else {
       if (previous != null) {
         data.offer(previous);
@@ -186,7 +189,17 @@ final class TreeBackup {
     /** The number of entries whose contents are read after the next change. */
     private int contentsLimit = 1;
 
-    Directory(TreePath path, DirectoryEntry entry, @Nullable Entry previous) {
+    /** Streams a whole subtree in which nothing can be reused. Its directories share it. */
+    final @Nullable TreeWalk walk;
+
+    Directory(
+        TreePath path, DirectoryEntry entry, @Nullable Entry previous, @Nullable TreeWalk outer)
+        throws IOException {
+      boolean startsWalk = outer == null && (previous == null || since == 0) && !source.isLive();
+      this.walk = startsWalk ? source.walk(entry).revisitDirectories() : outer;
+      if (startsWalk && walk != null) {
+        walk.next(); // This directory itself.
+      }
       this.path = path;
       this.metadata = source.metadata(entry);
       this.pages = new PageWriter(pageFiles, path);
@@ -197,13 +210,28 @@ final class TreeBackup {
     /** Returns the next entry, or null at the end. */
     @Nullable DirectoryEntry peek() throws IOException {
       while (listed.isEmpty() && outline.isEmpty() && more) {
-        if (!listOutline()) {
+        if (walk != null) {
+          more =
+              Attempts.get(() -> takeFrom(walk), Errno.ESTALE, Errno.ENOENT)
+                  .orElseThrow(source::gone);
+        } else if (!listOutline()) {
           FrozenTree.Page page = list();
           listed.addAll(page.entries());
           more = page.more();
         }
       }
       return (hasContents() ? listed : outline).peekFirst();
+    }
+
+    /** Returns false at the end of this directory. */
+    private boolean takeFrom(TreeWalk subtree) throws IOException {
+      TreeEntry next = subtree.next();
+      if (next == null || next.leaving()) {
+        return false;
+      }
+      listed.add(
+          next.listed().getMoreExtents() ? source.reader().reload(next.listed()) : next.listed());
+      return true;
     }
 
     /** Returns true if the entry that {@link #peek} returned is complete. */

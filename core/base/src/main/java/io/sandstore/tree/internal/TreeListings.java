@@ -42,8 +42,7 @@ public final class TreeListings {
   public static boolean enters(ReadTree.Listing listing, DirectoryEntry entry) {
     return listing.getLevels() > 0
         && entry.getAttributes().getType() == FileType.DIRECTORY
-        && entry.getAttributes().getLinks() > 0
-        && !entry.getUnchanged();
+        && entry.getAttributes().getLinks() > 0;
   }
 
   /** Returns the query for one listing alone. */

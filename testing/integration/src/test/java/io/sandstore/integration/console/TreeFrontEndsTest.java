@@ -166,6 +166,15 @@ class TreeFrontEndsTest {
   }
 
   @Test
+  void firstBackupTakesNoRequestPerDirectory(@TempDir Path repository) throws Exception {
+    createTree("/saved");
+    long before = requests();
+    TestCluster.Run run = cluster.run("backup", "/saved", repository.toString());
+    assertThat(run.code()).as(run.err()).isZero();
+    assertThat(requests() - before).isLessThan(50);
+  }
+
+  @Test
   void textSearchReadsInBatchesAndItsPagesHaveEachLineOnce() throws Exception {
     List<String> files = createTree("/text");
     TestCluster.write(client, "/text/200/binary", new byte[1]);

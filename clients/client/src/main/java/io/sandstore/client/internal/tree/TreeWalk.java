@@ -60,6 +60,7 @@ public final class TreeWalk {
   private final ArrayDeque<Level> levels = new ArrayDeque<>();
   private int maxDepth = Integer.MAX_VALUE;
   private boolean revisits;
+  private boolean immutable;
   private boolean sawRemoval;
   private String start = "";
   private @Nullable Unreadable unreadable;
@@ -115,9 +116,9 @@ public final class TreeWalk {
     return this;
   }
 
-  /** Marks the entries that are the same in an older snapshot, and omits their contents. */
-  public TreeWalk since(long snapshotRoot) {
-    options.getOptionsBuilder().setSince(snapshotRoot);
+  /** Makes a removed subdirectory fail the walk with ESTALE, for a tree that must not change. */
+  public TreeWalk immutable() {
+    immutable = true;
     return this;
   }
 
@@ -252,7 +253,7 @@ public final class TreeWalk {
     boolean isTop = directory.depth() == 0;
     if (!isTop && cause.errno() == Errno.EACCES && unreadable != null) {
       unreadable.accept(directory, cause);
-    } else if (isTop || cause.errno() != Errno.ESTALE) {
+    } else if (isTop || immutable || cause.errno() != Errno.ESTALE) {
       throw new PosixException(cause.errno(), directory.below(path) + ": " + cause.getMessage());
     }
   }
