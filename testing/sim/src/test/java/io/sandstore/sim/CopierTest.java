@@ -37,6 +37,7 @@ import io.sandstore.wire.Header;
 import io.sandstore.wire.ReadBlock;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -447,6 +448,42 @@ class CopierTest {
           assertThat(admin.stat("/d/f").mode()).isEqualTo(0644);
           assertThat(Arrays.mismatch(admin.readAll("/d/f"), bytes)).isEqualTo(-1);
         });
+  }
+
+  @Test
+  void growingFileIsSentOnceAndAnOverwrittenOneKeepsItsOldCopy() throws Exception {
+    Path log = file("log", 5 * MIB);
+    run(
+        "raft",
+        () -> {
+          afterRequest = () -> writeByte(log, StandardOpenOption.APPEND);
+          up(sync());
+          assertThat(mebibytesMoved()).isLessThan(8);
+          long inode = admin.stat("/d/t/log").inode();
+          afterRequest = () -> writeByte(log, StandardOpenOption.WRITE);
+          assertThatThrownBy(() -> up(sync())).hasMessageContaining("overwritten");
+          assertThat(admin.stat("/d/t/log").inode()).isEqualTo(inode);
+        });
+  }
+
+  private void writeByte(Path file, StandardOpenOption where) {
+    try {
+      Files.write(file, new byte[] {(byte) requests.size()}, where);
+      Files.setLastModifiedTime(file, FileTime.fromMillis(requests.size() * 1000L));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
+  void directoryThatCannotBeCreatedFailsTheCopyWithItsError() throws Exception {
+    file("a/file", 1);
+    run(
+        "user",
+        () ->
+            assertThatThrownBy(() -> copy(UPLOAD, sync(), source, "/denied"))
+                .isInstanceOfSatisfying(
+                    PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EACCES)));
   }
 
   @Test

@@ -4,13 +4,16 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.wire.Change;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Reads files of a cluster, and waits out its outages.
@@ -34,8 +37,9 @@ record ClusterSource(SandstoreClient client, Outages outages, int layoutBytes)
 
   @Override
   public OpenFile open(String path) throws IOException {
-    return new OpenFile(
-        outages.get(() -> client.open(path, EnumSet.of(OpenFlag.O_RDONLY), 0)), outages);
+    WholeFiles files = new WholeFiles(client);
+    SandFile file = outages.get(() -> client.open(path, EnumSet.of(OpenFlag.O_RDONLY), 0));
+    return new OpenFile(file, files, new AtomicLong(-1), outages);
   }
 
   @Override
@@ -43,9 +47,16 @@ record ClusterSource(SandstoreClient client, Outages outages, int layoutBytes)
     return outages.get(() -> SmallReads.read(client, files));
   }
 
-  record OpenFile(SandFile file, Outages outages) implements Reader {
+  /**
+   * @param overwrites the count before the first read, or -1
+   */
+  record OpenFile(SandFile file, WholeFiles files, AtomicLong overwrites, Outages outages)
+      implements Reader {
     @Override
     public int read(ByteBuffer into, long offset) throws IOException {
+      if (overwrites.get() < 0) {
+        overwrites.set(WholeFiles.overwrites(describe().xattrs()));
+      }
       int start = into.position();
       return outages.get(() -> file.read(into.position(start), offset));
     }
@@ -63,9 +74,17 @@ record ClusterSource(SandstoreClient client, Outages outages, int layoutBytes)
     }
 
     @Override
-    public boolean hasChanged() throws IOException {
-      FileStat now = outages.get(file::stat);
-      return now.links() > 0 && !PartialFiles.sameVersion(now, version());
+    public Change change() throws IOException {
+      WholeFiles.Described now = describe();
+      boolean intact =
+          WholeFiles.overwrites(now.xattrs()) == overwrites.get()
+              && (now.stat().size() > version().size()
+                  || now.stat().mtime().equals(version().mtime()));
+      return intact ? Change.NONE : Change.OVERWRITTEN;
+    }
+
+    private WholeFiles.Described describe() throws IOException {
+      return outages.get(() -> files.describe(file, WholeFiles.OVERWRITES));
     }
 
     @Override

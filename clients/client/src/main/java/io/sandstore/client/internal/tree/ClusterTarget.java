@@ -141,8 +141,9 @@ final class ClusterTarget implements CopyTarget {
   }
 
   @Override
-  public List<CopyStep> writeBatch(List<CopyStep> files) throws IOException {
-    return writes.writeBatch(files);
+  public List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories)
+      throws IOException {
+    return writes.writeBatch(files, directories);
   }
 
   @Override

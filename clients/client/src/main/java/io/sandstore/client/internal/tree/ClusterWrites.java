@@ -28,6 +28,9 @@ import org.jspecify.annotations.Nullable;
 final class ClusterWrites {
   private static final int STICKY = 01000;
 
+  /** The target of a single file is not listed. If it exists, a batch sends the data in vain. */
+  private static final int UNLISTED_BYTES_MAX = 128 << 10;
+
   private final CopyContext context;
   private final SandstoreClient client;
   private final CopyOptions options;
@@ -47,7 +50,8 @@ final class ClusterWrites {
 
   boolean batches(CopyStep file) throws IOException {
     FileStat old = file.old();
-    if (source instanceof ClusterSource || (file.isTop() && options.resumes())) {
+    if (source instanceof ClusterSource
+        || (file.isTop() && (options.resumes() || file.stat().size() > UNLISTED_BYTES_MAX))) {
       return false;
     } else if (old == null) {
       return context.outages().get(client::supportsBatches);
@@ -58,7 +62,7 @@ final class ClusterWrites {
         && client.parts().level().isKnownToInclude(ClusterLevel.RELEASE_0_5);
   }
 
-  List<CopyStep> writeBatch(List<CopyStep> files) throws IOException {
+  List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories) throws IOException {
     List<Optional<byte[]>> contents =
         source.read(files.stream().map(CopySource.SmallFile::sourceOf).toList());
     List<CopyStep> remaining = new ArrayList<>();
@@ -74,7 +78,7 @@ final class ClusterWrites {
       }
     }
     List<Optional<FileStat>> results =
-        context.outages().get(() -> FileBatches.publish(client.parts(), steps));
+        context.outages().get(() -> FileBatches.publish(client.parts(), steps, directories));
     if (options.preserve) {
       completeAttributes(sent, results);
     }
@@ -141,15 +145,17 @@ final class ClusterWrites {
     if (old != null && options.way == CopyOptions.Way.KEEP_EXISTING) {
       return;
     }
-    int mode = file.stat().mode() & 0777;
-    AttributeChange attributes =
-        copiesAttributes() ? options.attributes(file.stat()) : AttributeChange.NONE;
-    AtomicFile atomic =
-        new AtomicFile(client, path).mode(mode).attributes(attributes).replacing(old);
     try (CopySource.Reader in = source.open(file.from())) {
+      FileStat stat = file.stat(in.version());
+      int mode = stat.mode() & 0777;
+      AttributeChange attributes =
+          copiesAttributes() ? options.attributes(stat) : AttributeChange.NONE;
+      AtomicFile atomic =
+          new AtomicFile(client, path).mode(mode).attributes(attributes).replacing(old);
       ResumableUpload.Rest rest =
           (out, start) ->
-              context.transfer(source, file.from(), in, FileBytes.to(out), start, reached);
+              context.transfer(
+                  source, file.from(), in, FileBytes.to(client.parts(), out), start, reached);
       AtomicFile.Content content =
           in instanceof ClusterSource.OpenFile shared
               ? out -> out.copyFrom(shared.file())

@@ -22,7 +22,9 @@ record ContentComparison(CopyContext context, CopySource source, CopySource targ
         if (batched && file.stat().size() <= FileBatches.BYTES_MAX) {
           batches.add(file, file.stat().size());
         } else {
-          workers.start(Workers.STREAM, () -> compare(file, equal));
+          workers.start(
+              Workers.STREAM,
+              () -> context.outages().runOnFile(file.from(), () -> compare(file, equal)));
         }
       }
       batches.flush();

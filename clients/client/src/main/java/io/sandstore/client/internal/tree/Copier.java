@@ -66,7 +66,10 @@ public final class Copier {
             top,
             options.followLinks ? CopySource.Scan.FOLLOWING_LINKS : CopySource.Scan.SOURCE);
     return top.isDirectory()
-        ? new SourceScan(context.client().parts().host(), all, options.excludes)
+        ? new SourceScan(
+            context.client().parts().host(),
+            all,
+            options.syncs() ? options.excludes : options.excludes.below(CopyEntry.nameOf(from)))
         : all;
   }
 

@@ -31,17 +31,25 @@ record CopyContext(
       LongConsumer reached)
       throws IOException {
     FileBytes.copy(in, out, start, reached);
-    boolean changed = in.hasChanged();
+    boolean changed = isTorn(in, out);
     for (int pass = 1; changed && out.isRegular() && pass < PASSES_MAX; pass++) {
       try (CopySource.Reader again = source.open(path)) {
         out.setSize(0);
         FileBytes.copy(again, out, 0, reached);
-        changed = again.hasChanged();
+        changed = isTorn(again, out);
       }
     }
     if (changed) {
-      listener.notice(
-          "warning: " + path + " changed while it was read; its copy may be inconsistent");
+      throw new NotCopiedException(
+          path, "it was overwritten while it was read; stop its writer, or copy a snapshot");
     }
+  }
+
+  private static boolean isTorn(CopySource.Reader in, FileBytes.Output out) throws IOException {
+    return switch (in.change()) {
+      case NONE -> false;
+      case UNKNOWN -> !out.isStartOf(in);
+      case OVERWRITTEN -> true;
+    };
   }
 }

@@ -54,8 +54,8 @@ public final class CopyPlan implements Closeable {
   /** Paths in the target that are left out with their contents, because their names collide. */
   final Set<String> dropped = new HashSet<>();
 
-  /** Set after a rename that the target's disk does not see as one, such as a change of case. */
-  boolean removesSurplusFirst;
+  /** Surplus paths that the target's disk cannot tell from new ones, as after a change of case. */
+  final Set<String> removedFirst = new HashSet<>();
 
   long files;
   long bytes;
@@ -100,19 +100,21 @@ public final class CopyPlan implements Closeable {
   }
 
   Spool.Cursor<CopyStep> steps(Spool<CopyStep> phase) {
-    Spool.Cursor<CopyStep> all = phase.cursor();
-    return () -> {
-      CopyStep step = all.next();
-      while (step != null && !dropped.isEmpty() && isDropped(step.to())) {
-        step = all.next();
-      }
-      return step;
-    };
+    return phase.cursor().filter(step -> dropped.isEmpty() || !isDropped(step.to()));
+  }
+
+  /** Returns the removals that precede the copy, or those that follow it. */
+  Spool.Cursor<CopyStep> surplus(boolean first) {
+    return steps(surplus).filter(step -> isInside(removedFirst, step.to()) == first);
   }
 
   boolean isDropped(String path) {
+    return isInside(dropped, path);
+  }
+
+  private static boolean isInside(Set<String> trees, String path) {
     for (int end = path.length(); end > 0; end = path.lastIndexOf('/', end - 1)) {
-      if (dropped.contains(path.substring(0, end))) {
+      if (trees.contains(path.substring(0, end))) {
         return true;
       }
     }

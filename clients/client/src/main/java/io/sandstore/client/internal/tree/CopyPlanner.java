@@ -39,7 +39,13 @@ final class CopyPlanner {
   void add(CopyPlan plan, CopyStep.Root root, CopyEntry top, Entries rest, boolean named)
       throws IOException {
     sources++;
-    if (!named && options.excludes.matches(CopyEntry.nameOf(root.to()), top.stat().isDirectory())) {
+    if (!named
+        && options.excludes.matchesName(CopyEntry.nameOf(root.to()), top.stat().isDirectory())) {
+      if (top.stat().isDirectory()) {
+        context
+            .listener()
+            .notice("warning: " + root.from() + " itself matches --exclude and is skipped");
+      }
       return;
     }
     try (Entries present = listTarget(root.to(), top.stat());
@@ -119,15 +125,20 @@ final class CopyPlanner {
       if (!step.isTop()) {
         NameCollisions.Origin ifNew =
             directory ? NameCollisions.Origin.NEW_DIRECTORY : NameCollisions.Origin.NEW_FILE;
+        if (options.delete && step.inode() == 0) {
+          ifNew = NameCollisions.Origin.INSIDE_NEW;
+        }
         collisions.add(path, step.old() == null ? ifNew : NameCollisions.Origin.KEPT);
       }
       return true;
     }
 
     @Override
-    public void removes(CopyEntry entry) throws IOException {
+    public void removes(CopyEntry entry, boolean whole) throws IOException {
       if (downloads) {
-        collisions.add(entry.path(), NameCollisions.Origin.TO_DELETE);
+        collisions.add(
+            entry.path(),
+            whole ? NameCollisions.Origin.TO_DELETE : NameCollisions.Origin.PARTLY_DELETED);
       }
     }
 

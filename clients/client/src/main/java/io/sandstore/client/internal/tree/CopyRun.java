@@ -1,9 +1,15 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.client.SandFile;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
@@ -16,6 +22,9 @@ final class CopyRun {
 
   /** The files that the batches in flight have left. */
   private final Queue<CopyStep> rejected = new ConcurrentLinkedQueue<>();
+
+  /** Creates the directories and links while the first batches are transferred. */
+  private CompletableFuture<?> creation = CompletableFuture.completedFuture(true);
 
   CopyRun(CopyContext context, CopyTarget target, boolean sharesBlocks) {
     this.context = context;
@@ -30,27 +39,42 @@ final class CopyRun {
       context.listener().file();
     }
     target.remove(plan.steps(plan.inTheWay));
-    if (plan.removesSurplusFirst) {
-      target.remove(plan.steps(plan.surplus));
+    if (!plan.removedFirst.isEmpty()) {
+      target.remove(plan.surplus(true));
     }
     try (Spool<CopyStep> newDirectories = CopyStep.spool(4)) {
-      target.create(plan.steps(plan.creations), newDirectories::add);
-      copyFiles(plan.steps(plan.contents));
-      if (!plan.removesSurplusFirst) {
-        target.remove(plan.steps(plan.surplus));
+      Attempts.Task create = () -> target.create(plan.steps(plan.creations), newDirectories::add);
+      creation = Uninterrupted.start(host(), "create directories", create.asAction());
+      try {
+        copyFiles(plan.steps(plan.contents));
+      } finally {
+        awaitDirectories();
       }
+      target.remove(plan.surplus(false));
       target.setAttributes(newDirectories.cursor());
     }
     target.setAttributes(plan.steps(plan.attributes));
+  }
+
+  private Host host() {
+    return context.client().parts().host();
+  }
+
+  private void awaitDirectories() throws IOException {
+    Waits.join(host().clock(), creation, SandFile.FOREVER);
   }
 
   private void copyFiles(Spool.Cursor<CopyStep> files) throws IOException {
     try (Workers workers = context.workers()) {
       FileBatches<CopyStep> batches =
           new FileBatches<>(
-              batch -> workers.startBatch(() -> rejected.addAll(target.writeBatch(batch))));
+              batch ->
+                  workers.startBatch(
+                      () -> rejected.addAll(target.writeBatch(batch, this::awaitDirectories))));
       Map<String, String> sourceOfTop = new HashMap<>();
-      for (CopyStep file = files.next(); file != null; file = files.next()) {
+      for (CopyStep file = files.next();
+          file != null && !creation.isCompletedExceptionally();
+          file = files.next()) {
         String earlier = sourceOfTop.put(file.root().to(), file.root().from());
         if (earlier != null && !earlier.equals(file.root().from())) {
           drain(batches, workers); // Of two trees that merge, the later one wins.
@@ -81,6 +105,7 @@ final class CopyRun {
 
   /** Copies that move no data run 64 at a time by default, and at most 256. */
   private void start(CopyStep file, Workers workers) throws IOException {
+    awaitDirectories();
     int weight = sharesBlocks ? Math.ceilDiv(context.options().parallel, 32) : Workers.STREAM;
     workers.start(weight, () -> copy(file));
   }

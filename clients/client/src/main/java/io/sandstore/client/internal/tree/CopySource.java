@@ -20,13 +20,20 @@ interface CopySource {
     READABLE_TARGET
   }
 
+  /** The state of the bytes that were read from an open file. */
+  enum Change {
+    NONE,
+    /** The file has grown or lost its name. Only a comparison can tell. */
+    UNKNOWN,
+    OVERWRITTEN
+  }
+
   /** An open file. Not thread-safe. */
   interface Reader extends FileBytes.Input, Closeable {
     /** Returns the attributes from when it was opened. */
     FileStat version();
 
-    /** Returns true if it was written to since then. */
-    boolean hasChanged() throws IOException;
+    Change change() throws IOException;
   }
 
   /** A file of at most {@link FileBatches#BYTES_MAX}; see {@link CopyEntry}. */

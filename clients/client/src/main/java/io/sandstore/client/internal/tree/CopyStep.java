@@ -90,6 +90,11 @@ record CopyStep(Kind kind, Root root, CopyEntry entry, @Nullable FileStat old, l
     return entry.stat();
   }
 
+  /** Prefers the attributes of the opened file, unless a caller has supplied its own. */
+  FileStat stat(FileStat opened) {
+    return stat().inode() == 0 ? stat() : opened;
+  }
+
   boolean isTop() {
     return entry.depth() == 0;
   }

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.client.internal.Attempts;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -24,8 +25,12 @@ interface CopyTarget {
   /** Returns true if a small file may be passed to {@link #writeBatch}. */
   boolean batches(CopyStep file) throws IOException;
 
-  /** Returns the files that remain for {@link #write}, which reports their errors. Thread-safe. */
-  List<CopyStep> writeBatch(List<CopyStep> files) throws IOException;
+  /**
+   * Returns the files that remain for {@link #write}, which reports their errors. Thread-safe.
+   *
+   * @param directories waits until they exist. The data can be transferred before that
+   */
+  List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories) throws IOException;
 
   /**
    * Copies one file, whatever is at its path now. It can be repeated. Thread-safe.

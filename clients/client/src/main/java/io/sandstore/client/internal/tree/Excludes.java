@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
@@ -14,13 +15,39 @@ import java.util.regex.PatternSyntaxException;
 final class Excludes {
   private record Rule(Pattern pattern, boolean nameOnly, boolean directoryOnly) {}
 
+  private final List<String> patterns;
   private final List<Rule> rules;
 
   /**
    * @throws IllegalArgumentException if a pattern is malformed
    */
   Excludes(List<String> patterns) {
+    this.patterns = List.copyOf(patterns);
     rules = patterns.stream().map(Excludes::parse).toList();
+  }
+
+  /**
+   * Also accepts patterns that start with the name of the copied directory, as those of rsync do.
+   */
+  Excludes below(String topName) {
+    List<String> all = new ArrayList<>(patterns);
+    for (String pattern : patterns) {
+      String relative = pattern.replaceFirst("^\\.?/+", "");
+      if (relative.replaceFirst("/+$", "").startsWith(topName + "/")) {
+        all.add(relative.substring(topName.length()));
+      }
+    }
+    return new Excludes(all);
+  }
+
+  /** Applies only the patterns that are a single name. */
+  boolean matchesName(String name, boolean directory) {
+    return rules.stream()
+        .anyMatch(
+            rule ->
+                rule.nameOnly
+                    && (directory || !rule.directoryOnly)
+                    && rule.pattern.matcher(name).matches());
   }
 
   boolean matches(CopyEntry entry) {
@@ -44,6 +71,10 @@ final class Excludes {
     String glob = text.replaceAll("^\\.?/+|/+$", "");
     if (glob.isEmpty()) {
       throw new IllegalArgumentException("the exclude pattern '" + text + "' has no name");
+    }
+    if (glob.matches("(?s).*\\[:[a-z]+:].*")) {
+      throw new IllegalArgumentException(
+          "the exclude pattern '" + text + "' has a named class; use a range such as [0-9]");
     }
     boolean anchored = text.startsWith("/") || text.startsWith("./");
     boolean nameOnly = !anchored && !glob.contains("/") && !glob.contains("**");

@@ -3,6 +3,7 @@ package io.sandstore.client.internal.tree;
 import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.FromWire;
@@ -88,13 +89,19 @@ public final class FileBatches<T> {
    */
   public static List<Optional<FileStat>> publish(ClientParts client, List<Compound.Step> steps)
       throws IOException {
+    return publish(client, steps, () -> {});
+  }
+
+  static List<Optional<FileStat>> publish(
+      ClientParts client, List<Compound.Step> steps, Attempts.Task beforeCommit)
+      throws IOException {
     List<CompoundPacker.Item> items =
         steps.stream().map(step -> new CompoundPacker.Item(client.metadata(), step)).toList();
     List<Optional<FileStat>> results = new ArrayList<>();
     while (results.size() < items.size()) {
       List<CompoundPacker.Item> rest = items.subList(results.size(), items.size());
       List<CompoundPacker.Item> batch = rest.subList(0, CompoundPacker.fitting(rest));
-      if (!Outages.succeeds(() -> commit(client, batch, results))) {
+      if (!Outages.succeeds(() -> commit(client, batch, beforeCommit, results))) {
         results.addAll(Collections.nCopies(batch.size(), Optional.empty()));
       }
     }
@@ -102,10 +109,14 @@ public final class FileBatches<T> {
   }
 
   private static void commit(
-      ClientParts client, List<CompoundPacker.Item> batch, List<Optional<FileStat>> results)
+      ClientParts client,
+      List<CompoundPacker.Item> batch,
+      Attempts.Task beforeCommit,
+      List<Optional<FileStat>> results)
       throws IOException {
-    Outcome outcome =
-        client.metadata().mutate(Command.newBuilder().setCompound(client.packer().upload(batch)));
+    Compound.Builder compound = client.packer().upload(batch);
+    beforeCommit.run();
+    Outcome outcome = client.metadata().mutate(Command.newBuilder().setCompound(compound));
     for (int i = 0; i < batch.size(); i++) {
       Outcome step = outcome.getSteps(i);
       results.add(

@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.SandFile;
+import io.sandstore.client.internal.metadata.ClientParts;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -33,6 +34,11 @@ public final class FileBytes {
     /** Cuts the file, or extends it with a hole. */
     void setSize(long size) throws IOException;
 
+    /** Returns true if the written bytes are known to equal the start of another file. */
+    default boolean isStartOf(Input other) throws IOException {
+      return false;
+    }
+
     /** Returns false for a pipe or device, which can neither have holes nor start again. */
     default boolean isRegular() {
       return true;
@@ -41,8 +47,15 @@ public final class FileBytes {
 
   private FileBytes() {}
 
-  static Output to(SandFile file) {
+  static Output to(ClientParts client, SandFile file) {
     return new Output() {
+      @Override
+      public boolean isStartOf(Input other) throws IOException {
+        file.fsync();
+        long size = file.stat().size();
+        return PartialFiles.verifiedLength(client, file.inode(), other, size) == size;
+      }
+
       @Override
       public void write(ByteBuffer from, long offset) throws IOException {
         file.write(from, offset);

@@ -34,7 +34,7 @@ final class ListingMerge {
     /** Returns false to leave out an entry of the source that is no directory. */
     boolean admits(CopyStep step) throws IOException;
 
-    default void removes(CopyEntry entry) throws IOException {}
+    default void removes(CopyEntry entry, boolean whole) throws IOException {}
 
     default void copiesLink(CopyEntry link) {}
   }
@@ -226,10 +226,9 @@ final class ListingMerge {
       open.getFirst().changed = true;
       pass(entry);
     } else if (options.delete && !entry.isSpecial()) {
-      if (remove(entry, plan.surplus)) {
-        open.getFirst().changed = true;
-        observer.removes(entry);
-      }
+      boolean whole = remove(entry, plan.surplus);
+      open.getFirst().changed |= whole;
+      observer.removes(entry, whole);
     } else {
       pass(entry);
     }

@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.wire.Change;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -53,11 +54,11 @@ final class LocalSource implements CopySource {
       }
 
       @Override
-      public boolean hasChanged() throws IOException {
+      public Change change() throws IOException {
         return find(path, true)
-            .filter(
-                now -> now.inode() == version.inode() && !PartialFiles.sameVersion(now, version))
-            .isPresent();
+            .filter(now -> now.inode() == version.inode() && now.size() <= version.size())
+            .map(now -> PartialFiles.sameVersion(now, version) ? Change.NONE : Change.OVERWRITTEN)
+            .orElse(Change.UNKNOWN);
       }
 
       @Override

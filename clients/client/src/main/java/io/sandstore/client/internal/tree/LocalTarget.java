@@ -6,8 +6,10 @@ import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
+import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -27,6 +29,7 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongConsumer;
@@ -36,6 +39,9 @@ final class LocalTarget implements CopyTarget {
   /** The permissions of a file until it is complete. */
   private static final FileAttribute<?> OWNER_ONLY =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
+  private static final FileAttribute<?> PRIVATE_DIRECTORY =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
   private static final Set<OpenOption> EXCLUSIVE = Set.of(WRITE, CREATE_NEW);
 
@@ -65,7 +71,8 @@ final class LocalTarget implements CopyTarget {
       } else if (step.stat().isSymlink()) {
         createLink(step, Path.of(step.to()));
       } else if (step.isTop()) {
-        Files.createDirectories(Path.of(step.to()));
+        Files.createDirectories(requireNonNull(Path.of(step.to()).toAbsolutePath().getParent()));
+        createDirectory(Path.of(step.to()));
       } else {
         createDirectory(Path.of(step.to()));
       }
@@ -74,7 +81,7 @@ final class LocalTarget implements CopyTarget {
 
   private static void createDirectory(Path path) throws IOException {
     try {
-      Files.createDirectory(path);
+      Files.createDirectory(path, PRIVATE_DIRECTORY);
     } catch (FileAlreadyExistsException e) {
       if (!Files.isDirectory(path, NOFOLLOW_LINKS)) {
         throw new FileAlreadyExistsException(
@@ -105,9 +112,11 @@ final class LocalTarget implements CopyTarget {
   }
 
   @Override
-  public List<CopyStep> writeBatch(List<CopyStep> files) throws IOException {
+  public List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories)
+      throws IOException {
     List<Optional<byte[]>> contents =
         source.read(files.stream().map(CopySource.SmallFile::sourceOf).toList());
+    directories.run();
     List<CopyStep> remaining = new ArrayList<>();
     for (int i = 0; i < files.size(); i++) {
       byte[] bytes = contents.get(i).orElse(null);
@@ -150,11 +159,11 @@ final class LocalTarget implements CopyTarget {
       if (options.resumes() && (isFile || !Files.exists(path))) {
         resume(file, in, reached);
       } else if (isLinkInTree || (isFile && options.way != CopyOptions.Way.IN_PLACE)) {
-        replace(path, file.stat(), content);
+        replace(path, file.stat(in.version()), content);
       } else {
         fill(path, Set.of(WRITE, CREATE, TRUNCATE_EXISTING), content);
         if (regular) {
-          setAttributes(path, file.stat());
+          setAttributes(path, file.stat(in.version()));
         }
       }
     } catch (PosixException e) {
@@ -169,8 +178,7 @@ final class LocalTarget implements CopyTarget {
       throws IOException {
     FileStat version = in.version();
     Path partial = Path.of(PartialFiles.path(options, "get", file.to(), version));
-    try (FileChannel out =
-        FileChannel.open(partial, Set.of(READ, WRITE, CREATE, NOFOLLOW_LINKS), OWNER_ONLY)) {
+    try (FileChannel out = openPartial(partial)) {
       long size = out.size();
       long kept =
           PartialFiles.verifiedLength(
@@ -180,8 +188,24 @@ final class LocalTarget implements CopyTarget {
       }
       context.transfer(source, file.from(), in, FileBytes.to(out, true), kept, reached);
     }
-    setAttributes(partial, file.stat());
+    setAttributes(partial, file.stat(in.version()));
     Files.move(partial, Path.of(file.to()), StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /** Other users can predict the name, so only the caller's own file is continued. */
+  private FileChannel openPartial(Path partial) throws IOException {
+    if (Files.isRegularFile(partial, NOFOLLOW_LINKS)) {
+      // The disk decides who owns the caller's files.
+      Path probe = Files.createFile(partial.resolveSibling(PartialFiles.temporaryName(host)));
+      Map<String, Object> own = Files.readAttributes(probe, "unix:uid,nlink");
+      Files.delete(probe);
+      if (Files.readAttributes(partial, "unix:uid,nlink", NOFOLLOW_LINKS).equals(own)
+          && Files.isWritable(partial)) {
+        return FileChannel.open(partial, READ, WRITE, NOFOLLOW_LINKS);
+      }
+      Files.delete(partial);
+    }
+    return FileChannel.open(partial, Set.of(READ, WRITE, CREATE_NEW), OWNER_ONLY);
   }
 
   private void replace(Path path, FileStat stat, Spool.Sink<FileChannel> content)

@@ -106,7 +106,7 @@ public final class LocalWalk implements Entries {
           CopyEntry.join(parent.entry.path(), name), file, follows ? follow(file, stat) : stat);
     } catch (NoSuchFileException e) {
       // If the directory itself has moved, its files must not count as deleted.
-      if (!Files.isDirectory(parent.directory)) {
+      if (stat(parent.directory, true).inode() != parent.entry.stat().inode()) {
         unreadable(e);
       }
     } catch (IOException e) {

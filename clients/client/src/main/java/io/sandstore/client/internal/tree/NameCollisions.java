@@ -28,15 +28,19 @@ class NameCollisions implements Closeable {
   enum Origin {
     KEPT,
     TO_DELETE,
+    /** Stays because of an exclude pattern. */
+    PARTLY_DELETED,
     NEW_DIRECTORY,
-    NEW_FILE
+    NEW_FILE,
+    /** In a new directory, whose path may lead to another one until that is deleted. */
+    INSIDE_NEW
   }
 
   private static final Origin[] ORIGINS = Origin.values();
 
   private record Name(Origin origin, Path local) {
     boolean isNew() {
-      return origin == Origin.NEW_DIRECTORY || origin == Origin.NEW_FILE;
+      return origin.compareTo(Origin.NEW_DIRECTORY) >= 0;
     }
   }
 
@@ -82,7 +86,9 @@ class NameCollisions implements Closeable {
           new Name(
               ORIGINS[key.charAt(split) - '0'], LocalSource.path(CopyEntry.join(root.to(), path)));
       Optional<String> other =
-          name.isNew() ? rival(name.local, similar, targetExists) : Optional.empty();
+          name.isNew()
+              ? rival(path, name.local, similar, targetExists && name.origin != Origin.INSIDE_NEW)
+              : Optional.empty();
       if (other.isPresent()) {
         drop(path, other.get());
       } else {
@@ -104,7 +110,7 @@ class NameCollisions implements Closeable {
     plan.dropped.add(CopyEntry.join(root.to(), path));
   }
 
-  private Optional<String> rival(Path local, List<Name> similar, boolean targetExists)
+  private Optional<String> rival(String path, Path local, List<Name> similar, boolean targetExists)
       throws IOException {
     for (Name other : similar) {
       if (other.isNew()
@@ -115,11 +121,20 @@ class NameCollisions implements Closeable {
     }
     if (!targetExists || !exists(local)) {
       return Optional.empty();
-    } else if (similar.stream().anyMatch(other -> other.origin == Origin.TO_DELETE)) {
-      plan.removesSurplusFirst = true;
+    }
+    String directory = CopyEntry.directoryOf(CopyEntry.join(root.to(), path));
+    List<Name> deleted =
+        similar.stream().filter(other -> other.origin == Origin.TO_DELETE).toList();
+    deleted.forEach(other -> plan.removedFirst.add(directory + name(other.local)));
+    if (!deleted.isEmpty()) {
       return Optional.empty();
     }
-    return storedName(local);
+    // The stored entry stays, and so must its contents: nothing replaces them, or this copy does.
+    Optional<String> stored = storedName(local);
+    similar.stream()
+        .filter(other -> other.origin == Origin.PARTLY_DELETED)
+        .forEach(other -> plan.dropped.add(directory + name(other.local)));
+    return stored;
   }
 
   /** Returns the other name under which an existing path is stored. Normalization may differ. */

@@ -18,7 +18,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  */
 final class Outages {
   private static final Duration PAUSE = Duration.ofSeconds(1);
-  private static final int STALE_ATTEMPTS_MAX = 10;
+  private static final int ATTEMPTS_MAX = 10;
 
   private final SandstoreClient client;
   private final Clock clock;
@@ -73,7 +73,7 @@ final class Outages {
         run(task);
         return;
       } catch (IOException e) {
-        if (!isStale(e) || gaveUp || attempt == STALE_ATTEMPTS_MAX) {
+        if (!isStale(e) || gaveUp || attempt == ATTEMPTS_MAX) {
           throw e;
         }
         listener.notice("retrying " + path + ": " + e.getMessage());
@@ -84,6 +84,7 @@ final class Outages {
   /** The action must be safe to repeat, whether or not its last request was applied. */
   <T> T get(Uninterrupted.Action<T> action) throws IOException {
     Duration left = limit;
+    int failedAlone = 0;
     while (true) {
       try {
         T result = action.run();
@@ -93,8 +94,13 @@ final class Outages {
         if (!reached || !isOutage(e)) {
           throw e;
         }
-        // The timeout counts too, which bounds a request that fails while others succeed.
-        left = await(e, clock.deadline(left)).minus(client.parts().cluster().timeout());
+        Deadline soon = clock.deadline(PAUSE.plus(PAUSE));
+        left = await(e, clock.deadline(left));
+        failedAlone = soon.passed() ? 0 : failedAlone + 1;
+        if (failedAlone == ATTEMPTS_MAX) { // The cluster responds, but never to this request.
+          gaveUp = true;
+          throw e;
+        }
       }
     }
   }

@@ -38,8 +38,21 @@ record ResumableUpload(
   }
 
   private FileStat writeNamed(String partial) throws IOException {
-    // Other users can predict the name.
-    Set<OpenFlag> flags = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_NOFOLLOW);
+    // Other users can predict the name, so only the caller's own file is continued.
+    SandstoreClient client = context.client();
+    FileStat found = Attempts.get(() -> client.lstat(partial), Errno.ENOENT).orElse(null);
+    if (found != null
+        && found.isFile()
+        && (found.uid() != client.effectiveIdentity().uid()
+            || found.links() > 1
+            || (found.mode() & AtomicFile.PRIVATE) != AtomicFile.PRIVATE)) {
+      client.unlink(partial);
+      found = null;
+    }
+    Set<OpenFlag> flags =
+        found == null
+            ? EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_EXCL)
+            : EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_NOFOLLOW);
     try (SandFile out = context.client().open(partial, flags, AtomicFile.PRIVATE)) {
       complete(out, out.statWhenOpened().size());
       return atomic.renameFrom(partial, out);

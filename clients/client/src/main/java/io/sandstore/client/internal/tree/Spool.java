@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.zip.Deflater;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
@@ -48,6 +49,16 @@ final class Spool<T> implements Closeable {
   interface Cursor<T> {
     /** Returns null at the end. */
     @Nullable T next() throws IOException;
+
+    default Cursor<T> filter(Predicate<T> wanted) {
+      return () -> {
+        T value = next();
+        while (value != null && !wanted.test(value)) {
+          value = next();
+        }
+        return value;
+      };
+    }
 
     default void forEach(Sink<T> sink) throws IOException {
       for (T value = next(); value != null; value = next()) {

@@ -36,7 +36,8 @@ final class StreamUpload {
     readChunk();
     if (ended) {
       outages.runOnFile(path, () -> atomic.write(this::writeTo));
-    } else if (context.client().parts().level().includes(ClusterLevel.RELEASE_0_5)) {
+    } else if (outages.get(
+        () -> context.client().parts().level().includes(ClusterLevel.RELEASE_0_5))) {
       int mode = old != null && old.isFile() ? AtomicFile.PRIVATE : 0644;
       PartialUpload partial = outages.get(() -> PartialUpload.create(context, path, mode, ""));
       outages.runOnFile(path, () -> partial.complete(this::writeTo, atomic, false));

@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.tree;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -28,6 +29,18 @@ class ExcludesTest {
     Excludes excludes = new Excludes(List.of(pattern));
     assertThat(excludes.matches(matching, false)).isTrue();
     assertThat(excludes.matches(other, false)).isFalse();
+  }
+
+  @Test
+  void patternMayStartWithTheNameOfTheTopButDoesNotExcludeIt() {
+    Excludes excludes = new Excludes(List.of("proj/secret", "/proj")).below("proj");
+    assertThat(excludes.matches("secret", false)).isTrue();
+    assertThat(excludes.matchesName("proj", true)).isFalse();
+  }
+
+  @Test
+  void namedClassIsRejected() {
+    assertThatThrownBy(() -> new Excludes(List.of("[[:digit:]]*"))).hasMessageContaining("[0-9]");
   }
 
   @Test

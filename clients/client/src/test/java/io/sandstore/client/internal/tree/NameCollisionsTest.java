@@ -80,7 +80,14 @@ class NameCollisionsTest {
   void changeOfCaseDeletesTheOldNameFirst() throws IOException {
     Files.createFile(target.resolve("readme"));
     assertThat(resolve(Origin.TO_DELETE, List.of("readme"), "README")).isEmpty();
-    assertThat(plan.removesSurplusFirst).isTrue();
+    assertThat(plan.removedFirst).containsExactly(target + "/readme");
+  }
+
+  @Test
+  void directoryKeepsItsContentsIfItsReplacementIsSkipped() throws IOException {
+    Files.createDirectory(target.resolve("Docs"));
+    assertThat(resolve(Origin.PARTLY_DELETED, List.of("Docs"), "docs")).contains("collides");
+    assertThat(plan.isDropped(target + "/Docs/file")).isTrue();
   }
 
   @Test

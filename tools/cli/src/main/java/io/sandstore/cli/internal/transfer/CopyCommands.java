@@ -237,7 +237,7 @@ public final class CopyCommands {
       }
       for (int i = 0; i < sources.size(); i++) {
         String source = sources.get(i);
-        checkSlash(paths.getLast(), into || client.stat(source).isDirectory());
+        checkSlash(paths.getLast(), into || copier.statInCluster(source).isDirectory());
         String path = into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal;
         check(copier, source, path);
         copy(copier, source, path, !into, title("cp", i, sources));
