@@ -153,7 +153,9 @@ final class VolumeStore {
     if (!exists(path)) {
       return;
     }
-    new TreeDelete(client, protection).prepare(path);
+    // Its own schedules end unsaved: a snapshot of the parent would hold the data of all volumes.
+    var _ = new TreeDelete(client, Protection.none(client)).check(path);
+    protection.before(path.substring(0, path.lastIndexOf('/')), path);
     createParent(trash);
     client.rename(path, trash, true);
     purge(trash);

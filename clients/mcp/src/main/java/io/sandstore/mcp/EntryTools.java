@@ -1,11 +1,13 @@
 package io.sandstore.mcp;
 
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.util.List;
 
@@ -96,12 +98,26 @@ final class EntryTools {
                 .put("bytes", size.bytes()),
         AutoSnapshots.Scope.containing(path),
         () -> {
-          if (recursive || snapshots > 0) {
+          if (recursive) {
             new TreeDelete(cluster.client()).remove(path);
           } else {
-            cluster.client().rmdir(path);
+            removeEmpty(path, snapshots);
           }
         });
+  }
+
+  /**
+   * Of the directory's snapshots, deletes only those of tool calls. Any other prevents the removal.
+   */
+  private void removeEmpty(String path, int snapshots) throws IOException {
+    AutomaticSnapshots automatic = new AutomaticSnapshots(cluster.client());
+    List<TreeRecord> own = automatic.list(path, AutoSnapshots.PURPOSE);
+    if (own.size() >= snapshots) {
+      for (TreeRecord snapshot : own) {
+        automatic.delete(snapshot);
+      }
+    }
+    cluster.client().rmdir(path);
   }
 
   private record Size(long files, long bytes) {}

@@ -15,6 +15,7 @@ import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -100,5 +101,16 @@ class DeleteTreeTest {
         .extracting(TreeRecord::getPurposeValue)
         .containsExactly(0);
     old.fails(Errno.EPROTO, deleteTree("/d"));
+  }
+
+  @Test
+  void userDeletesTheBaseOfABackupOnlyWhereItMayRemoveTheDirectory() {
+    fill(1);
+    for (String path : List.of("/d", "/d/t")) {
+      trees.ok(snapshot(path, "b", SnapshotPurpose.BACKUP_BASE_VALUE));
+    }
+    trees.ok(TestTrees.set("/", "mode: 0755"));
+    trees.fails(Errno.EPERM, as(7, TestTrees.deleteSnapshot("/d", "b")));
+    trees.ok(as(7, TestTrees.deleteSnapshot("/d/t", "b")));
   }
 }

@@ -142,6 +142,7 @@ class UndeleteTest {
     ok("snapshot schedule /all --every 1d --keep 2d");
     ok("rm -r /all/* --no-snapshot");
     assertThat(names("/all")).isEmpty();
+    assertThat(run("rm -r /all").err()).contains("deleted earlier");
     ok("snapshot create /all empty");
     write("/all/kept", "newer");
 

@@ -19,6 +19,7 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
+import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
@@ -293,6 +294,30 @@ class TreeDeleteTest extends WriteBackFixture {
           assertThat(warnings).isEmpty();
           String saved = new Snapshots(other).list("/d").getLast().name();
           assertThat(other.readAll(Snapshots.path("/d", saved) + "/t/u/f")).hasSize(3);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "11"})
+  void snapshotsThatUndoAnEarlierDeleteGoOnlyOnRequest(String kind) throws Exception {
+    runOn(
+        kind,
+        () -> {
+          String file = fill(other, 1, 1).getFirst();
+          new Schedules(other).set("/d/t/0", DAY, DAY);
+          other.unlink(file);
+          assertRejected(other, Errno.ENOTEMPTY);
+          overwrite(file, "again");
+          new Schedules(other).set("/d", DAY, DAY);
+          TreeRemoval.remove(other, "/d/t/0");
+          assertThat(new Snapshots(other).list("/d")).hasSize(2);
+          assertRejected(other, Errno.ENOTEMPTY);
+          other.mkdirs("/d/t/u");
+          List<Errno> errors = new ArrayList<>();
+          new TreeDelete(other, Protection.none(other))
+              .removeAll(List.of("/d/t", "/d/t/u"), true, error -> errors.add(error.errno()));
+          assertThat(errors).containsExactly(Errno.ENOENT);
+          assertThat(other.readdir("/d")).isEmpty();
         });
   }
 }

@@ -39,6 +39,11 @@ public final class SnapshotPurposes {
     }
     return RECOGNIZED_BY_NAME.stream()
         .filter(each -> snapshot.getTtlMs() != 0 && snapshot.getName().startsWith(prefix(each)))
+        // Users of earlier releases may have chosen this prefix.
+        .filter(
+            each ->
+                each != SnapshotPurpose.BEFORE_DELETE
+                    || snapshot.getName().matches(".*-[0-9]+-[0-9a-f]{8}"))
         .findFirst()
         .orElse(SnapshotPurpose.NAMED);
   }
@@ -49,6 +54,11 @@ public final class SnapshotPurposes {
       case SCHEDULED, BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_TOOL_CALL, BACKUP_BASE -> true;
       case NAMED, BACKUP, PURPOSE_UNRECORDED, UNRECOGNIZED -> false;
     };
+  }
+
+  /** Returns true if a schedule took the snapshot, or it replaces those of a deleted tree. */
+  public static boolean isForUndelete(TreeRecord snapshot) {
+    return snapshot.getScheduled() || of(snapshot) == SnapshotPurpose.BEFORE_DELETE;
   }
 
   /** Returns the request for a snapshot whose name is the purpose's prefix and a suffix. */

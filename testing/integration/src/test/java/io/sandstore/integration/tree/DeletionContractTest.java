@@ -37,6 +37,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -148,10 +149,17 @@ class DeletionContractTest {
   }
 
   @ParameterizedTest
-  @EnumSource
+  @EnumSource(names = {"CLI", "CONSOLE", "MCP"})
   void scheduleInsideEndsAndTheLatestStateIsSaved(FrontEnd front) throws Exception {
     assertSavedWithScheduleAt(tree + "/z", front);
     assertThat(new Schedules(client).list()).noneMatch(each -> each.path().equals(tree + "/z"));
+  }
+
+  @Test
+  void volumeWithItsOwnScheduleGoesWithoutASnapshotOfAllVolumes() throws Exception {
+    new Schedules(client).set(tree, DAY, DAY);
+    delete(FrontEnd.CSI);
+    assertThat(snapshots.list(PARENT)).isEmpty();
   }
 
   private void assertSavedWithScheduleAt(String scheduled, FrontEnd front) throws Exception {

@@ -16,7 +16,8 @@ import java.util.Set;
  * The result of checking that a tree can be removed.
  *
  * @param snapshots the number of automatic snapshots in it
- * @param scheduledTtlMs the longest remaining lifetime of a scheduled one; 0 if there is none
+ * @param scheduledTtlMs the longest remaining lifetime of one that serves undelete; 0 if there is
+ *     none
  * @param byCluster one query sufficed, so one command may suffice for the removal
  */
 record DeletionCheck(int snapshots, long scheduledTtlMs, boolean byCluster) {

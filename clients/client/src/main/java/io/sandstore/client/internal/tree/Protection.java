@@ -4,8 +4,10 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.SnapshotPurpose;
+import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -35,30 +37,41 @@ public final class Protection {
     default void warn(String message) {}
   }
 
+  private enum Mode {
+    REQUIRED,
+    IF_SPACE,
+    NONE
+  }
+
   private final SandstoreClient client;
   private final Listener listener;
-  private final boolean enabled;
+  private final Mode mode;
 
   /** By the inode of the scheduled directory. */
   private final Map<Long, Instant> taken = new HashMap<>();
 
+  /** For callers whose users cannot opt out: without space, the regular snapshots must suffice. */
   public Protection(SandstoreClient client) {
-    this(client, new Listener() {});
+    this(client, new Listener() {}, Mode.IF_SPACE);
   }
 
   public Protection(SandstoreClient client, Listener listener) {
-    this(client, listener, true);
+    this(client, listener, Mode.REQUIRED);
   }
 
-  private Protection(SandstoreClient client, Listener listener, boolean enabled) {
+  private Protection(SandstoreClient client, Listener listener, Mode mode) {
     this.client = client;
     this.listener = listener;
-    this.enabled = enabled;
+    this.mode = mode;
   }
 
   /** Returns a protection that takes no snapshots. */
   public static Protection none(SandstoreClient client) {
-    return new Protection(client, new Listener() {}, false);
+    return none(client, new Listener() {});
+  }
+
+  public static Protection none(SandstoreClient client, Listener listener) {
+    return new Protection(client, listener, Mode.NONE);
   }
 
   /**
@@ -69,7 +82,7 @@ public final class Protection {
    * @throws PosixException if the snapshot fails; the caller must then change nothing
    */
   public void before(String changed, String subject) throws IOException {
-    if (!enabled) {
+    if (mode == Mode.NONE) {
       return;
     }
     Set<Long> scheduled =
@@ -89,7 +102,7 @@ public final class Protection {
 
   /** Saves the parent of a tree whose own scheduled snapshots will be deleted with it. */
   void beforeScheduledTree(String parent, String subject, Duration ttl) throws IOException {
-    if (!enabled) {
+    if (mode == Mode.NONE) {
       return;
     }
     AutomaticSnapshots snapshots = new AutomaticSnapshots(client);
@@ -103,6 +116,36 @@ public final class Protection {
     } catch (PosixException e) {
       throw failed(subject, e);
     }
+  }
+
+  /**
+   * Rejects a tree whose snapshots undo an earlier recursive delete. A new one cannot replace them.
+   */
+  void requireNoDeletedTrees(NamedEntry tree) throws IOException {
+    if (mode == Mode.NONE) {
+      return;
+    }
+    Map<Long, Boolean> empty = new HashMap<>();
+    for (AutomaticSnapshots.Found found :
+        new AutomaticSnapshots(client).inside(tree.path(), tree.stat())) {
+      TreeRecord snapshot = found.snapshot();
+      if (!empty.containsKey(snapshot.getSource())) {
+        empty.put(snapshot.getSource(), isEmpty(snapshot.getSource()));
+      }
+      if (SnapshotPurposes.of(snapshot) == SnapshotPurpose.BEFORE_DELETE
+          || (snapshot.getScheduled()
+              && empty.getOrDefault(snapshot.getSource(), false)
+              && !isEmpty(snapshot.getRoot()))) {
+        throw new PosixException(
+            Errno.ENOTEMPTY,
+            "the snapshots of %s hold files that were deleted earlier: to destroy those too, use 'sandstore rm -r --no-snapshot'"
+                .formatted(found.directory().below(tree.path())));
+      }
+    }
+  }
+
+  private boolean isEmpty(long directory) throws IOException {
+    return client.directory(directory).readdir("", 1).entries().isEmpty();
   }
 
   void reportDeleted(String path, int snapshots) {
@@ -129,7 +172,8 @@ public final class Protection {
     try {
       return Attempts.get(() -> new Schedules(client).trigger(directory, changed), Errno.ENOENT);
     } catch (PosixException e) {
-      if (e.errno() != Errno.EMLINK) {
+      boolean full = e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT;
+      if (e.errno() != Errno.EMLINK && !(full && mode == Mode.IF_SPACE)) {
         throw failed(subject, e);
       }
       // A script that deletes often would otherwise fail until the snapshots expire.

@@ -61,11 +61,6 @@ public final class TreeDelete {
     return checked(NamedEntry.find(parts, path)).check.snapshots();
   }
 
-  /** Checks and protects a tree that the caller will rename, and then remove without a snapshot. */
-  public void prepare(String path) throws IOException {
-    protect(List.of(checked(NamedEntry.find(parts, path))));
-  }
-
   /** Removes a file or a tree; of the root, only its contents. Fails as {@link #check} does. */
   public void remove(String path) throws IOException {
     removeAll(List.of(path), true, STOP);
@@ -98,7 +93,7 @@ public final class TreeDelete {
           entry.parent(),
           entry.name(),
           entry.stat().inode(),
-          cause -> failures.accept(entry.cannotRemove(cause)));
+          cause -> retryIfReplaced(entry, cause, failures));
       return;
     }
     try {
@@ -109,6 +104,10 @@ public final class TreeDelete {
         SteppedDelete.remove(parts, entry);
       }
     } catch (PosixException e) {
+      if (e.errno() == Errno.ESTALE
+          && !Attempts.run(() -> client.lstat(entry.path()), Errno.ENOENT)) {
+        throw entry.cannotRemove(new PosixException(Errno.ENOENT, "it has been removed already"));
+      }
       throw entry.cannotRemove(e);
     }
     protection.reportDeleted(entry.path(), checked.check.snapshots());
@@ -161,6 +160,21 @@ public final class TreeDelete {
     steps.flush();
   }
 
+  /** A step names an inode, but the user means whichever file has the name. */
+  private void retryIfReplaced(NamedEntry file, PosixException cause, Failures failures)
+      throws IOException {
+    PosixException error = cause;
+    if (cause.errno() == Errno.ESTALE) {
+      try {
+        client.directory(file.parent()).unlink(file.name());
+        return;
+      } catch (PosixException e) {
+        error = e;
+      }
+    }
+    failures.accept(file.cannotRemove(error));
+  }
+
   /** Drops duplicates, and for a recursive removal replaces the root with its entries. */
   private List<String> distinctEntries(List<String> paths, boolean recursive) throws IOException {
     Set<String> distinct = new LinkedHashSet<>(paths);
@@ -180,7 +194,11 @@ public final class TreeDelete {
 
   private Checked checked(NamedEntry entry) throws IOException {
     try {
-      return new Checked(entry, DeletionCheck.of(client, entry));
+      DeletionCheck check = DeletionCheck.of(client, entry);
+      if (check.scheduledTtlMs() != 0) {
+        protection.requireNoDeletedTrees(entry);
+      }
+      return new Checked(entry, check);
     } catch (PosixException e) {
       throw entry.cannotRemove(e);
     }
@@ -190,9 +208,9 @@ public final class TreeDelete {
     NamedEntry first = siblings.getFirst().entry;
     String subject = siblings.size() == 1 ? first.path() : first.directory();
     long ttlMs = siblings.stream().mapToLong(each -> each.check.scheduledTtlMs()).max().orElse(0);
-    if (ttlMs == 0) {
-      protection.before(first.directory(), subject);
-    } else {
+
+    protection.before(first.directory(), subject);
+    if (ttlMs != 0) {
       protection.beforeScheduledTree(first.directory(), subject, Duration.ofMillis(ttlMs));
     }
   }

@@ -113,7 +113,7 @@ final class WalkedCheck {
       TreeRecord snapshot = found.snapshot();
       requireDisposable(found.directory(), snapshot);
       result.setSnapshots(result.getSnapshots() + 1);
-      if (snapshot.getScheduled()) {
+      if (SnapshotPurposes.isForUndelete(snapshot)) {
         long leftMs =
             snapshot.getCreatedMs() + snapshot.getTtlMs() - client.host().clock().millis();
         result.setScheduledTtlMs(Math.max(result.getScheduledTtlMs(), Math.max(1, leftMs)));

@@ -64,7 +64,7 @@ public final class RecursiveDelete {
       for (TreeRecord snapshot : all) {
         snapshots.requireDelete(caller, directory.inode(), snapshot);
         count++;
-        if (snapshot.getScheduled()) {
+        if (SnapshotPurposes.isForUndelete(snapshot)) {
           ttlMs = Math.max(ttlMs, Math.max(1, snapshot.getExpiresAgeMs() - state.time.ageMs()));
         }
       }

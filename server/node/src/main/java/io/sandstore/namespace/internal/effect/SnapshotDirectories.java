@@ -57,6 +57,7 @@ public final class SnapshotDirectories {
       caller.requireAdd(directory);
     }
     if (snapshot.getPurpose() == SnapshotPurpose.BACKUP_BASE
+        && mayRemove(caller, directory)
         && of(directory, "")
             .noneMatch(other -> SnapshotPurposes.of(other) == SnapshotPurpose.BACKUP)) {
       return; // The repository has its contents, and no backup is comparing with it.
@@ -65,6 +66,14 @@ public final class SnapshotDirectories {
     if (!caller.isRoot() && !byOwner && Callers.ids(caller).uid() != snapshot.getCreator()) {
       throw new Refused(Errno.EPERM, Reason.SNAPSHOT_NOT_OWNED, snapshot.getName());
     }
+  }
+
+  private boolean mayRemove(Access caller, Inode directory) {
+    Inode parent = tree.inode(directory.parent());
+    return directory.id() != Inode.ROOT
+        && (caller.owns(parent)
+            || (caller.may(parent, Access.WRITE | Access.EXECUTE)
+                && ((parent.mode() & Access.STICKY) == 0 || caller.owns(directory))));
   }
 
   /** Removes the name. The contents are freed later, in bounded steps. */

@@ -37,6 +37,8 @@ public final class UndoSnapshots {
   }
 
   private Protection printing(SandstoreClient client, String format) {
-    return disabled ? Protection.none(client) : new Protection(client, new Printer(format));
+    return disabled
+        ? Protection.none(client, new Printer(format))
+        : new Protection(client, new Printer(format));
   }
 }
