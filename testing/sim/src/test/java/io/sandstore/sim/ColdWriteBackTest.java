@@ -36,6 +36,22 @@ class ColdWriteBackTest extends ColdTreeFixture {
   }
 
   @Test
+  void idleSubtreeLeaseIsTakenOver() throws Exception {
+    run(
+        () -> {
+          tree(3600, 0, 0); // With their parents, more than the 4,096 directories of a holder.
+          KernelCalls second = secondMount();
+          walk(second, "t");
+          for (String name : List.of("first", "second")) {
+            sleep(2);
+            mount.mkdir("t/p99/s4/" + name, 0777);
+          }
+          assertThat(second.list("t/p99/s4")).containsExactly("first", "second");
+          assertThat(steps).isPositive();
+        });
+  }
+
+  @Test
   void directoryInUseIsNotTakenOverWithItsNeighbors() throws Exception {
     run(
         () -> {

@@ -73,8 +73,8 @@ public final class ListingPrefetcher {
     if (found.isEmpty() && awaitPage()) {
       found = cached.run();
     }
-    if (found.isEmpty() && prefetch(source, directory, name)) {
-      found = cached.run();
+    if (found.isEmpty()) {
+      found = prefetch(source, directory, name, cached);
     }
     if (found.isPresent()) {
       return found.get();
@@ -100,8 +100,10 @@ public final class ListingPrefetcher {
     return !page.isDone() && Waits.interruptibly(() -> Waits.succeeds(clock, page, WAIT_LIMIT));
   }
 
-  /** Returns true if a page has arrived. */
-  private boolean prefetch(Source source, long directory, String name) throws IOException {
+  /** Returns the cached result after a page has arrived, or empty. */
+  private <T> Optional<T> prefetch(
+      Source source, long directory, String name, Uninterrupted.Action<Optional<T>> cached)
+      throws IOException {
     CompletableFuture<Boolean> arrived = new CompletableFuture<>();
     Optional<ReadTree> query = Optional.empty();
     synchronized (this) {
@@ -111,22 +113,25 @@ public final class ListingPrefetcher {
       }
     }
     if (query.isEmpty()) {
-      return awaitPage();
+      return awaitPage() ? cached.run() : Optional.empty();
     }
     try {
-      charge(source.prefetch(query.get()));
-      return true;
+      Answer page = source.prefetch(query.get());
+      int entries =
+          page.getListingsList().stream().mapToInt(listing -> 1 + listing.getEntriesCount()).sum();
+      charge(Math.max(entries, PAGE_MIN));
+      Optional<T> found = cached.run();
+      if (found.isEmpty()) { // As in a directory that keeps changing. A round trip was wasted.
+        charge(Math.max(0, PAGE_MAX - entries));
+      }
+      return found;
     } finally {
       arrived.complete(true);
     }
   }
 
-  private synchronized void charge(Answer page) {
-    int entries =
-        page.getListingsList().stream().mapToInt(listing -> 1 + listing.getEntriesCount()).sum();
-    // If the directory of the miss was skipped, a whole round trip was wasted.
-    boolean skipped = entries == 0 || !page.getListings(0).hasAttributes();
-    credit -= Math.max(entries, skipped ? PAGE_MAX : PAGE_MIN);
+  private synchronized void charge(int entries) {
+    credit -= entries;
   }
 
   private @Nullable ReadTree plan(CacheStore store, long directory, String name) {

@@ -56,6 +56,21 @@ class CacheStoreTest {
     store.released(store.toRelease(Integer.MAX_VALUE), 0);
   }
 
+  @Test
+  void oldestDirectoryIsReleasedBeforeThePrimaryRefusesLeases() {
+    CacheUpdate.Builder update = CacheUpdate.newBuilder().setDirectoriesMax(8);
+    for (long directory = 1; directory <= 8; directory++) {
+      update.addInodes(state(directory, directory));
+    }
+    store.install(
+        update.build(),
+        Optional.empty(),
+        Query.getDefaultInstance(),
+        Answer.getDefaultInstance(),
+        0);
+    assertThat(store.toRelease(8)).containsExactly(1L);
+  }
+
   private int names(long directory) {
     CachedNames names = store.listing(directory, "", 1);
     return names == null ? 0 : names.size();
