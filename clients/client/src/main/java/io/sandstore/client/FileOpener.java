@@ -16,7 +16,6 @@ import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
-import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
 import java.util.EnumSet;
 import java.util.List;
@@ -68,10 +67,7 @@ record FileOpener(LeasePolicy policy, Semaphore readAheadPermits, OpenFileTable 
               FileStat stat =
                   metadata.lookup(Lookup.newBuilder().setInode(inode).setMask(accessMask(flags)));
               if (flags.contains(OpenFlag.O_TRUNC)) {
-                stat =
-                    metadata.setattr(
-                        SetAttributes.newBuilder().setInode(inode).setSize(0),
-                        AttributeChange.NONE);
+                stat = metadata.truncateOnOpen(inode);
               }
               return checkType(name, flags, stat);
             });

@@ -145,6 +145,34 @@ class ColdWriteBackTest extends ColdTreeFixture {
   }
 
   @Test
+  void truncationOfAnOpenFileIsCommittedBeforeItReturns() throws Exception {
+    run(
+        () -> {
+          mount.create("f", 0644, "old contents");
+          sync();
+          mount.truncate("f", 0);
+          overtake(() -> overwrite("/d/f", "theirs"));
+          assertThat(text("/d/f")).isEqualTo("theirs");
+        });
+  }
+
+  @Test
+  void recalledNeighborIsNotRequestedAheadAgain() throws Exception {
+    run(
+        () -> {
+          tree(5, 1, 20);
+          walk(mount, "t");
+          long polled = other.stat("/d/t/p0/s4").inode();
+          for (String name : List.of("a", "b")) {
+            mount.mkdir("t/p0/s0/" + name, 0777);
+            mount.mkdir("t/p0/s1/" + name, 0777);
+            other.directory(polled).readdir("", 10);
+            assertThat(steps).as("steps that recalls have committed").isEqualTo(2);
+          }
+        });
+  }
+
+  @Test
   void overtakenLinkGetsAConflictName() throws Exception {
     run(
         () -> {

@@ -79,6 +79,22 @@ class PrefetchTest extends ColdTreeFixture {
   }
 
   @Test
+  void expiredCapabilitiesArePrefetchedAgain() throws Exception {
+    run(
+        () -> {
+          List<String> paths = tree(10, 10, 100);
+          startAsUser();
+          for (int minutes = 0; minutes < 21; minutes += 7) {
+            walk(mount, "t");
+            sleep(7 * 60);
+          }
+          queries = 0;
+          readAll(paths, 100);
+          assertThat(queries + reads).isLessThanOrEqualTo(30);
+        });
+  }
+
+  @Test
   void occasionalReadsPrefetchNothing() throws Exception {
     run(
         () -> {

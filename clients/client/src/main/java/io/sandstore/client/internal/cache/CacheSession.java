@@ -479,6 +479,7 @@ public final class CacheSession {
     return CacheRequest.newBuilder()
         .setClient(client)
         .setNarrow(of.store.narrow)
+        .setReleasesIdle(true)
         .setEpoch(of.number)
         .setReceived(of.received)
         .setTenure(tenure);

@@ -41,6 +41,9 @@ public final class CacheStore implements CacheView {
   /** A directory is listed after this many lookups that missed. */
   private static final int MISSES_PER_LISTING = 8;
 
+  /** Unused directories are released beyond this, before the primary switches to subtree leases. */
+  private static final int SCOPES_WITH_UNUSED_MAX = 3072;
+
   private static final int STRIPES = 1 << 14;
 
   /**
@@ -59,7 +62,7 @@ public final class CacheStore implements CacheView {
     /** The number of prefetched names, until the directory is listed. */
     int unusedNames;
 
-    /** Whether another client has changed an entry since the last listing. */
+    /** Whether an entry has changed or expired since the last listing. */
     boolean hasLostInodes;
 
     // Where the directory was last seen. These are hints for prefetching, and may form a cycle.
@@ -70,6 +73,10 @@ public final class CacheStore implements CacheView {
   private final int weightMax;
   private final Map<Long, CachedInode> inodes = new HashMap<>();
   private final SequencedMap<Long, Scope> scopes = new LinkedHashMap<>();
+
+  /** The directories that were only prefetched, oldest first. */
+  private final SequencedMap<Long, Scope> unusedScopes = new LinkedHashMap<>();
+
   private int weight;
   private int scopesMax = Integer.MAX_VALUE;
   private int prefetchHits;
@@ -130,6 +137,7 @@ public final class CacheStore implements CacheView {
       scope.unusedInvalidations = 0;
       scope.usedNanos = nowNanos;
       scopes.putLast(directory, scope);
+      unusedScopes.remove(directory);
     }
   }
 
@@ -147,6 +155,22 @@ public final class CacheStore implements CacheView {
   /** As {@link #inode}, but does not count as a use. */
   public @Nullable CachedInode peek(long id) {
     return inodes.get(id);
+  }
+
+  /**
+   * Returns a file with a usable layout, or null. Drops an expired one, so that a page renews it.
+   */
+  public @Nullable CachedInode peekLayout(long id) {
+    CachedInode file = inodes.get(id);
+    if (file == null || file.hasLayout(nowNanos)) {
+      return file;
+    }
+    Scope scope = scopes.get(file.scope);
+    if (scope != null && file.version() != 0) {
+      scope.hasLostInodes = true;
+      remove(id);
+    }
+    return null;
   }
 
   @Nullable Scope peekScope(long directory) {
@@ -310,6 +334,11 @@ public final class CacheStore implements CacheView {
   }
 
   private void evict() {
+    while ((weight > weightMax || scopes.size() > Math.min(scopesMax, SCOPES_WITH_UNUSED_MAX))
+        && !unusedScopes.isEmpty()
+        && nowNanos - unusedScopes.firstEntry().getValue().usedNanos > AccessTrail.RECENT_NANOS) {
+      drop(unusedScopes.firstEntry().getKey());
+    }
     while (weight > weightMax || scopes.size() > scopesMax) {
       drop(scopes.firstEntry().getKey());
     }
@@ -324,11 +353,15 @@ public final class CacheStore implements CacheView {
     Scope scope = scopes.get(state.getScope());
     if (scope == null) {
       scope = new Scope();
-      scope.usedNanos = nowNanos - IDLE_NANOS;
+      scope.usedNanos = nowNanos - IDLE_NANOS / 4 * 3; // A prefetch gets a moment to be used.
+      unusedScopes.put(state.getScope(), scope);
       scopes.put(state.getScope(), scope);
       weight++;
     }
-    scope.usedNanos = prefetched ? scope.usedNanos : nowNanos;
+    if (!prefetched) {
+      scope.usedNanos = nowNanos;
+      unusedScopes.remove(state.getScope());
+    }
     if (state.getAllNames()) {
       changeNames(id, CachedNames::setEmpty);
     }
@@ -356,6 +389,7 @@ public final class CacheStore implements CacheView {
 
   private void drop(long directory) {
     releasing.add(directory);
+    unusedScopes.remove(directory);
     Scope scope = scopes.remove(directory);
     if (scope != null) {
       weight -= 1 + scope.names.size();

@@ -130,7 +130,7 @@ public final class CachedInode {
     return 1 + 2 * xattrs.size() + answer.getExtentsCount() + answer.getTarget().length() / 256;
   }
 
-  public boolean hasLayout(long nowNanos) {
+  boolean hasLayout(long nowNanos) {
     boolean expires =
         answer.getExtentsCount() > 0 && !answer.getExtents(0).getCapability().isEmpty();
     return version != 0 && !local && !(expires && nowNanos - layoutNanos > CAPABILITIES_NANOS);

@@ -136,7 +136,10 @@ public final class CachedNames {
 
   void putPage(String after, Answer page) {
     String last = page.getMore() ? page.getEntriesList().getLast().getName() : null;
-    (last == null ? names.tailMap(after, false) : names.subMap(after, false, last, true)).clear();
+    boolean provesAbsence = isListed(after);
+    (last == null ? names.tailMap(after, false) : names.subMap(after, false, last, true))
+        .values()
+        .removeIf(target -> provesAbsence || target.inode != 0);
     for (DirectoryEntry entry : page.getEntriesList()) {
       Attributes attributes = entry.getAttributes();
       names.put(entry.getName(), new Target(attributes.getInode(), attributes.getType()));

@@ -113,7 +113,7 @@ public final class ListingPrefetcher {
       }
     }
     if (query.isEmpty()) {
-      return awaitPage() ? cached.run() : Optional.empty();
+      return Optional.empty();
     }
     try {
       Answer page = source.prefetch(query.get());

@@ -44,8 +44,14 @@ public final class FilePrefetcher {
   /** Less credit is not worth a request. */
   private static final int CREDIT_MIN = 32 << 10;
 
-  /** A miss earns a byte per this time beyond {@link #LOCAL_NANOS}. */
+  /**
+   * A miss earns what the link transfers in its time beyond {@link #LOCAL_NANOS}, at most at this
+   * rate.
+   */
   private static final int NANOS_PER_BYTE = 32;
+
+  /** On a slower link, of 20 Mbit/s, only one request is in flight. */
+  private static final int SLOW_NANOS_PER_BYTE = 400;
 
   private static final long LOCAL_NANOS = 1_000_000;
 
@@ -58,7 +64,7 @@ public final class FilePrefetcher {
    */
   private static final int REPEATS_PER_PASS = 4;
 
-  /** A read waits this long for its file to arrive, and then fetches it alone. */
+  /** Reads wait for a request until it is this old, and then fetch their files alone. */
   private static final Duration WAIT_LIMIT = Duration.ofSeconds(2);
 
   private final Host host;
@@ -76,6 +82,10 @@ public final class FilePrefetcher {
   private int requests;
   private int pass = 1;
   private int repeats;
+  private long nanosPerByte = NANOS_PER_BYTE;
+
+  /** The usual duration of a miss. It rises slowly, because prefetches themselves delay misses. */
+  private long missNanos = Long.MAX_VALUE / 2;
 
   public FilePrefetcher(
       Host host, ClusterClient cluster, CacheSession cache, ReadPieces smallReads) {
@@ -111,8 +121,11 @@ public final class FilePrefetcher {
     if (file == null) {
       return false;
     }
-    if (!Waits.interruptibly(() -> Waits.result(host.clock(), file.arrived, WAIT_LIMIT))
-        .orElse(false)) {
+    Duration left = WAIT_LIMIT.minusNanos(host.clock().nanos() - file.requestedNanos);
+    if (!file.arrived.isDone() && left.isPositive()) {
+      Waits.interruptibly(() -> Waits.succeeds(host.clock(), file.arrived, left));
+    }
+    if (!file.arrived.getNow(false)) {
       files.remove(file);
       return false;
     }
@@ -128,8 +141,21 @@ public final class FilePrefetcher {
 
   /** Records the duration of a first read that was not prefetched. */
   synchronized void missed(long nanos) {
-    long bytes = Math.clamp((nanos - LOCAL_NANOS) / NANOS_PER_BYTE, 0, START_BYTES);
+    missNanos = Math.min(nanos, missNanos + missNanos / 8 + LOCAL_NANOS);
+    long bytes = Math.clamp((missNanos - LOCAL_NANOS) / nanosPerByte, 0, START_BYTES);
     earn(largeTree ? bytes / LARGE_TREE_DIVISOR : bytes);
+  }
+
+  private int freeRequests() {
+    return (nanosPerByte > SLOW_NANOS_PER_BYTE ? 1 : REQUESTS_MAX) - requests;
+  }
+
+  private synchronized void measure(List<PrefetchedFiles.File> batch) {
+    long bytes = batch.stream().mapToLong(file -> PrefetchedFiles.weight(file.layout)).sum();
+    long nanos = host.clock().nanos() - batch.getFirst().requestedNanos - missNanos;
+    if (bytes >= CREDIT_MIN) {
+      nanosPerByte = (nanosPerByte + Math.max(NANOS_PER_BYTE, nanos / bytes / requests)) / 2;
+    }
   }
 
   private void earn(long bytes) {
@@ -150,7 +176,7 @@ public final class FilePrefetcher {
         trail.record(store, file.scope, file.name().isEmpty() ? Long.toString(inode) : file.name());
     if (top == 0
         || credit < CREDIT_MIN
-        || requests >= REQUESTS_MAX
+        || freeRequests() <= 0
         || (hit && hitBytesSinceScan < START_BYTES / 2)) {
       return List.of();
     }
@@ -167,14 +193,14 @@ public final class FilePrefetcher {
   private List<Answer> choose(
       CacheStore store, Neighbors neighbors, Optional<Credentials> caller, boolean hit) {
     List<Answer> chosen = new ArrayList<>();
-    long room = (long) (REQUESTS_MAX - requests) * FILE_BYTES_MAX;
+    long room = (long) freeRequests() * FILE_BYTES_MAX;
     long horizon = hit ? WINDOW_BYTES : 2 * MEMORY_BYTES;
     long unread = 0;
     for (long id = neighbors.next(FileType.REGULAR);
         id != 0 && unread < horizon;
         id = neighbors.next(FileType.REGULAR)) {
-      CachedInode file = store.peek(id);
-      if (file == null || !file.hasLayout(lastReadNanos) || !isSmall(file.answer())) {
+      CachedInode file = store.peekLayout(id);
+      if (file == null || !isSmall(file.answer())) {
         continue;
       }
       long weight = PrefetchedFiles.weight(file.answer());
@@ -182,7 +208,7 @@ public final class FilePrefetcher {
       boolean wanted = !held && file.fetchedInPass != pass;
       unread += held || wanted ? weight : 0;
       if (wanted
-          && credit > 0
+          && 2 * credit >= weight
           && room > 0
           && file.allows(caller, CacheView.READ)
           && !smallReads.hasStartOf(file.answer().getExtents(0))) {
@@ -203,6 +229,7 @@ public final class FilePrefetcher {
       List<PrefetchedFiles.File> batch = new ArrayList<>();
       for (long bytes = 0; bytes < FILE_BYTES_MAX && rest.hasNext(); ) {
         batch.add(files.add(rest.next()));
+        batch.getLast().requestedNanos = lastReadNanos;
         bytes += PrefetchedFiles.weight(batch.getLast().layout);
       }
       host.threads().start("prefetch files", () -> fetch(batch));
@@ -217,6 +244,7 @@ public final class FilePrefetcher {
         file.layout.getExtentsList().forEach(extent -> parts.add(part(file, extent)));
       }
       RangeReader.fetch(cluster, parts);
+      measure(batch);
     } catch (IOException _) {
       // An ordinary read of one of these files tries the other replicas, or reports the cause.
     } finally {

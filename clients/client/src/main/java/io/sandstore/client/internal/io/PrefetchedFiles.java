@@ -24,6 +24,9 @@ final class PrefetchedFiles {
     /** Completes with false if the fetch fails. */
     final CompletableFuture<Boolean> arrived = new CompletableFuture<>();
 
+    /** When its request was sent. */
+    volatile long requestedNanos;
+
     private final byte[] contents;
     private final long addedAt;
     private int missingExtents;

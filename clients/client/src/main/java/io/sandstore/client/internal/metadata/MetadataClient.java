@@ -392,6 +392,17 @@ public final class MetadataClient implements Requester, ListingPrefetcher.Source
     return FromWire.stat(mutate(command, fences, null, 0).getAttributes());
   }
 
+  /** Empties a file, locally if possible. The new handle must fail if that change is lost. */
+  public FileStat truncateOnOpen(long inode) throws IOException {
+    Command.Builder command =
+        Command.newBuilder()
+            .setSetAttributes(SetAttributes.newBuilder().setInode(inode).setSize(0));
+    WriteBackCache writeBack = enabledWriteBack.get();
+    Optional<Outcome> local =
+        writeBack == null ? Optional.empty() : writeBack.complete(this, command.build(), fences());
+    return FromWire.stat((local.isPresent() ? local.get() : mutate(command)).getAttributes());
+  }
+
   public SetAttributes.Builder withChange(SetAttributes.Builder op, AttributeChange change) {
     change.mode().ifPresent(op::setMode);
     change.uid().ifPresent(op::setUid);
@@ -447,9 +458,10 @@ public final class MetadataClient implements Requester, ListingPrefetcher.Source
       throws IOException {
     WriteBackCache writeBack = enabledWriteBack.get();
     if (writeBack != null) {
-      // Writes have had their chance.
+      // Writes have had their chance. The loss of a truncation would not fail the open handles.
+      boolean mustCommit = command.hasWrite() || command.getSetAttributes().hasSize();
       Optional<Outcome> local =
-          command.hasWrite() ? Optional.empty() : writeBack.complete(this, command.build(), fences);
+          mustCommit ? Optional.empty() : writeBack.complete(this, command.build(), fences);
       if (local.isPresent()) {
         return local.get();
       }

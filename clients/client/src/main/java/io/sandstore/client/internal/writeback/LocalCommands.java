@@ -282,22 +282,14 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
     } else if (op.hasMtimeMs()) {
       now.setMtimeMs(op.getMtimeMs()).setMtimeNs(op.getMtimeNs());
     }
-    boolean onlyTruncates =
-        op.hasSize()
-            && !op.hasMode()
-            && !op.hasUid()
-            && !op.hasGid()
-            && !op.hasMtimeMs()
-            && !op.hasAtimeMs();
-    step.setPrecondition(onlyTruncates ? sameContent(file) : sameAttributes(file, op));
+    step.setPrecondition(op.hasSize() ? sameContent(file) : sameAttributes(file, op));
     return new LocalChange(step.setSetAttributes(op).build(), List.of(file.with(now)), Map.of());
   }
 
   private boolean mayTruncate(CachedInode file, SetAttributes op) {
     Attributes was = file.attributes();
     return was.getType() == FileType.REGULAR
-        && op.getSize() >= 0
-        && op.getSize() <= was.getSize()
+        && op.getSize() == 0
         && file.answer().getHoleBytes() == 0
         && writer.may(was, CacheView.WRITE);
   }

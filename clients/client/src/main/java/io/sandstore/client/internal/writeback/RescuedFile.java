@@ -36,11 +36,7 @@ record RescuedFile(JournalEntry last, NavigableMap<Long, ByteString> ranges, lon
   private RescuedFile after(JournalEntry change) {
     Write write = change.getStep().getWrite();
     if (change.getStep().getSetAttributes().hasSize()) {
-      long end = change.getStep().getSetAttributes().getSize();
-      ranges.tailMap(end, true).clear();
-      ranges.replaceAll(
-          (start, data) -> data.substring(0, (int) Math.min(data.size(), end - start)));
-      return new RescuedFile(change, ranges, end);
+      return new RescuedFile(change, new TreeMap<>(), 0); // Only O_TRUNC is written back.
     }
     if (!change.getStep().hasWrite()) {
       return new RescuedFile(change, ranges, size);

@@ -11,6 +11,8 @@ import io.sandstore.wire.InodeState;
 import io.sandstore.wire.Invalidation;
 import io.sandstore.wire.NameState;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.ReadTree;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -69,6 +71,20 @@ class CacheStoreTest {
         Answer.getDefaultInstance(),
         0);
     assertThat(store.toRelease(8)).containsExactly(1L);
+  }
+
+  @Test
+  void unusedPrefetchedDirectoryIsEvictedBeforeAnOlderUsedOne() {
+    lookUp(1, "missing", 0);
+    CacheUpdate page = CacheUpdate.newBuilder().setDirectoriesMax(8).addInodes(state(2, 2)).build();
+    Query prefetch = Query.newBuilder().setReadTree(ReadTree.getDefaultInstance()).build();
+    store.install(page, Optional.empty(), prefetch, Answer.getDefaultInstance(), 0);
+    store.nowNanos += Duration.ofSeconds(10).toNanos();
+    for (long directory = 3; directory <= 8; directory++) {
+      lookUp(directory, "missing", 0);
+    }
+    assertThat(store.peek(1)).isNotNull();
+    assertThat(store.peek(2)).isNull();
   }
 
   private int names(long directory) {

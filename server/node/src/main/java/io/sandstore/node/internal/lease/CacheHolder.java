@@ -53,6 +53,9 @@ final class CacheHolder {
   /** See {@code CacheRequest.knows_terms}. */
   boolean knowsTerms;
 
+  /** See {@code CacheRequest.releases_idle}. */
+  boolean releasesIdle;
+
   /** The session of the client's last command. Delegations and reservations are recalled by it. */
   long session;
 

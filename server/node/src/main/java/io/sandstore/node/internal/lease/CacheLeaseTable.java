@@ -410,7 +410,11 @@ public final class CacheLeaseTable {
   synchronized List<CacheHolder.Wait> requestRelease(
       CacheRequest from, List<Long> directories, long at) {
     long first = directories.getFirst();
-    if (!owners.isAvailable(first, at)) {
+    List<Long> chain = scopes.of(first, bySubtree.isEmpty() ? 1 : Integer.MAX_VALUE);
+    boolean releasable =
+        holdersOf(chain).stream()
+            .allMatch(holder -> holder.releasesIdle || holder.id.client() == from.getClient());
+    if (!releasable || !owners.isAvailable(first, at) || mayHaveNarrowLeaseIn(first)) {
       return List.of();
     }
     Map<CacheHolder, Invalidation.Builder> requests = new LinkedHashMap<>();
@@ -423,17 +427,26 @@ public final class CacheLeaseTable {
         }
       }
     }
-    for (long above : scopes.of(first, bySubtree.isEmpty() ? 1 : Integer.MAX_VALUE)) {
+    for (long above : chain) {
       for (CacheHolder other : bySubtree.getOrDefault(above, Set.of())) {
         requests.computeIfAbsent(other, _ -> Invalidation.newBuilder()).setWantedSubtree(true);
       }
     }
     requests
         .keySet()
-        .removeIf(other -> other.id.client() == from.getClient() || other.isExpired(at));
+        .removeIf(
+            other ->
+                other.id.client() == from.getClient()
+                    || other.isExpired(at)
+                    || !other.releasesIdle);
     List<CacheHolder.Wait> responses = new ArrayList<>();
     requests.forEach((other, request) -> responses.add(other.invalidate(request)));
     return responses;
+  }
+
+  /** Returns true if a directory was recalled too recently to be granted ahead of its use. */
+  synchronized boolean isShared(long directory, long at) {
+    return owners.isShared(directory, at);
   }
 
   synchronized boolean hasOtherOwner(long directory, CacheRequest from) {

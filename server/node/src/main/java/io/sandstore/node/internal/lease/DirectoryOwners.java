@@ -33,6 +33,9 @@ final class DirectoryOwners {
   /** A directory that was recalled is not granted again for this long. */
   static final Duration CONTENDED = Duration.ofSeconds(2);
 
+  /** A directory that was recalled is not granted ahead of its use for this long. */
+  private static final Duration SHARED = Duration.ofSeconds(30);
+
   private static final class Tenure {
     final CacheHolder holder;
     final long number;
@@ -51,6 +54,7 @@ final class DirectoryOwners {
   private final Map<CacheHolder, Tenure> tenures = new LinkedHashMap<>();
   private final Map<Long, Tenure> owners = new HashMap<>();
   private final SequencedMap<Long, Long> contendedUntil = new LinkedHashMap<>();
+  private final SequencedMap<Long, Long> sharedUntil = new LinkedHashMap<>();
   private OptionalLong allContendedUntil = OptionalLong.empty();
 
   /** Returns true if a client other than this one owns any directory. */
@@ -82,6 +86,10 @@ final class DirectoryOwners {
   boolean isForeign(long directory, long client) {
     Tenure owner = owners.get(directory);
     return owner != null && owner.holder.id.client() != client;
+  }
+
+  boolean isShared(long directory, long at) {
+    return sharedUntil.getOrDefault(directory, at) - at > 0;
   }
 
   /** Returns true if a directory has no owner and was not recalled recently. */
@@ -126,6 +134,7 @@ final class DirectoryOwners {
   /** Ends the tenure that a request returns. */
   void receive(CacheHolder holder, CacheRequest request) {
     holder.knowsTerms |= request.getKnowsTerms();
+    holder.releasesIdle |= request.getReleasesIdle();
     if (request.getTenure() > holder.tenure) {
       holder.tenure = request.getTenure();
       end(holder);
@@ -150,6 +159,11 @@ final class DirectoryOwners {
     for (long directory : directories) {
       Tenure owner = owners.get(directory);
       if (owner != null && owner.holder.id.client() != client) {
+        sharedUntil.putLast(directory, at + SHARED.toNanos());
+        while (sharedUntil.size() > DIRECTORIES_MAX
+            || sharedUntil.firstEntry().getValue() - at <= 0) {
+          sharedUntil.pollFirstEntry();
+        }
         if (!owner.speculative.contains(directory)) {
           contendedUntil.putLast(directory, at + CONTENDED.toNanos());
         }

@@ -81,7 +81,12 @@ record ExclusiveGrants(Clock clock, Namespace namespace, Leases leases, boolean 
 
   private List<Long> further(Ask ask) {
     int limit = Math.min(FURTHER_MAX, leases.cacheTable().affordableGrants());
-    return writable(ask, ask.getCache().getFurtherDirectoriesList().stream().limit(limit).toList());
+    return writable(
+        ask,
+        ask.getCache().getFurtherDirectoriesList().stream()
+            .limit(limit)
+            .filter(directory -> !leases.cacheTable().isShared(directory, clock.nanos()))
+            .toList());
   }
 
   /** Returns those of the inodes that are directories in which the caller may create files. */
