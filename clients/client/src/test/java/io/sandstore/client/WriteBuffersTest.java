@@ -64,10 +64,10 @@ class WriteBuffersTest {
   @Test
   void littleDataTakesLittleMemoryUpToAQuarterOfTheBudget() {
     assertThat(buffers.small(100).orElseThrow().capacity()).isEqualTo(4 << 10);
-    assertThat(buffers.small(5000).orElseThrow().capacity()).isEqualTo(64 << 10);
+    assertThat(buffers.small(9000).orElseThrow().capacity()).isEqualTo(64 << 10);
     assertThat(buffers.small(70_000)).isEmpty();
     int more = 0;
-    while (buffers.small(5000).isPresent()) {
+    while (buffers.small(9000).isPresent()) {
       more++;
     }
     assertThat(more).isEqualTo(30);

@@ -154,13 +154,17 @@ final class ProcessFences {
    */
   synchronized List<OpenFile> writtenUnder(SandFile file, LockRange range, boolean certain) {
     Holder holder = holders.get(file);
-    if (holder == null || holder.exclusive.stream().noneMatch(range::overlaps)) {
+    if (holder == null
+        || holder.exclusive.isEmpty()
+        || holder.exclusive.stream().noneMatch(range::overlaps)) {
       return List.of();
     }
     if (certain) {
       holder.exclusive.removeIf(range::covers);
     }
-    return holder.lockers.stream().flatMap(locker -> locker.written.stream()).toList();
+    List<OpenFile> written = new ArrayList<>();
+    holder.lockers.forEach(locker -> written.addAll(locker.written));
+    return written;
   }
 
   /** Ends the claims on a handle that is closed, or whose lost locks were given up. */

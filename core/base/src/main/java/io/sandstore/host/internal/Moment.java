@@ -37,7 +37,10 @@ public record Moment(Clock clock, long nanos, long apartMillis) {
 
   /** False also if the machine slept since. */
   public boolean isLessAgoThan(Duration time) {
-    return clock.nanos() - nanos < time.toNanos() && !sleptSince();
+    long now = clock.nanos();
+    // A pause between the two readings can only suggest a sleep, which is then checked properly.
+    return now - nanos < time.toNanos()
+        && (clock.millis() - now / 1_000_000 - apartMillis <= UNNOTICED_MILLIS || !sleptSince());
   }
 
   public boolean sleptSince() {

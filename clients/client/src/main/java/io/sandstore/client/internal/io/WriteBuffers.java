@@ -22,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
 public final class WriteBuffers {
 
   /** Sizes of small buffers, as far as they are smaller than a block. */
-  private static final int[] SMALL = {4 << 10, 64 << 10};
+  private static final int[] SMALL = {4 << 10, 8 << 10, 64 << 10};
 
   private final int blockBytes;
   private final long smallBytesMax;

@@ -219,10 +219,8 @@ public record CompoundCommands(
         || Stream.concat(
                 file.held().stream().map(lock -> lock.owner().session()),
                 file.delegations().stream().map(FileLocks.Delegation::session))
-            .anyMatch(
-                id ->
-                    state.sessions.sessions.get(id) instanceof Keys.Session holder
-                        && holder.nonce() == nonce);
+            .flatMap(id -> Stream.ofNullable(state.sessions.sessions.get(id)))
+            .anyMatch(holder -> holder.nonce() == nonce);
   }
 
   /** A journal keeps the number of a rejected create, so that it can try another name. */
