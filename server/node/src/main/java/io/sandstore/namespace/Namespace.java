@@ -16,6 +16,7 @@ import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.command.ReservationConflicts;
 import io.sandstore.namespace.internal.command.SavingCost;
 import io.sandstore.namespace.internal.command.Trait;
+import io.sandstore.namespace.internal.effect.PartialUploads;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.effect.TreeWalk;
@@ -573,7 +574,10 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   /** Returns true if {@code ReapOrphans} with this time would have an effect. */
   @Override
   public boolean anyOrphanUnusedSince(long timeMs) {
-    return reading(n -> n.orphans.live.values().stream().anyMatch(used -> used < timeMs));
+    return reading(
+        n ->
+            n.orphans.live.values().stream().anyMatch(used -> used < timeMs)
+                || PartialUploads.anyWithoutDirectory(n));
   }
 
   /** Returns true if deleted snapshots still have rows. */

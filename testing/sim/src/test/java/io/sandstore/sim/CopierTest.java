@@ -23,6 +23,7 @@ import io.sandstore.client.internal.tree.CopyOptions;
 import io.sandstore.client.internal.tree.CopyOptions.Way;
 import io.sandstore.client.internal.tree.CopyPlan;
 import io.sandstore.client.internal.tree.FileBatches;
+import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
@@ -251,6 +252,7 @@ class CopierTest {
       file(path, 100);
     }
     file("empty", 0);
+    Files.write(source.resolve("hole"), new byte[MIB]);
     file("medium", MIB + 5);
     link("a/link", "../a0");
     run(
@@ -387,6 +389,22 @@ class CopierTest {
           assertThat(back.resolve("large")).doesNotExist();
           assertDownloadEqualsSource();
           assertThat(mebibytesMoved()).isLessThanOrEqualTo(8);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void deletingItsDirectoryReleasesAPartialUpload(String setting) throws Exception {
+    file("large", LARGE);
+    run(
+        setting,
+        () -> {
+          new Quotas(admin).setForDirectory("/d", LARGE + MIB, Quotas.UNLIMITED);
+          interrupt(() -> up(sync()));
+          new TreeDelete(admin).remove("/d/t");
+          host.clock().sleep(Duration.ofSeconds(70));
+          up(sync());
+          assertDownloadEqualsSource();
         });
   }
 

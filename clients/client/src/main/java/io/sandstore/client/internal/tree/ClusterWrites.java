@@ -199,7 +199,7 @@ final class ClusterWrites {
   }
 
   private boolean isInPlace(@Nullable FileStat old, boolean named) {
-    return old == null || old.isFile()
+    return (old == null || old.isFile())
         ? options.way == CopyOptions.Way.IN_PLACE
         : named && old.isSymlink();
   }

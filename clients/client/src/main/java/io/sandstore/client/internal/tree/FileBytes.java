@@ -100,19 +100,32 @@ public final class FileBytes {
     boolean hole = false;
     do {
       int length = fill(in, buffer.clear(), offset);
-      for (int at = 0; at < length; at += HOLE_BYTES) {
-        ByteBuffer chunk = buffer.slice(at, Math.min(length - at, HOLE_BYTES));
-        hole = out.isRegular() && isHole(chunk);
-        if (!hole) {
-          out.write(chunk, offset + at);
-        }
-      }
+      hole = length == 0 ? hole : write(buffer, out, offset);
       offset = hole ? in.nextData(offset + length) : offset + length;
       reached.accept(offset);
     } while (buffer.limit() == buffer.capacity());
     if (hole) {
       out.setSize(offset);
     }
+  }
+
+  static void write(byte[] bytes, Output out) throws IOException {
+    if (write(ByteBuffer.wrap(bytes), out, 0)) {
+      out.setSize(bytes.length);
+    }
+  }
+
+  /** Returns true if the bytes end with a hole, which is not part of the output yet. */
+  private static boolean write(ByteBuffer bytes, Output out, long offset) throws IOException {
+    boolean hole = false;
+    for (int at = 0; at < bytes.limit(); at += HOLE_BYTES) {
+      ByteBuffer chunk = bytes.slice(at, Math.min(bytes.limit() - at, HOLE_BYTES));
+      hole = out.isRegular() && isHole(chunk);
+      if (!hole) {
+        out.write(chunk, offset + at);
+      }
+    }
+    return hole;
   }
 
   private static ByteBuffer buffer(long size) {

@@ -14,7 +14,6 @@ import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
@@ -120,7 +119,7 @@ final class LocalTarget implements CopyTarget {
     List<CopyStep> remaining = new ArrayList<>();
     for (int i = 0; i < files.size(); i++) {
       byte[] bytes = contents.get(i).orElse(null);
-      if (bytes == null || FileBytes.hasHole(bytes) || !tryWrite(files.get(i), bytes)) {
+      if (bytes == null || !tryWrite(files.get(i), bytes)) {
         remaining.add(files.get(i));
       } else {
         context.listener().bytes(bytes.length);
@@ -132,8 +131,7 @@ final class LocalTarget implements CopyTarget {
 
   private boolean tryWrite(CopyStep file, byte[] bytes) throws IOException {
     Path path = Path.of(file.to());
-    Spool.Sink<FileChannel> content =
-        out -> FileBytes.to(out, true).write(ByteBuffer.wrap(bytes), 0);
+    Spool.Sink<FileChannel> content = out -> FileBytes.write(bytes, FileBytes.to(out, true));
     try {
       if (file.old() == null) {
         fill(path, EXCLUSIVE, content);

@@ -108,7 +108,9 @@ public final class OrphanReaper {
         break;
       }
     }
-    return reaped + trees.reap(names, unusedSinceMs, budget);
+    reaped += trees.reap(names, unusedSinceMs, budget);
+    new PartialUploads(state).releaseWithoutDirectory(WORK_MAX);
+    return reaped;
   }
 
   private int attributeWork(long inode) {

@@ -10,6 +10,7 @@ import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.Outcome;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,14 +44,36 @@ public final class PartialUploads {
       state.requireQuota(null, file);
     } else {
       outcome.setValue(mark.equals(markOf(earlier.id())) ? earlier.id() : 0);
-      state.xattrs.drop(new Keys.Xattr(earlier.id(), MARK));
-      state.tree.inodes.put(earlier.id(), earlier.with(Inode.DELETED, true));
-      state.orphans.put(earlier.id(), state.time.ageMs());
+      release(earlier);
     }
     state.tree.add(file);
     state.xattrs.keep(new Keys.Xattr(file.id(), MARK), mark);
     state.orphans.put(file.id(), state.time.ageMs() + KEPT_MS);
     return outcome.build();
+  }
+
+  private void release(Inode file) {
+    state.xattrs.drop(new Keys.Xattr(file.id(), MARK));
+    state.tree.inodes.put(file.id(), file.with(Inode.DELETED, true));
+    state.orphans.put(file.id(), state.time.ageMs());
+  }
+
+  /** Releases files whose directory is gone, at most {@code limit} of them. */
+  void releaseWithoutDirectory(int limit) {
+    withoutDirectory().limit(limit).toList().forEach(this::release);
+  }
+
+  public static boolean anyWithoutDirectory(NamespaceState state) {
+    return new PartialUploads(state).withoutDirectory().findAny().isPresent();
+  }
+
+  private Stream<Inode> withoutDirectory() {
+    return state.orphans.live.entrySet().stream()
+        .filter(orphan -> orphan.getValue() > state.time.ageMs())
+        .map(Map.Entry::getKey)
+        .filter(inode -> isKept(inode) && !markOf(inode).isEmpty())
+        .map(state.tree::inode)
+        .filter(file -> state.tree.inodes.get(file.parent()) == null);
   }
 
   private @Nullable Inode earlier(Inode file, ByteString key) {

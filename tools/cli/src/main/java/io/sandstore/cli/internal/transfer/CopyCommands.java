@@ -87,7 +87,8 @@ public final class CopyCommands {
               .followLinks(followLinks)
               .outageLimit(Duration.ofSeconds(outageSeconds));
       Copier copier = new Copier(client, direction(), options, progress);
-      try (var _ = new CleanupOnSignal(copier::abandon)) {
+      try (var _ = new CleanupOnSignal(copier::abandon);
+          var _ = new StallWatch(client, progress)) {
         transfer(client, copier);
       }
       requireAll(copier.skipped());
