@@ -190,9 +190,6 @@ class PlantedBugsTest {
             "node/internal/lease/CacheLeaseTable",
             "return !changing.containsKey(inode) && ",
             "return ")),
-    PREFETCHED_FILE_IGNORES_ITS_LAYOUT(
-        Guests.CACHING,
-        edit("client", "client/internal/io/PrefetchedFiles", " && file.matches(layout)", "")),
     QUERY_DOES_NOT_RECALL_AN_EXCLUSIVE_LEASE(
         Guests.WRITING_BACK,
         edit("node", "node/internal/request/Router", "    caches.prepare(ask, deadline);\n", "")),

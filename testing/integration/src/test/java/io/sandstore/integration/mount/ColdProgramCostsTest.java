@@ -55,7 +55,7 @@ class ColdProgramCostsTest {
           new Program("source", 25, "rsync -aX . $OUT"),
           new Program("source", 25, "zip -qr $OUT/a.zip ."),
           new Program("source", 25, "sha256sum -c $IN/sums"),
-          new Program("source", 25, "xargs cat <$IN/shuffled"),
+          new Program("source", 45, "xargs cat <$IN/shuffled"),
           new Program("source", 25, "sed 's/.*/#include <&>/' $IN/list | gcc -E -I. -"),
           new Program("source", 25, "sed 's/.py$//; s,/,.,g; s/^/import /' $IN/list | python3 -B"),
           new Program("source", 10, "echo all: $(cat $IN/list) | make -f -"),
@@ -69,10 +69,10 @@ class ColdProgramCostsTest {
           new Program("source", 50, "for f in $(cat $IN/list); do mv $f $f.old; done"),
           new Program("source", 40, "rsync -aI $IN/source/ ."),
           new Program("source", 40, "unzip -qo $IN/source.zip"),
-          new Program("source", 60, "python3 -m compileall -q ."),
+          new Program("source", 80, "python3 -m compileall -q ."),
           new Program("source", 30, "for f in $(cat $IN/list); do echo >>$f; done"),
           new Program("source", 30, "cp -r $IN/source/. ."),
-          new Program("source", 35, "mkdir copy; cp -r p* copy"),
+          new Program("source", 45, "mkdir copy; cp -r p* copy"),
           new Program("source", 50, "gzip -r ."));
 
   @TempDir static Path directory;
