@@ -23,6 +23,7 @@ import io.sandstore.client.internal.tree.CopyOptions;
 import io.sandstore.client.internal.tree.CopyOptions.Way;
 import io.sandstore.client.internal.tree.CopyPlan;
 import io.sandstore.client.internal.tree.FileBatches;
+import io.sandstore.client.internal.tree.LocalWalk;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
@@ -41,6 +42,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
@@ -51,6 +53,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -406,6 +409,164 @@ class CopierTest {
           up(sync());
           assertDownloadEqualsSource();
         });
+  }
+
+  @Test
+  void laterOfTwoMergingSourcesWins() throws Exception {
+    file("a/file", 1);
+    file("a/link", 2);
+    file("b/file", 4);
+    link("b/link", "file");
+    run(
+        "one node",
+        () -> {
+          copy(UPLOAD, sync(), source.resolve("b"), "/d/t");
+          Copier copier = new Copier(client, UPLOAD, new CopyOptions(Way.RESUME), notices::add);
+          try (CopyPlan plan = new CopyPlan()) {
+            copier.plan(plan, source + "/a", "/d/t", false);
+            copier.plan(plan, source + "/b", "/d/t", false);
+            assertThat(plan.files()).isEqualTo(4);
+            assertThat(plan.bytes()).isEqualTo(7);
+            copier.run(plan);
+          }
+          down(sync());
+          assertThat(contents(back)).isEqualTo(contents(source.resolve("b")));
+        });
+  }
+
+  private void assertUploadFails(Errno errno) {
+    assertThatThrownBy(() -> up(sync()))
+        .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+  }
+
+  private void leaveOnDisks(long bytes) throws IOException {
+    long available = admin.statfs().getAvailableBytes();
+    for (String name : cluster.names()) {
+      cluster.disk(name).capacityBytes -= available - bytes;
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"user, EDQUOT", "large, EDQUOT", "raft, ENOSPC"})
+  void partialUploadIsReleasedWhenItsSpaceIsNeeded(String setting, Errno errno) throws Exception {
+    Path large = file("large", LARGE);
+    run(
+        setting,
+        () -> {
+          if (errno == Errno.EDQUOT) {
+            new Quotas(admin).setForDirectory("/d", LARGE + MIB, Quotas.UNLIMITED);
+          } else {
+            cluster.names().forEach(name -> cluster.disk(name).capacityBytes = 512 * MIB);
+            host.clock().sleep(Duration.ofSeconds(10));
+            leaveOnDisks(LARGE + 3 * MIB);
+          }
+          interrupt(() -> up(sync()));
+          Files.move(large, source.resolve("other"));
+          host.clock().sleep(Duration.ofMinutes(5));
+          assertUploadFails(errno);
+          assertThat(admin.readdir("/d/t")).isEmpty();
+          // Blocks that the failed upload did not commit have a grace period.
+          host.clock().sleep(Duration.ofSeconds(errno == Errno.EDQUOT ? 10 : 900));
+          up(sync());
+          assertDownloadEqualsSource();
+        });
+  }
+
+  @Test
+  void partialUploadContinuesUnderAQuotaThatFitsItOnce() throws Exception {
+    file("large", LARGE);
+    run(
+        "user",
+        () -> {
+          admin.mkdir("/other", 0777);
+          new Quotas(admin).setForDirectory("/d", LARGE, Quotas.UNLIMITED);
+          new Quotas(admin).setForDirectory("/other", MIB, Quotas.UNLIMITED);
+          interrupt(() -> up(sync()));
+          // Neither an early rejection nor one by another quota releases it.
+          for (String target : List.of("/d/early", "/other/late")) {
+            assertThatThrownBy(() -> copy(UPLOAD, sync(), source, target))
+                .hasMessageContaining("quota");
+            host.clock().sleep(Duration.ofMinutes(5));
+          }
+          up(sync());
+          assertThat(mebibytesMoved()).isLessThanOrEqualTo(8);
+          assertDownloadEqualsSource();
+        });
+  }
+
+  @Test
+  void partialFileOfAnotherCopyIsKeptForADay() throws Exception {
+    Path large = file("large", LARGE);
+    run(
+        "RELEASE_0_4",
+        () -> {
+          interrupt(() -> up(sync()));
+          new AtomicFile(admin, "/d/t/.sandstore-part-" + new UUID(1, 2)).write(new byte[1]);
+          up(sync().delete(true).exclude(List.of("large")));
+          assertThat(admin.readdir("/d/t")).hasSize(2);
+          Files.write(large, new byte[1]);
+          up(sync());
+          assertThat(admin.readdir("/d/t"))
+              .extracting(DirectoryPage.Entry::name)
+              .containsExactly(".sandstore-part-" + new UUID(1, 2), "large");
+          cluster.setWallOffset(process, Duration.ofHours(25));
+          up(sync());
+          assertThat(admin.readdir("/d/t")).hasSize(1);
+        });
+  }
+
+  @Test
+  void partialFileIsPrivateAndIsNotContinuedIfOthersCanReachIt() throws Exception {
+    file("sub/large", LARGE);
+    run(
+        "RELEASE_0_4",
+        () -> {
+          interrupt(() -> up(sync()));
+          String partial = "/d/t/sub/" + admin.readdir("/d/t/sub").getFirst().name();
+          admin.setattr(partial, AttributeChange.NONE.withOwner(7, 8));
+          long foreign = admin.stat(partial).inode();
+          up(sync());
+          assertThat(admin.stat("/d/t/sub/large").inode()).isNotEqualTo(foreign);
+          interrupt(() -> down(sync()));
+          Path sub = back.resolve("sub");
+          assertThat((int) Files.getAttribute(sub, "unix:mode") & 0777).isEqualTo(0700);
+          Path alias =
+              Files.createLink(back.resolve("alias"), sub.toFile().listFiles()[0].toPath());
+          down(sync());
+          assertThat(Files.isSameFile(alias, sub.resolve("large"))).isFalse();
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {10, 5 * MIB})
+  void fileReplacedAfterPlanningGetsItsNewMode(int size) throws Exception {
+    Path file = file("file", size);
+    Files.setAttribute(file, "unix:mode", 0644);
+    run(
+        "one node",
+        () -> {
+          Copier copier = new Copier(client, UPLOAD, sync(), notices::add);
+          try (CopyPlan plan = new CopyPlan()) {
+            copier.plan(plan, source.toString(), "/d/t", true);
+            Files.move(file, source.resolve("old"));
+            Files.setAttribute(file("file", size), "unix:mode", 0600);
+            copier.run(plan);
+          }
+          assertThat(admin.stat("/d/t/file").mode()).isEqualTo(0600);
+        });
+  }
+
+  @Test
+  void directorySwappedDuringItsWalkFailsTheWalk() throws IOException {
+    Path directory = file("d/a", 1).getParent();
+    file("d/b", 1);
+    try (LocalWalk walk = LocalWalk.of(directory)) {
+      walk.next();
+      walk.next();
+      Files.move(directory, source.resolve("old"));
+      Files.createDirectory(directory);
+      assertThatThrownBy(walk::next).isInstanceOf(NoSuchFileException.class);
+    }
   }
 
   @Test

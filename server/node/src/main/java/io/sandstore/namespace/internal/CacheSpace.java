@@ -6,6 +6,7 @@ import io.sandstore.namespace.internal.checkpoint.DiskTable;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.effect.CacheDirectories;
 import io.sandstore.namespace.internal.effect.CacheEviction;
+import io.sandstore.namespace.internal.effect.PartialUploads;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
@@ -27,6 +28,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
@@ -90,6 +92,26 @@ public final class CacheSpace {
   /** Returns true if the feature level allows eviction, and any inode has a cache mark. */
   public boolean hasCache() {
     return state.level.includes(FeatureLevel.CACHE) && !reading(state.xattrs.marked::isEmpty);
+  }
+
+  /**
+   * Returns the idle partial uploads in the quotas that have rejected a command since the last
+   * call.
+   *
+   * @param full the cluster is out of space, so their quotas do not matter
+   */
+  public List<Long> takeObstructingUploads(boolean full) {
+    Set<Long> exceeded = Set.copyOf(state.quotas.exceeded);
+    state.quotas.exceeded.removeAll(exceeded);
+    if (!full && exceeded.isEmpty()) {
+      return List.of();
+    }
+    Predicate<Inode> obstructs =
+        file ->
+            full
+                || state.quotas.limits(file.project(), file.uid()).stream()
+                    .anyMatch(quota -> exceeded.contains(quota.getId()));
+    return reading(() -> PartialUploads.idle(state, obstructs));
   }
 
   /** Returns true if the nearest mark of a file or a directory above it allows eviction. */

@@ -70,7 +70,7 @@ final class ClusterWrites {
     List<Compound.Step> steps = new ArrayList<>();
     for (int i = 0; i < files.size(); i++) {
       byte[] bytes = contents.get(i).orElse(null);
-      if (bytes == null || FileBytes.hasHole(bytes)) {
+      if (bytes == null || FileBytes.hasHole(bytes) || !LocalSource.hasListedMode(files.get(i))) {
         remaining.add(files.get(i));
       } else {
         sent.add(files.get(i));

@@ -74,20 +74,37 @@ public final class Copier {
   }
 
   /**
-   * Adds the changes that make {@code to} a copy of {@code from}.
+   * Adds the changes that make {@code to} a copy of {@code from}. Of several sources with the same
+   * target, the last one wins.
    *
    * @param named false if the last name of {@code to} was taken from the source. It can then be
    *     excluded, or collide with a local name
    */
   public void plan(CopyPlan plan, String from, String to, boolean named) throws IOException {
     try (Entries entries = scan(from)) {
-      plan(plan, entries, from, to, named);
+      if (plan.tops.contains(to)) {
+        postpone(plan, entries, new CopyPlan.Merge(from, to, named));
+      } else {
+        plan(plan, entries, from, to, named);
+      }
+    }
+  }
+
+  /** Checks and counts a source whose steps depend on what an earlier one writes. */
+  private void postpone(CopyPlan plan, Entries entries, CopyPlan.Merge merge) throws IOException {
+    try (CopyPlan trial = new CopyPlan()) {
+      CopyStep.Root root = new CopyStep.Root(merge.from(), merge.to());
+      planner.silent().add(trial, root, requireNonNull(entries.next()), entries, merge.named());
+      plan.files += trial.files;
+      plan.bytes += trial.bytes;
+      plan.merges.add(merge);
     }
   }
 
   /** Likewise, for given entries of the source, each of which follows its directory. */
   public void plan(CopyPlan plan, Entries entries, String from, String to, boolean named)
       throws IOException {
+    plan.tops.add(to);
     planner.add(plan, new CopyStep.Root(from, to), requireNonNull(entries.next()), entries, named);
   }
 
@@ -104,6 +121,12 @@ public final class Copier {
             ? new LocalTarget(context, cluster)
             : new ClusterTarget(context, source, protection);
     new CopyRun(context, target, direction == Direction.WITHIN).run(plan);
+    for (CopyPlan.Merge merge : plan.merges) {
+      try (CopyPlan next = new CopyPlan()) {
+        plan(next, merge.from(), merge.to(), merge.named());
+        run(next, protection);
+      }
+    }
   }
 
   /** Copies a stream into a file of the cluster. */

@@ -45,6 +45,8 @@ public final class CopyPlan implements Closeable {
     }
   }
 
+  record Merge(String from, String to, boolean named) {}
+
   final Spool<CopyStep> inTheWay = CopyStep.spool(4);
   final Spool<CopyStep> creations = CopyStep.spool(4);
   final Spool<CopyStep> contents = CopyStep.spool(32);
@@ -56,6 +58,12 @@ public final class CopyPlan implements Closeable {
 
   /** Surplus paths that the target's disk cannot tell from new ones, as after a change of case. */
   final Set<String> removedFirst = new HashSet<>();
+
+  /** The targets of the sources so far. */
+  final Set<String> tops = new HashSet<>();
+
+  /** Sources that merge into an earlier one. They count in the totals, but have no steps yet. */
+  final List<Merge> merges = new ArrayList<>();
 
   long files;
   long bytes;

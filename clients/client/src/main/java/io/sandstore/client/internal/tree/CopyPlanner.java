@@ -5,7 +5,9 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +29,7 @@ final class CopyPlanner {
   /** The sources of each local top so far. One download must not overwrite its own files. */
   private final Map<String, Set<String>> downloaded = new HashMap<>();
 
+  private final Set<Path> storedTops = new HashSet<>();
   private int sources;
 
   CopyPlanner(CopyContext context, CopySource source, CopySource target) {
@@ -34,6 +37,15 @@ final class CopyPlanner {
     this.options = context.options();
     this.source = source;
     this.target = target;
+  }
+
+  /** Returns a planner for the same sides whose warnings and skipped entries go unreported. */
+  CopyPlanner silent() {
+    return new CopyPlanner(
+        new CopyContext(
+            context.client(), options, _ -> {}, context.outages(), context.temporaries()),
+        source,
+        target);
   }
 
   void add(CopyPlan plan, CopyStep.Root root, CopyEntry top, Entries rest, boolean named)
@@ -51,7 +63,7 @@ final class CopyPlanner {
     try (Entries present = listTarget(root.to(), top.stat());
         NameCollisions collisions = new NameCollisions(root, plan, skipped.collisions())) {
       Checks checks = new Checks(root, collisions);
-      if (checks.downloads && !named && !collisions.admitsTop()) {
+      if (checks.downloads && !named && !collisions.admitsTop(storedTops)) {
         return;
       }
       new ListingMerge(
@@ -60,6 +72,7 @@ final class CopyPlanner {
       if (!options.dryRun) { // It may write to the target's disk.
         collisions.resolve();
       }
+      checks.leftovers.removeSuperseded(plan);
       plan.recount();
       checks.finish();
     }
@@ -84,6 +97,7 @@ final class CopyPlanner {
 
   private final class Checks implements ListingMerge.Observer {
     final boolean downloads = target instanceof LocalSource;
+    final Leftovers leftovers = new Leftovers(context.client().parts().host().clock().millis());
     private final CopyStep.Root root;
     private final NameCollisions collisions;
     private long outsideLinks;
@@ -140,6 +154,11 @@ final class CopyPlanner {
             entry.path(),
             whole ? NameCollisions.Origin.TO_DELETE : NameCollisions.Origin.PARTLY_DELETED);
       }
+    }
+
+    @Override
+    public boolean keepsPartial(CopyStep removal) {
+      return leftovers.keeps(removal);
     }
 
     @Override

@@ -6,8 +6,6 @@ import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -71,14 +69,9 @@ final class CopyRun {
               batch ->
                   workers.startBatch(
                       () -> rejected.addAll(target.writeBatch(batch, this::awaitDirectories))));
-      Map<String, String> sourceOfTop = new HashMap<>();
       for (CopyStep file = files.next();
           file != null && !creation.isCompletedExceptionally();
           file = files.next()) {
-        String earlier = sourceOfTop.put(file.root().to(), file.root().from());
-        if (earlier != null && !earlier.equals(file.root().from())) {
-          drain(batches, workers); // Of two trees that merge, the later one wins.
-        }
         if (file.stat().size() <= FileBatches.BYTES_MAX && target.batches(file)) {
           batches.add(file, file.stat().size());
         } else {

@@ -36,6 +36,11 @@ final class ListingMerge {
 
     default void removes(CopyEntry entry, boolean whole) throws IOException {}
 
+    /** Returns true if another copy may still need a partial file in the target. */
+    default boolean keepsPartial(CopyStep removal) {
+      return false;
+    }
+
     default void copiesLink(CopyEntry link) {}
   }
 
@@ -222,8 +227,11 @@ final class ListingMerge {
   private void visitSurplus(CopyEntry entry) throws IOException {
     leaveTo(entry.depth());
     if (options.syncs() && PartialFiles.isOfSync(entry)) {
-      plan.surplus.add(removal(Kind.LEFTOVER, entry));
-      open.getFirst().changed = true;
+      CopyStep removal = removal(Kind.LEFTOVER, entry);
+      if (!observer.keepsPartial(removal)) {
+        plan.surplus.add(removal);
+        open.getFirst().changed = true;
+      }
       pass(entry);
     } else if (options.delete && !entry.isSpecial()) {
       boolean whole = remove(entry, plan.surplus);

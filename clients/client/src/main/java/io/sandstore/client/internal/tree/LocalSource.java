@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -71,6 +72,16 @@ final class LocalSource implements CopySource {
   @Override
   public List<Optional<byte[]>> read(List<SmallFile> files) {
     return files.stream().map(LocalSource::read).toList();
+  }
+
+  /** Returns false if a source has vanished or changed its permissions since it was listed. */
+  static boolean hasListedMode(CopyStep file) {
+    try {
+      int mode = (int) Files.getAttribute(Path.of(file.from()), "unix:mode");
+      return (mode & 07777) == file.stat().mode();
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** In a JVM that has just started, a stream costs much less than a channel. */

@@ -194,7 +194,7 @@ final class LocalTarget implements CopyTarget {
   private FileChannel openPartial(Path partial) throws IOException {
     if (Files.isRegularFile(partial, NOFOLLOW_LINKS)) {
       // The disk decides who owns the caller's files.
-      Path probe = Files.createFile(partial.resolveSibling(PartialFiles.temporaryName(host)));
+      Path probe = Files.createFile(PartialFiles.temporary(host, partial));
       Map<String, Object> own = Files.readAttributes(probe, "unix:uid,nlink");
       Files.delete(probe);
       if (Files.readAttributes(partial, "unix:uid,nlink", NOFOLLOW_LINKS).equals(own)
@@ -208,7 +208,7 @@ final class LocalTarget implements CopyTarget {
 
   private void replace(Path path, FileStat stat, Spool.Sink<FileChannel> content)
       throws IOException {
-    Path temporary = path.resolveSibling(PartialFiles.temporaryName(host));
+    Path temporary = PartialFiles.temporary(host, path);
     String key = temporary.toString();
     try {
       try (FileChannel out =

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -14,7 +15,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Finds the entries of a download that would overwrite each other, or a local file of another name.
@@ -35,6 +38,9 @@ class NameCollisions implements Closeable {
     /** In a new directory, whose path may lead to another one until that is deleted. */
     INSIDE_NEW
   }
+
+  /** A top that is not among so many entries of its directory needs its own search. */
+  private static final int STORED_MAX = 100_000;
 
   private static final Origin[] ORIGINS = Origin.values();
 
@@ -97,10 +103,26 @@ class NameCollisions implements Closeable {
     }
   }
 
-  /** Checks the top, whose directory has not been listed. Returns false if it collides. */
-  boolean admitsTop() throws IOException {
-    Path local = LocalSource.path(root.to());
-    Optional<String> other = exists(local) ? storedName(local) : Optional.empty();
+  /**
+   * Checks the top, whose directory has not been listed. Returns false if it collides.
+   *
+   * @param stored the paths in that directory. The first existing top fills it for the later ones
+   */
+  boolean admitsTop(Set<Path> stored) throws IOException {
+    Path local = LocalSource.path(root.to()).toAbsolutePath();
+    if (!exists(local)) {
+      return true;
+    }
+    if (stored.isEmpty()) {
+      try (Stream<Path> entries = Files.list(requireNonNull(local.getParent()))) {
+        entries.limit(STORED_MAX).forEach(stored::add);
+      } catch (AccessDeniedException writeOnly) {
+        return true;
+      } catch (UncheckedIOException e) {
+        throw requireNonNull(e.getCause());
+      }
+    }
+    Optional<String> other = stored.contains(local) ? Optional.empty() : storedName(local);
     other.ifPresent(name -> drop("", name));
     return other.isEmpty();
   }

@@ -18,6 +18,7 @@ import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Optional;
 import java.util.UUID;
@@ -29,6 +30,7 @@ import java.util.UUID;
 public final class PartialFiles {
   private static final String SYNC_PREFIX = ".sandstore-part-";
   private static final int UUID_LENGTH = 36;
+  private static final int NAME_HASH_LENGTH = 18;
   private static final int CHUNK_BYTES = 4 << 20;
 
   private PartialFiles() {}
@@ -40,15 +42,28 @@ public final class PartialFiles {
 
   /** Returns the path of a partial file that has a name. */
   static String path(CopyOptions options, String command, String target, FileStat source) {
-    return CopyEntry.directoryOf(target)
-        + (options.syncs()
-            ? SYNC_PREFIX + hash(CopyEntry.nameOf(target) + '\0' + version(source))
-            : ".sandstore-" + command + "-" + resumeId(target, source.size(), source.mtimeMs()));
+    return options.syncs()
+        ? prefix(target) + hash(version(source)).substring(NAME_HASH_LENGTH)
+        : CopyEntry.directoryOf(target)
+            + ".sandstore-"
+            + command
+            + "-"
+            + resumeId(target, source.size(), source.mtimeMs());
   }
 
-  /** Returns a random name for a local file. If a kill leaves it, the next sync removes it. */
-  static String temporaryName(Host host) {
-    return SYNC_PREFIX + new UUID(host.random().nextLong(), host.random().nextLong());
+  /** Returns a random path next to a local file. If a kill leaves it, a later sync removes it. */
+  static Path temporary(Host host, Path target) {
+    UUID random = new UUID(0, host.random().nextLong());
+    return Path.of(prefix(target.toString()) + random.toString().substring(NAME_HASH_LENGTH));
+  }
+
+  /**
+   * Returns the start of the paths of a target's temporary files, and of its partials in a sync.
+   */
+  static String prefix(String target) {
+    return CopyEntry.directoryOf(target)
+        + SYNC_PREFIX
+        + hash(CopyEntry.nameOf(target)).substring(0, NAME_HASH_LENGTH);
   }
 
   static boolean isOfSync(CopyEntry entry) {

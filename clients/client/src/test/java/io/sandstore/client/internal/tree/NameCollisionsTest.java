@@ -7,7 +7,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -15,6 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 class NameCollisionsTest {
   @TempDir Path target;
 
+  private final Set<Path> stored = new HashSet<>();
   private final CopyPlan plan = new CopyPlan();
   private final CopyPlan.Sample skipped = new CopyPlan.Sample();
 
@@ -72,8 +75,17 @@ class NameCollisionsTest {
     Files.createFile(target.resolve("x"));
     assertThat(resolve(Origin.KEPT, List.of("readme"), "README", "X"))
         .isEqualTo("/t/README (collides with readme), /t/X (collides with x)");
-    assertThat(ignoringCase(target.resolve("Readme")).admitsTop()).isFalse();
-    assertThat(ignoringCase(target.resolve("readme")).admitsTop()).isTrue();
+    assertThat(ignoringCase(target.resolve("Readme")).admitsTop(stored)).isFalse();
+    assertThat(ignoringCase(target.resolve("readme")).admitsTop(stored)).isTrue();
+  }
+
+  @Test
+  void directoryOfSeveralTopsIsListedOnce() throws IOException {
+    Path first = Files.createFile(target.resolve("a"));
+    Path second = Files.createFile(target.resolve("b"));
+    assertThat(ignoringCase(first).admitsTop(stored)).isTrue();
+    Files.move(second, target.resolve("B")); // Another listing would find a collision.
+    assertThat(ignoringCase(second).admitsTop(stored)).isTrue();
   }
 
   @Test

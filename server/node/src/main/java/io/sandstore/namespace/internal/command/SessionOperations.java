@@ -11,6 +11,7 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Outcomes;
+import io.sandstore.namespace.internal.effect.PartialUploads;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -317,7 +318,14 @@ final class SessionOperations {
     private static final int TRIMMED_ROWS_MAX = 2048;
 
     ReapOrphansOp(Command command, ReapOrphans op) {
-      super(command, op, op.getSnapshots() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.BEFORE_LEVELS);
+      super(command, op, levelOf(op));
+    }
+
+    private static FeatureLevel levelOf(ReapOrphans op) {
+      if (op.getPartialUploadsCount() > 0) {
+        return FeatureLevel.RELEASE_0_5;
+      }
+      return op.getSnapshots() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.BEFORE_LEVELS;
     }
 
     @Override
@@ -332,6 +340,10 @@ final class SessionOperations {
 
     @Override
     public Outcome apply(Effects effects) {
+      if (op.getPartialUploadsCount() > 0) {
+        PartialUploads.releaseIdle(effects.state(), op.getPartialUploadsList());
+        return Outcome.getDefaultInstance();
+      }
       if (op.getSnapshots()) {
         effects.state().history.trim(TRIMMED_ROWS_MAX);
         return Outcome.getDefaultInstance();

@@ -8,8 +8,10 @@ import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.Outcome;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +26,8 @@ public final class PartialUploads {
   private static final String MARK = "user.sandstore.partial";
   private static final int KEY_LENGTH_MAX = 64;
   private static final long KEPT_MS = 24 * 3_600_000L;
+  private static final long IDLE_MS = 5 * 60_000L;
+  private static final int RELEASED_MAX = 1024;
 
   private final NamespaceState state;
 
@@ -67,13 +71,45 @@ public final class PartialUploads {
     return new PartialUploads(state).withoutDirectory().findAny().isPresent();
   }
 
+  /** Returns up to 1,024 matching files that no client has renewed for five minutes. */
+  public static List<Long> idle(NamespaceState state, Predicate<Inode> matches) {
+    PartialUploads uploads = new PartialUploads(state);
+    return uploads
+        .all()
+        .filter(matches)
+        .map(Inode::id)
+        .filter(uploads::isIdle)
+        .limit(RELEASED_MAX)
+        .toList();
+  }
+
+  /** Releases those of the files that are still idle. */
+  public static void releaseIdle(NamespaceState state, List<Long> inodes) {
+    PartialUploads uploads = new PartialUploads(state);
+    for (long inode : inodes.subList(0, Math.min(inodes.size(), RELEASED_MAX))) {
+      if (uploads.isIdle(inode)) {
+        uploads.release(state.tree.inode(inode));
+      }
+    }
+  }
+
+  private boolean isIdle(long inode) {
+    return isKept(inode)
+        && !markOf(inode).isEmpty()
+        && Objects.requireNonNull(state.orphans.get(inode)) - KEPT_MS + IDLE_MS
+            <= state.time.ageMs();
+  }
+
   private Stream<Inode> withoutDirectory() {
+    return all().filter(file -> state.tree.inodes.get(file.parent()) == null);
+  }
+
+  private Stream<Inode> all() {
     return state.orphans.live.entrySet().stream()
         .filter(orphan -> orphan.getValue() > state.time.ageMs())
         .map(Map.Entry::getKey)
         .filter(inode -> isKept(inode) && !markOf(inode).isEmpty())
-        .map(state.tree::inode)
-        .filter(file -> state.tree.inodes.get(file.parent()) == null);
+        .map(state.tree::inode);
   }
 
   private @Nullable Inode earlier(Inode file, ByteString key) {

@@ -65,8 +65,13 @@ public final class QuotaDemand {
         (id, change) -> {
           QuotaRecord quota = quotas.records.get(id);
           if (quota != null) {
-            require(quota, quotas.usage(id), change);
-            requireUnreserved(quota, change);
+            try {
+              require(quota, quotas.usage(id), change);
+              requireUnreserved(quota, change);
+            } catch (Refused e) {
+              quotas.exceeded.add(id);
+              throw e;
+            }
           }
         });
   }

@@ -14,6 +14,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +42,11 @@ public final class QuotaTable {
 
   /** The remaining work of that move, by position. */
   public final FrozenMap<Long, QuotaVisit> visits = new FrozenMap<>(Weights::message);
+
+  /**
+   * The quotas that have recently rejected a command. A hint for this node: no command reads it.
+   */
+  public final Set<Long> exceeded = ConcurrentHashMap.newKeySet();
 
   private boolean suspended;
 

@@ -42,6 +42,7 @@ import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -140,6 +141,7 @@ public final class Evictor extends PeriodicJob {
   /** Quotas with nothing to evict. Their writers do not search again until the next period. */
   private final Set<Search> exhausted = ConcurrentHashMap.newKeySet();
 
+  private final AtomicBoolean rejectedForSpace = new AtomicBoolean();
   private final AtomicLong expired = new AtomicLong();
   private final AtomicLong evicted = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
@@ -219,6 +221,18 @@ public final class Evictor extends PeriodicJob {
             Duration.ZERO, clock.deadline(LIMIT)); // This member is too full to become ready.
       }
     }
+    releasePartialUploads();
+  }
+
+  /** Runs on every node, because only the one that rejected a block knows of it. */
+  private void releasePartialUploads() throws IOException, InterruptedException {
+    boolean full = rejectedForSpace.getAndSet(false);
+    List<Long> uploads = namespace.takeObstructingUploads(full);
+    if (!uploads.isEmpty() && (full || commands.coordinates())) {
+      ReapOrphans.Builder op = ReapOrphans.newBuilder().addAllPartialUploads(uploads);
+      Responses.check(
+          cluster.mutate(Command.newBuilder().setReapOrphans(op).build(), clock.deadline(LIMIT)));
+    }
   }
 
   /** Says to the others what was used here: whoever evicts next should know. */
@@ -263,6 +277,9 @@ public final class Evictor extends PeriodicJob {
       try {
         return attempt.run();
       } catch (PosixException e) {
+        if (e.errno() == Errno.ENOSPC) {
+          rejectedForSpace.set(true);
+        }
         if (e.errno() != Errno.ENOSPC
             || !config.evict()
             || !askForRoom(Duration.ofNanos(clock.nanos() - begin), deadline)) {
