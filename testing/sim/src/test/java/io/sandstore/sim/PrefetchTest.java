@@ -50,7 +50,7 @@ class PrefetchTest extends ColdTreeFixture {
           }
           readAll(paths, bytes);
           assertThat(queries + reads).isLessThanOrEqualTo(requestsMax);
-          assertThat(readBytes).isLessThanOrEqualTo(paths.size() * bytes * 3L / 2);
+          assertThat(readBytes).isLessThanOrEqualTo(3L * paths.size() * bytes / 2);
         });
   }
 
