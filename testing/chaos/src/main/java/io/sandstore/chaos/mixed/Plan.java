@@ -24,6 +24,7 @@ record Plan(long seed, String profile, List<Feature> features, boolean desk) {
         new ClonesFeature(),
         new LargeTreesFeature(),
         new TreeCopyFeature(),
+        new DeletesFeature(),
         new CachesFeature(),
         new DiskCacheFeature(),
         new EvictionFeature(),
