@@ -134,7 +134,7 @@ groups:
         for: 10m
         annotations:
           summary: "{{ $labels.node }} may have blocks that were not verified for 30 days."
-          action: "Lower SANDSTORE_SCRUB_MS."
+          action: "Keep the node running until it catches up. Unset SANDSTORE_SCRUB_MS if it is set."
       - alert: SandstoreScheduledSnapshotFails
         expr: sandstore:health_condition{code="schedule_failing"}
         annotations:

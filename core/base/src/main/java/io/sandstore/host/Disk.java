@@ -28,6 +28,14 @@ public interface Disk {
   DiskFile openDirect(String path, boolean create) throws IOException;
 
   /**
+   * Opens a file for reading from the device, without using or filling the page cache. Where the
+   * file system cannot do that, reads go through the cache.
+   */
+  default DiskFile openUncached(String path) throws IOException {
+    return open(path, false);
+  }
+
+  /**
    * Makes a new file of a size, which reads as zeros, with room on the disk for all of it. Nothing
    * of it is left if there is none.
    */

@@ -20,6 +20,8 @@ import java.util.Optional;
  */
 public interface BlockPlane extends Closeable {
 
+  Duration DEFAULT_SCRUB_PERIOD = Duration.ofDays(7);
+
   /** What the namespace tells of blocks: bytes that came with commands, and garbage. */
   BlockSink sink();
 
@@ -28,6 +30,11 @@ public interface BlockPlane extends Closeable {
 
   /** Connects it with what says where blocks should be. Once, before anything below. */
   void connect(Catalog catalog, Cluster cluster);
+
+  /** As {@link #connect(Catalog, Cluster)}, with the node's budget for background work. */
+  default void connect(Catalog catalog, Cluster cluster, BackgroundBudget budget) {
+    connect(catalog, cluster);
+  }
 
   /** Begins to keep what is here as the catalog says. */
   void start();
@@ -141,6 +148,11 @@ public interface BlockPlane extends Closeable {
   /** Returns why this member cannot store replicas that it should hold; empty if it can. */
   default String degraded() {
     return "";
+  }
+
+  /** Returns how often the node verifies what it stores, including its metadata. */
+  default Duration scrubPeriod() {
+    return DEFAULT_SCRUB_PERIOD;
   }
 
   /** Returns a time within which every block here was written or verified; zero if unknown. */

@@ -1,5 +1,6 @@
 package io.sandstore.replication;
 
+import java.time.Duration;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -60,6 +61,16 @@ public interface SortedStore extends AutoCloseable {
    * Reads exactly what {@link #export} wrote, and stores the checkpoint unless it is here already.
    */
   void receive(long checkpoint, InputStream in) throws IOException;
+
+  /**
+   * Verifies one file that was neither written nor verified within a period, and halts the process
+   * if it is corrupt.
+   *
+   * @return false if there is no such file
+   */
+  default boolean scrubNext(Duration period) throws IOException {
+    return false;
+  }
 
   @Override
   void close();

@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Failures;
@@ -23,6 +24,9 @@ import org.slf4j.LoggerFactory;
 final class BlockFetcher {
   private static final Logger log = LoggerFactory.getLogger(BlockFetcher.class);
   private static final int PARALLEL = 16;
+
+  /** Repair copies about this much in one turn of the budget. */
+  private static final long TURN_BYTES = 128 << 20;
 
   /** No command is longer, so no block that came with one. */
   private static final int SMALL_BYTES_MAX = 256 << 10;
@@ -58,8 +62,17 @@ final class BlockFetcher {
 
   /** Fetches those of the blocks that are absent, and returns those that are durable here then. */
   List<Long> obtain(List<Long> blocks) throws InterruptedException {
-    return inParallel(
-        blocks, backoff.reason().isEmpty() ? PARALLEL : 1, block -> reuse(block) || fetched(block));
+    List<Long> obtained = new ArrayList<>();
+    for (int from = 0, to = 0; from < blocks.size(); from = to) {
+      for (long bytes = 0; to < blocks.size() && bytes < TURN_BYTES; to++) {
+        bytes += catalog.blockLength(blocks.get(to));
+      }
+      try (var _ = local.budget.begin(BackgroundBudget.Work.REPAIR)) {
+        int threads = backoff.reason().isEmpty() ? PARALLEL : 1;
+        obtained.addAll(inParallel(blocks.subList(from, to), threads, block -> reuse(block) || fetched(block)));
+      }
+    }
+    return obtained;
   }
 
   /** Like {@link #obtain}, but fetches nothing. */

@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.FileRegion;
@@ -46,6 +47,9 @@ public interface BlockStore extends BlockSink {
 
   /** Sets the receiver of blocks that the store's own background work finds corrupt. */
   default void whenCorrupt(LongConsumer repair) {}
+
+  /** Sets the budget from which {@link #tidy} takes its turns. */
+  default void useBudget(BackgroundBudget budget) {}
 
   /** Returns the number of blocks that are still in the format of the previous profile. */
   default long unconverted() {
@@ -169,6 +173,14 @@ public interface BlockStore extends BlockSink {
 
   /** True if the block is here and every byte of it is as it was written. */
   boolean verify(long id) throws IOException;
+
+  /**
+   * Like {@link #verify}, but bypasses the page cache. A block that fails also fails {@link
+   * #verify} until it is replaced, even if the cache has intact bytes.
+   */
+  default boolean scrub(long id) throws IOException {
+    return verify(id);
+  }
 
   /** True if the block came with the log and is not yet where {@link #find} looks. */
   boolean isStaged(long id);

@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import java.io.IOException;
@@ -83,6 +84,11 @@ public final class ConvertingBlockStore implements BlockStore {
   }
 
   @Override
+  public boolean scrub(long id) throws IOException {
+    return (!mover.isDone() && !segments.has(id) && files.scrub(id)) || segments.scrub(id);
+  }
+
+  @Override
   public boolean has(long id) {
     return segments.has(id) || (!mover.isDone() && files.has(id)) || segments.has(id);
   }
@@ -124,6 +130,12 @@ public final class ConvertingBlockStore implements BlockStore {
   @Override
   public void whenCorrupt(LongConsumer repair) {
     mover.whenCorrupt(repair);
+  }
+
+  @Override
+  public void useBudget(BackgroundBudget budget) {
+    segments.useBudget(budget);
+    mover.useBudget(budget);
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.sandstore.block;
 
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
@@ -20,6 +22,9 @@ abstract class DiskBlockStore extends CommonBlockStore {
   final Reserve reserve;
   final StagedBlocks staged;
 
+  /** Blocks that failed a scrub. Their cached bytes prove nothing. */
+  private final Set<Long> failedScrub = ConcurrentHashMap.newKeySet();
+
   DiskBlockStore(Host host, Disk disk, long reserveBytes) {
     super(host);
     this.disk = disk;
@@ -29,6 +34,9 @@ abstract class DiskBlockStore extends CommonBlockStore {
 
   /** Finds a block on the disk; to be closed by the caller. */
   abstract Optional<StoredBlock> open(long id) throws IOException;
+
+  /** Like {@link #open}, but the block's header and data are read from the device. */
+  abstract Optional<StoredBlock> openUncached(long id) throws IOException;
 
   /** True if something is on the disk under that id. */
   abstract boolean isKept(long id);
@@ -129,22 +137,36 @@ abstract class DiskBlockStore extends CommonBlockStore {
   }
 
   @Override
+  public final boolean scrub(long id) throws IOException {
+    return isStaged(id) || isWhole(id, _ -> true, true);
+  }
+
+  @Override
   final boolean isWhole(long id) throws IOException {
     return isWhole(id, bytes -> true);
   }
 
   /** An error of the disk may pass: a block is not given up for one. */
   final boolean isWhole(long id, Predicate<ByteBuffer> expected) throws IOException {
+    return isWhole(id, expected, failedScrub.contains(id));
+  }
+
+  private boolean isWhole(long id, Predicate<ByteBuffer> expected, boolean uncached) throws IOException {
     boolean whole = false;
     for (int i = 0; i < READ_ATTEMPTS && !whole && isKept(id); i++) {
-      whole = looksWhole(id, expected);
+      whole = looksWhole(id, expected, uncached);
+    }
+    if (uncached && (whole || !isKept(id))) {
+      failedScrub.remove(id);
+    } else if (uncached) {
+      failedScrub.add(id);
     }
     return whole;
   }
 
-  private boolean looksWhole(long id, Predicate<ByteBuffer> expected) throws IOException {
+  private boolean looksWhole(long id, Predicate<ByteBuffer> expected, boolean uncached) throws IOException {
     try {
-      Optional<StoredBlock> found = open(id);
+      Optional<StoredBlock> found = uncached ? openUncached(id) : open(id);
       if (found.isEmpty()) {
         return false;
       }

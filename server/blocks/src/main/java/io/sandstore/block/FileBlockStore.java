@@ -202,9 +202,18 @@ public final class FileBlockStore extends DiskBlockStore {
 
   @Override
   Optional<StoredBlock> open(long id) throws IOException {
+    return openFile(id, false);
+  }
+
+  @Override
+  Optional<StoredBlock> openUncached(long id) throws IOException {
+    return openFile(id, true);
+  }
+
+  private Optional<StoredBlock> openFile(long id, boolean uncached) throws IOException {
     DiskFile file;
     try {
-      file = disk.open(path(id), false);
+      file = uncached ? disk.openUncached(path(id)) : disk.open(path(id), false);
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }

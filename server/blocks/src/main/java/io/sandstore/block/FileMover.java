@@ -1,5 +1,7 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.block.SegmentBlockStore.Adopted;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
@@ -28,6 +30,7 @@ final class FileMover {
   private static final Logger log = LoggerFactory.getLogger(FileMover.class);
   private static final int SHARDS = 256;
   private static final long STEP_BYTES = 64 << 20;
+  private static final Duration STEP_LIMIT = Duration.ofSeconds(1);
 
   /** The blocks of one batch are on the heap together, and share an fsync. */
   private static final long BATCH_BYTES = 4 << 20;
@@ -51,17 +54,23 @@ final class FileMover {
   private final Deque<Long> listed = new ArrayDeque<>();
   private int nextShard;
   private Deadline resumeAt;
+  private volatile BackgroundBudget budget;
   private volatile LongConsumer repair = _ -> {};
 
   FileMover(Host host, FileBlockStore files, SegmentBlockStore segments) {
     this.host = host;
     this.files = files;
     this.segments = segments;
+    this.budget = new BackgroundBudget(host.clock());
     this.resumeAt = host.clock().deadline(Duration.ZERO);
   }
 
   void whenCorrupt(LongConsumer receiver) {
     repair = receiver;
+  }
+
+  void useBudget(BackgroundBudget shared) {
+    budget = shared;
   }
 
   boolean isDone() {
@@ -78,9 +87,16 @@ final class FileMover {
   }
 
   void step() throws IOException {
+    Deadline limit = host.clock().deadline(STEP_LIMIT);
     try {
       for (long moved = 0; moved < STEP_BYTES && !isDone() && resumeAt.passed(); ) {
-        moved += moveBatch();
+        Optional<BackgroundBudget.Turn> turn = budget.tryBegin(Work.MOVE, limit);
+        if (turn.isEmpty()) {
+          return;
+        }
+        try (var _ = turn.get()) {
+          moved += moveBatch();
+        }
         if (isDone()) {
           log.info("all block files have moved into segments");
         }

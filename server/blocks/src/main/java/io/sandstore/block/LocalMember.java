@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
 import io.sandstore.replication.Catalog;
@@ -27,8 +28,8 @@ final class LocalMember {
   final Catalog catalog;
   final BlockStore store;
   final Placement placement;
+  final BackgroundBudget budget;
   private volatile Topology topology;
-  private volatile boolean clientActivity;
   volatile boolean running = true;
 
   /**
@@ -38,7 +39,7 @@ final class LocalMember {
   volatile boolean refilled;
 
   LocalMember(
-      Host host, Cluster cluster, long id, Catalog catalog, BlockStore store, Placement placement) {
+      Host host, Cluster cluster, long id, Catalog catalog, BlockStore store, Placement placement, BackgroundBudget budget) {
     this.host = host;
     this.clock = host.clock();
     this.cluster = cluster;
@@ -46,24 +47,12 @@ final class LocalMember {
     this.catalog = catalog;
     this.store = store;
     this.placement = placement;
+    this.budget = budget;
     this.topology = new Topology(Configuration.getDefaultInstance(), placement.replicas());
   }
 
   Optional<Member> member() {
     return Configurations.byId(catalog.configuration(), id);
-  }
-
-  void noteClientActivity() {
-    if (!clientActivity) { // avoids a contended write for each request
-      clientActivity = true;
-    }
-  }
-
-  /** Returns true if a block was read or written here for a client since the last call. */
-  boolean takeClientActivity() {
-    boolean active = clientActivity;
-    clientActivity = false;
-    return active;
   }
 
   Topology topology() {

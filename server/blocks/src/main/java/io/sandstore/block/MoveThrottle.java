@@ -1,11 +1,13 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.host.Deadline;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.Catalog;
 import java.time.Duration;
 
-/** Limits the rate at which this member receives moved blocks. Repair and clients go first. */
+/** Holds moves to this member back for repair anywhere in the cluster, the node's budget and an optional rate limit. */
 final class MoveThrottle {
   /** A smaller block or a trim counts as this much, since it still costs a seek or an fsync. */
   private static final int BLOCK_BYTES_MIN = 32 << 10;
@@ -13,21 +15,20 @@ final class MoveThrottle {
   /** Repair that makes no progress for this long does not hold up moves. */
   private static final Duration STALLED = Duration.ofSeconds(20);
 
-  /** While clients are active, a machine spends one part in this many of its time on moves. */
-  private static final int TIME_PARTS = 4;
-
-  private static final Duration PAUSE_MAX = Duration.ofSeconds(10);
+  private static final long BATCH_BYTES = 16 << 20;
   private static final Duration POLL = Duration.ofSeconds(1);
 
   private final LocalMember local;
   private final long bytesPerSecond;
   private Deadline next;
   private Deadline stalled;
-  private long startedNanos;
 
   /** The lowest backlog of the current repair. Only a new minimum is progress. */
   private long lowest = Long.MAX_VALUE;
 
+  /**
+   * @param bytesPerSecond 0 for no limit
+   */
   MoveThrottle(LocalMember local, long bytesPerSecond) {
     this.local = local;
     this.bytesPerSecond = bytesPerSecond;
@@ -39,33 +40,26 @@ final class MoveThrottle {
     return (row.where() & own) != 0 ? BLOCK_BYTES_MIN : Math.max(BLOCK_BYTES_MIN, row.length());
   }
 
-  /** Returns the cost at which a batch is full: half a second of transfer. */
+  /** Returns the cost at which a batch is full: under a limit, half a second of transfer. */
   long batchCost() {
-    return bytesPerSecond / 2;
+    return bytesPerSecond == 0 ? BATCH_BYTES : bytesPerSecond / 2;
   }
 
-  /** Waits until a batch of this cost may start. */
-  void acquire(long cost) throws InterruptedException {
+  /**
+   * Waits until a batch of this cost may start.
+   *
+   * @param receivers the members on this machine that share its time for moves
+   */
+  BackgroundBudget.Turn acquire(long cost, int receivers) throws InterruptedException {
     local.clock.sleep(next.left());
     while (local.running && isRepairing()) {
       local.clock.sleep(POLL);
     }
-    next = local.clock.deadline(Duration.ofSeconds(cost).dividedBy(bytesPerSecond));
-    startedNanos = local.clock.nanos();
-  }
-
-  /**
-   * Ends a batch. Its duration shows how busy the CPUs, disks and links on its path are, also when
-   * other members share them, so a pause in proportion leaves most of the bottleneck to clients.
-   *
-   * @param receivers the members on this machine that share its time for moves
-   */
-  void release(int receivers) {
-    int factor = TIME_PARTS * Math.max(1, receivers) - 1;
-    long pause = Math.min(PAUSE_MAX.toNanos(), factor * (local.clock.nanos() - startedNanos));
-    if (local.takeClientActivity() && pause > next.left().toNanos()) {
-      next = local.clock.deadline(Duration.ofNanos(pause));
+    BackgroundBudget.Turn turn = local.budget.begin(Work.MOVE, receivers);
+    if (bytesPerSecond > 0) {
+      next = local.clock.deadline(Duration.ofSeconds(cost).dividedBy(bytesPerSecond));
     }
+    return turn;
   }
 
   /** Treats the next backlog as a new repair, even if an earlier one is stuck. */

@@ -222,9 +222,9 @@ final class Rebalancer {
 
     void flush() throws IOException, InterruptedException {
       if (!batch.isEmpty() && isCurrent()) {
-        throttle.acquire(cost);
+        try (var _ = throttle.acquire(cost, receiversOnMachine())) {
         moved += isCurrent() ? mover.move(topology, List.copyOf(batch)) : 0;
-        throttle.release(receiversOnMachine());
+        }
       }
       batch.clear();
       cost = 0;

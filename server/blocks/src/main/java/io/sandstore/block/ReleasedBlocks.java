@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import java.util.concurrent.atomic.AtomicLong;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Mailbox;
@@ -28,6 +29,7 @@ final class ReleasedBlocks {
   private final BlockStore store;
   private final Queue<Released> waiting = new LinkedBlockingQueue<>(2 * WAITING_MAX);
   private final Mailbox<Boolean> added;
+  private final AtomicLong total = new AtomicLong();
 
   ReleasedBlocks(Clock clock, Catalog catalog, BlockStore store) {
     this.clock = clock;
@@ -40,10 +42,16 @@ final class ReleasedBlocks {
     return waiting.size();
   }
 
+  /** Returns the number of blocks released since the start. */
+  long total() {
+    return total.get();
+  }
+
   void add(List<Long> blocks) {
     long now = clock.nanos();
     blocks.forEach(block -> waiting.offer(new Released(block, now)));
     if (!blocks.isEmpty()) {
+      total.addAndGet(blocks.size());
       added.offer(true);
     }
   }

@@ -1,5 +1,7 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BlockPlane;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
@@ -11,7 +13,7 @@ import java.util.Optional;
 
 /**
  * Runs the background tasks that keep this member's store in line with the catalog. One thread
- * repairs and scrubs, and another collects garbage.
+ * repairs, one scrubs, and one collects garbage.
  */
 public final class Repair {
   private static final String NAME = "repair";
@@ -25,11 +27,11 @@ public final class Repair {
    *
    * @param look for blocks that miss this member
    * @param collect garbage that was not deleted when it became garbage
-   * @param scrub pause between two steps of the {@link Scrubber}
+   * @param scrub pause between two steps of the {@link Scrubber}; zero to scrub by period
    */
   public record Pace(Duration look, Duration collect, Duration scrub) {
     Duration shortest() {
-      return look.compareTo(scrub) < 0 ? look : scrub;
+      return scrub.isZero() || look.compareTo(scrub) < 0 ? look : scrub;
     }
 
     public static Pace standard() {
@@ -64,8 +66,9 @@ public final class Repair {
       Pace pace,
       boolean lostItsLog) {
     this(
-        new LocalMember(host, cluster, self, catalog, store, Placement.DEFAULT),
+        new LocalMember(host, cluster, self, catalog, store, Placement.DEFAULT, new BackgroundBudget(host.clock())),
         pace,
+        BlockPlane.DEFAULT_SCRUB_PERIOD,
         lostItsLog,
         Optional.empty());
   }
@@ -73,7 +76,7 @@ public final class Repair {
   /**
    * @param disk stores the scrubber's position; empty if the blocks do not survive a restart
    */
-  Repair(LocalMember local, Pace pace, boolean lostItsLog, Optional<Disk> disk) {
+  Repair(LocalMember local, Pace pace, Duration scrubPeriod, boolean lostItsLog, Optional<Disk> disk) {
     this.local = local;
     this.clock = local.clock;
     this.store = local.store;
@@ -84,12 +87,13 @@ public final class Repair {
     this.presence = new PresenceCheck(local, fetcher);
     this.adoption = new Adoption(local, fetcher, peers);
     this.corrupt = new CorruptBlocks(local, fetcher, presence);
-    this.scrubber = new Scrubber(clock, local.catalog, disk, fetcher.reader::isHolder, corrupt);
+    this.scrubber = new Scrubber(local, new ScrubSchedule(scrubPeriod, pace.scrub), disk, damaged);
     this.surplus = new SurplusCopies(local, presence::restart);
     ReleasedBlocks released = new ReleasedBlocks(clock, local.catalog, store);
     this.collector = new GarbageCollector(local, released, surplus, pace.collect);
     local.host.telemetry().queue("damaged blocks", damaged::size);
     local.host.telemetry().queue("released blocks", released::size);
+    store.useBudget(local.budget);
     store.whenFull(released::deleteOldest);
     store.whenCorrupt(damaged::offer);
     store.listen(
@@ -97,6 +101,7 @@ public final class Repair {
         () -> {
           local.refilled = false;
           presence.restart();
+          collector.requestScan();
         });
   }
 
@@ -106,6 +111,7 @@ public final class Repair {
 
   public void start() {
     local.host.threads().start(NAME, this::run);
+    local.host.threads().start("scrub", scrubber::run);
     local.host.threads().start("collect", collector::run);
   }
 
@@ -151,7 +157,6 @@ public final class Repair {
 
   private void run() {
     try {
-      long nextScrub = clock.nanos();
       while (local.running) {
         boolean replayed = local.cluster.hasReplayed();
         boolean urgent = (presence.isUrgent() || adoption.isBusy()) && degraded().isEmpty();
@@ -164,10 +169,6 @@ public final class Repair {
           fetcher.backoff.endRound();
         }
         done &= !replayed || Chore.attempt(NAME, fetcher.lost::step);
-        if (replayed && clock.nanos() >= nextScrub) {
-          done &= Chore.attempt(NAME, scrubber::step);
-          nextScrub = clock.nanos() + pace.scrub.toNanos();
-        }
         if (!done) {
           clock.sleep(pace.look); // an immediate retry would fail too
         }

@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.BufferPool;
@@ -37,6 +38,8 @@ import org.jspecify.annotations.Nullable;
 /** Blocks in the stores of this member and others, with three replicas by default. */
 public final class ReplicatedBlocks implements BlockPlane {
 
+  private static final long SETTING_MAX = (1 << 20) - 1;
+
   /** Disk that file data may not use, so that the log can go on when it is full. */
   public static final Settings.Key RESERVE =
       new Settings.Key(
@@ -48,9 +51,21 @@ public final class ReplicatedBlocks implements BlockPlane {
   public static final Settings.Key SCRUB =
       new Settings.Key(
           "SANDSTORE_SCRUB_MS",
-          500,
+          0,
+          0,
+          SETTING_MAX,
           Settings.Unit.MILLISECONDS,
-          "pause after each 4 MiB checked by the scrubber");
+          "fixed pause after each 4 MiB checked by the scrubber; 0: derived from SANDSTORE_SCRUB_PERIOD_S");
+
+  /** Two of the longest periods stay below the 30 days after which a scrub counts as overdue. */
+  public static final Settings.Key SCRUB_PERIOD =
+      new Settings.Key(
+          "SANDSTORE_SCRUB_PERIOD_S",
+          DEFAULT_SCRUB_PERIOD.toSeconds(),
+          1,
+          Duration.ofDays(14).toSeconds(),
+          Settings.Unit.SECONDS,
+          "time in which a node verifies all its data once");
 
   public static final Settings.Key COLLECT =
       new Settings.Key(
@@ -62,11 +77,13 @@ public final class ReplicatedBlocks implements BlockPlane {
   public static final Settings.Key REBALANCE =
       new Settings.Key(
           "SANDSTORE_REBALANCE_MB",
-          32,
+          0,
+ 0,
+ SETTING_MAX,
           Settings.Unit.MEGABYTES,
-          "data per second that a node receives for rebalancing and draining");
+          "most data per second that a node receives for rebalancing and draining; 0: no limit");
 
-  public static final List<Settings.Key> KEYS = List.of(RESERVE, SCRUB, COLLECT, REBALANCE);
+  public static final List<Settings.Key> KEYS = List.of(RESERVE, SCRUB, SCRUB_PERIOD, COLLECT, REBALANCE);
 
   /** The default and highest number of replicas. See {@link #replicas} for a cluster's. */
   public static final int COPIES = Placement.REPLICAS_MAX;
@@ -77,7 +94,7 @@ public final class ReplicatedBlocks implements BlockPlane {
           "SANDSTORE_MEMORY_MB", 256, Settings.Unit.MEGABYTES, "memory limit for blocks");
 
   /** Of a node that keeps blocks in memory. */
-  public static final List<Settings.Key> KEYS_IN_MEMORY = List.of(MEMORY, SCRUB, COLLECT);
+  public static final List<Settings.Key> KEYS_IN_MEMORY = List.of(MEMORY, SCRUB, SCRUB_PERIOD, COLLECT);
 
   /** More than one command has. */
   private static final int TOPPED_UP_MAX = 8192;
@@ -163,17 +180,22 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public void connect(Catalog catalog, Cluster cluster) {
+    connect(catalog, cluster, new BackgroundBudget(host.clock()));
+  }
+
+  @Override
+  public void connect(Catalog catalog, Cluster cluster, BackgroundBudget budget) {
     Repair.Pace pace =
         new Repair.Pace(
             Repair.Pace.standard().look(), settings.time(COLLECT), settings.time(SCRUB));
     CopyChain chain = new CopyChain(host, cluster, store);
-    LocalMember local = new LocalMember(host, cluster, self, catalog, store, placement);
+    LocalMember local = new LocalMember(host, cluster, self, catalog, store, placement, budget);
     BlockWriter writer =
         new BlockWriter(local, onAll, chained ? Optional.of(chain) : Optional.empty());
-    Repair repair = new Repair(local, pace, lostItsLog, disk);
+    Repair repair = new Repair(local, pace, scrubPeriod(), lostItsLog, disk);
     sink.connect(repair.surplus);
     // A custom profile may not list this setting.
-    long rate = settings.values().getOrDefault(REBALANCE.name(), REBALANCE.standard() << 20);
+    long rate = settings.values().getOrDefault(REBALANCE.name(), 0L);
     Rebalancer rebalancer =
         new Rebalancer(local, repair.fetcher, repair.peers, repair.surplus, rate);
     connected = new Parts(chain, writer, repair, local, rebalancer);
@@ -198,7 +220,6 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public WriteBlockReply write(ByteBuffer data, Optional<ChunkSums> sums, Deadline deadline)
       throws IOException, InterruptedException {
-    parts().local.noteClientActivity();
     return parts().writer.write(data, sums, deadline);
   }
 
@@ -243,9 +264,8 @@ public final class ReplicatedBlocks implements BlockPlane {
       throw new PosixException(
           Errno.EIO, "block %d was lost: every node that held it has stopped".formatted(block));
     }
-    boolean copyForPeer = request.getLocal() && request.getUnchecked();
-    if (!copyForPeer) {
-      parts().local.noteClientActivity();
+    if (request.getLocal() && !request.getUnchecked()) { // A forwarded read, and not a copy.
+      parts().local.budget.recordClientActivity();
     }
     try {
       // Also for a lost block: the range may be intact in one of its corrupt copies.
@@ -305,7 +325,7 @@ public final class ReplicatedBlocks implements BlockPlane {
           Errno.EINVAL,
           "invalid forwarding list of " + block.getThenCount() + " members for a block");
     }
-    parts().local.noteClientActivity();
+    parts().local.budget.recordClientActivity();
     return parts()
         .chain
         .keep(block.getBlock(), payload, store.sums(sums, payload), block.getThenList())
@@ -370,6 +390,12 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public String degraded() {
     return parts().repair.degraded();
+  }
+
+  @Override
+  public Duration scrubPeriod() {
+    // A custom profile may not list this setting.
+    return settings.values().containsKey(SCRUB_PERIOD.name()) ? settings.time(SCRUB_PERIOD) : DEFAULT_SCRUB_PERIOD;
   }
 
   @Override

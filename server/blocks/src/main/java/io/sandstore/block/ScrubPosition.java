@@ -46,6 +46,11 @@ record ScrubPosition(long block, long passStartedMs, long verifiedSinceMs) {
         : Optional.empty();
   }
 
+  /** Returns this position without times in the future, for a clock that was set back. */
+  ScrubPosition notAfter(long nowMs) {
+    return new ScrubPosition(block, Math.min(passStartedMs, nowMs), Math.min(verifiedSinceMs, nowMs));
+  }
+
   void save(Disk disk) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(BYTES).putLong(MAGIC).putInt(VERSION);
     bytes.putLong(block).putLong(passStartedMs).putLong(verifiedSinceMs).putInt(crc(bytes));

@@ -1,5 +1,10 @@
 package io.sandstore.block;
 
+import java.util.ArrayDeque;
+import java.util.Deque;
+import io.sandstore.host.Mailbox;
+import org.jspecify.annotations.Nullable;
+import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
@@ -8,116 +13,182 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.LongPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks this member's blocks in the order of their ids, {@link #STEP_BYTES} per step, and
- * continues after a restart where it stopped. One thread calls {@link #step}; the other methods are
- * thread-safe.
+ * Verifies this member's blocks on the device, in the order of their ids. A pass first sums up its
+ * remaining work, from which {@link ScrubSchedule} derives the rate. It continues after a restart.
+ * One thread calls {@link #run}; the other methods are thread-safe.
  */
 final class Scrubber {
 
   private static final Logger log = LoggerFactory.getLogger(Scrubber.class);
-
+  private static final String NAME = "scrubbing";
   private static final int STEP_BYTES = 4 << 20;
 
   /** A smaller block counts as this much, since it still costs a seek. */
   private static final int BLOCK_BYTES_MIN = 128 << 10;
 
-  /** Blocks looked up per step, including those of other members. */
+  /** Rows read from the catalog at a time. A step skips this many blocks of other members. */
   private static final int PAGE = 256;
 
-  /** A pass lasts one step per block, up to this many: a few blocks are not read continuously. */
-  private static final int PASS_STEPS_MIN = 120;
+  private static final Duration POLL = Duration.ofMillis(200);
+  private static final Duration RETRY = Duration.ofSeconds(1);
+  private static final Duration SAVE_EVERY = Duration.ofMinutes(5);
 
-  private static final Duration SAVE_EVERY = Duration.ofSeconds(10);
-
+  private final LocalMember local;
   private final Clock clock;
-  private final Catalog catalog;
+  private final ScrubSchedule schedule;
   private final Optional<Disk> disk;
-  private final LongPredicate isHeld;
-  private final CorruptBlocks corrupt;
+  private final Mailbox<Long> damaged;
   private volatile ScrubPosition position;
+  private boolean neverScrubbed;
   private Deadline nextSave;
-  private long passBlocks;
-  private long passSteps;
-  private long restSteps;
-
-  /** The highest block id when the pass started or resumed. */
-  private long passEnd;
+  private @Nullable Pass pass;
 
   /**
    * @param disk stores the position; empty if the blocks do not survive a restart
+   * @param damaged receives the blocks that are corrupt or missing
    */
-  Scrubber(
-      Clock clock,
-      Catalog catalog,
-      Optional<Disk> disk,
-      LongPredicate isHeld,
-      CorruptBlocks corrupt) {
-    this.clock = clock;
-    this.catalog = catalog;
+  Scrubber(LocalMember local, ScrubSchedule schedule, Optional<Disk> disk, Mailbox<Long> damaged) {
+    this.local = local;
+    this.clock = local.clock;
+    this.schedule = schedule;
     this.disk = disk;
-    this.isHeld = isHeld;
-    this.corrupt = corrupt;
+    this.damaged = damaged;
     long now = clock.millis();
-    this.position = disk.flatMap(ScrubPosition::load).orElse(new ScrubPosition(0, now, now));
-    this.nextSave = clock.deadline(SAVE_EVERY);
+    Optional<ScrubPosition> saved = disk.flatMap(ScrubPosition::load);
+    this.position = saved.orElse(new ScrubPosition(0, now, now));
+    this.neverScrubbed = saved.isEmpty();
+    this.nextSave = clock.deadline(Duration.ZERO);
   }
 
   /** Returns the time since the start of the last complete pass, or of the first one. */
   Duration age() {
-    return Duration.ofMillis(Math.max(0, clock.millis() - position.verifiedSinceMs()));
+    return since(position.verifiedSinceMs());
   }
 
-  void step() throws InterruptedException {
-    if (restSteps > 0) {
-      restSteps--;
-      return;
+  private Duration since(long timeMs) {
+    return Duration.ofMillis(Math.max(0, clock.millis() - timeMs));
+  }
+
+  void run() {
+    try {
+      while (local.running) {
+        if (!local.cluster.hasReplayed()) { // The catalog may still list deleted blocks.
+          clock.sleep(POLL);
+        } else if (!Chore.attempt(NAME, () -> clock.sleep(advance()))) {
+          clock.sleep(RETRY);
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
-    if (position.block() == 0) {
+  }
+
+  /** Runs a step if one is due, and returns the time until the next call. */
+  private Duration advance() throws IOException, InterruptedException {
+    position = position.notAfter(clock.millis());
+    if (pass == null && position.block() == 0) {
+      Duration rest = schedule.untilNextPass(age());
+      if (rest.isPositive() && !neverScrubbed) {
+        return clock.deadline(rest).leftAtMost(ScrubSchedule.PAUSE_MAX);
+      }
+      neverScrubbed = false;
       position = new ScrubPosition(0, clock.millis(), position.verifiedSinceMs());
     }
-    if (passSteps++ == 0) {
-      passEnd = catalog.lastBlock();
+    if (pass == null) {
+      pass = new Pass();
     }
-    List<Long> page = catalog.blocksAfter(position.block(), PAGE);
-    if ((checkSome(page) && page.size() < PAGE) || isChasingNewBlocks()) {
-      position = new ScrubPosition(0, position.passStartedMs(), position.passStartedMs());
-      restSteps = Math.min(passBlocks, PASS_STEPS_MIN) - passSteps;
-      passBlocks = 0;
-      passSteps = 0;
+    long started = clock.nanos();
+    return new Deadline(clock, started + pass.step().toNanos()).left();
+  }
+
+  /** The rest of one pass. It leaves newer blocks to the next, or it might never end. */
+  private final class Pass {
+    private final long end = local.catalog.lastBlock();
+    private final Deque<Catalog.Row> rows = new ArrayDeque<>();
+    private long bytesLeft;
+    private long blocks;
+    private long steps;
+
+    Pass() throws InterruptedException {
+      for (long at = position.block(); !schedule.isFixed() && at < end && local.running; ) {
+        try (var _ = local.budget.begin(Work.SCRUB)) {
+          List<Catalog.Row> page = page(at);
+          long own = local.topology().bit(local.id);
+          bytesLeft += page.stream().mapToLong(row -> cost(row, own)).sum();
+          at = page.isEmpty() ? end : page.getLast().block();
+        }
+      }
     }
-    if (nextSave.passed() && !page.isEmpty()) {
-      nextSave = clock.deadline(SAVE_EVERY);
-      save();
+
+    private List<Catalog.Row> page(long after) {
+      return local.catalog.rowsAfter(after, PAGE).stream().filter(row -> row.block() <= end).toList();
+    }
+
+    private boolean hasNext() {
+      if (rows.isEmpty()) {
+        rows.addAll(page(position.block()));
+      }
+      return !rows.isEmpty();
+    }
+
+    /** Returns the time from the start of this step to the next. */
+    Duration step() throws IOException, InterruptedException {
+      Duration elapsed = since(position.passStartedMs());
+      long bytes;
+      try (var _ = local.budget.begin(Work.SCRUB)) {
+        bytes = checkSome();
+      }
+      steps++;
+      boolean ended = !hasNext();
+      boolean anyBlocks = position.block() != 0;
+      if (ended) {
+        position = new ScrubPosition(0, position.passStartedMs(), position.passStartedMs());
+        pass = null;
+      }
+      if (anyBlocks && local.running && (nextSave.passed() || (ended && !schedule.isFixed()))) {
+        nextSave = clock.deadline(SAVE_EVERY);
+        save();
+      }
+      double fraction = (double) bytes / Math.max(1, bytesLeft);
+      bytesLeft -= bytes;
+      return ended
+          ? schedule.afterPass(blocks, steps)
+          : schedule.stepInterval(elapsed, Math.min(1, fraction));
+    }
+
+    private long checkSome() throws IOException, InterruptedException {
+      long own = local.topology().bit(local.id);
+      long bytes = 0;
+      while (local.running && hasNext() && bytes + cost(rows.getFirst(), own) <= STEP_BYTES) {
+        Catalog.Row row = rows.removeFirst();
+        bytes += cost(row, own);
+        // First, so that a block whose check always fails does not hold up the others.
+        position = new ScrubPosition(row.block(), position.passStartedMs(), position.verifiedSinceMs());
+        if ((row.where() & own) != 0) {
+          blocks++;
+          check(row.block());
+        }
+      }
+      return bytes;
     }
   }
 
-  /** Blocks may be written faster than they are checked, and then the pass would never end. */
-  private boolean isChasingNewBlocks() {
-    return passSteps >= PASS_STEPS_MIN && position.block() >= passEnd;
+  private static long cost(Catalog.Row row, long own) {
+    return (row.where() & own) == 0
+        ? STEP_BYTES / PAGE
+        : Math.clamp(row.length(), BLOCK_BYTES_MIN, STEP_BYTES);
   }
 
-  /** Returns true if all of the blocks fit into one step. */
-  private boolean checkSome(List<Long> blocks) throws InterruptedException {
-    long bytes = 0;
-    for (long block : blocks) {
-      boolean held = isHeld.test(block);
-      bytes += held ? Math.clamp(catalog.blockLength(block), BLOCK_BYTES_MIN, STEP_BYTES) : 0;
-      if (bytes > STEP_BYTES) {
-        return false;
-      }
-      // First, so that a block whose check always fails does not hold up the others.
-      position = new ScrubPosition(block, position.passStartedMs(), position.verifiedSinceMs());
-      if (held) {
-        passBlocks++;
-        corrupt.replace(block); // Verifies the block first.
-      }
+  /** The block may have been deleted or moved since it was listed; {@link CorruptBlocks} decides. */
+  private void check(long block) throws IOException, InterruptedException {
+    boolean intact = local.store.has(block) && local.store.scrub(block);
+    while (!intact && local.running && !damaged.offer(block)) {
+      clock.sleep(POLL);
     }
-    return true;
   }
 
   void save() {

@@ -71,8 +71,13 @@ final class Segment {
 
   /** What describes a block; none if that is damaged or cannot be read. */
   Optional<Entry> entry(Place place) {
+    return entry(place, file);
+  }
+
+  /** As {@link #entry(Place)}, through another descriptor of this segment's file. */
+  Optional<Entry> entry(Place place, DiskFile source) {
     ByteBuffer bytes = ByteBuffer.allocate(SegmentFormat.entryBytes(place.length()));
-    readInto(file, place.entry(), bytes);
+    readInto(source, place.entry(), bytes);
     return Entry.of(bytes.flip(), salt, place.entry())
         .filter(entry -> entry.length() == place.length());
   }

@@ -1,5 +1,7 @@
 package io.sandstore.block;
 
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.block.SegmentWriter.Kind;
@@ -39,8 +41,8 @@ public final class SegmentBlockStore extends DiskBlockStore {
 
   private static final int SEGMENT_BYTES_MIN = 32 << 10;
 
-  /** In a second; what there is no room for does not wait for it. */
-  private static final long CLEANED_BYTES = 64 << 20;
+  /** {@link #tidy} cleans for this long, so that its caller can delete released blocks in time. */
+  private static final Duration CLEANING_LIMIT = Duration.ofSeconds(1);
 
   /** While more than this is written within {@link #WINDOW}, the store is busy. */
   private static final long BUSY_BYTES = 4 << 20;
@@ -54,6 +56,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
   private final AtomicLong writtenInWindow = new AtomicLong();
   private volatile Deadline windowEnd;
   private volatile Deadline quietAt;
+  private volatile BackgroundBudget budget;
   private final SegmentSpace space = new SegmentSpace();
   private final SegmentWriter writer;
   private final SegmentCleaner cleaner;
@@ -76,6 +79,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     this.writer = new SegmentWriter(host, disk, reserve, space, this.segmentBytes);
     this.cleaner = new SegmentCleaner(space, writer);
     this.windowEnd = host.clock().deadline(WINDOW);
+    this.budget = new BackgroundBudget(host.clock());
     this.quietAt = host.clock().deadline(QUIET);
     new SegmentRecovery(disk, space, writer).run();
   }
@@ -135,19 +139,33 @@ public final class SegmentBlockStore extends DiskBlockStore {
       }
     }
     boolean shrinks = quietAt.passed();
-    long copied = 0;
-    boolean goesOn = true;
-    while (goesOn && copied < CLEANED_BYTES) {
-      boolean isShort = reserve.beyond() + space.freeBytes() < 3L * segmentBytes;
-      long step = isShort || (shrinks && space.hasExcessGarbage()) ? clean() : 0;
-      copied += step;
-      goesOn = step > 0;
-    }
+    cleanWithinBudget(shrinks);
     writing.lock();
     try {
       writer.tidy(shrinks);
     } finally {
       writing.unlock();
+    }
+  }
+
+  @Override
+  public void useBudget(BackgroundBudget shared) {
+    budget = shared;
+  }
+
+  private void cleanWithinBudget(boolean shrinks) throws IOException {
+    Deadline limit = host.clock().deadline(CLEANING_LIMIT);
+    for (boolean progress = true; progress; ) {
+      boolean isShort = reserve.beyond() + space.freeBytes() < 3L * segmentBytes;
+      Optional<BackgroundBudget.Turn> turn =
+          isShort || (shrinks && space.hasExcessGarbage())
+              ? budget.tryBegin(isShort ? Work.RECLAIM : Work.COMPACT, limit)
+              : Optional.empty();
+      try {
+        progress = turn.isPresent() && clean() > 0;
+      } finally {
+        turn.ifPresent(BackgroundBudget.Turn::close);
+      }
     }
   }
 
@@ -311,6 +329,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
   private final class Reading implements DiskFile {
     private final Found found;
     private final AtomicBoolean closed = new AtomicBoolean();
+    private Optional<DiskFile> uncached = Optional.empty();
 
     Reading(Found found) {
       this.found = found;
@@ -320,7 +339,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
       Entry entry =
           found
               .segment()
-              .entry(found.place())
+              .entry(found.place(), this)
               .filter(e -> e.id() == found.id())
               .orElseThrow(
                   () ->
@@ -331,7 +350,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
 
     @Override
     public int read(ByteBuffer into, long position) throws IOException {
-      return found.segment().file.read(into, position);
+      return uncached.orElse(found.segment().file).read(into, position);
     }
 
     @Override
@@ -361,21 +380,37 @@ public final class SegmentBlockStore extends DiskBlockStore {
     }
 
     @Override
-    public void close() {
+    public void close() throws IOException {
       if (closed.compareAndSet(false, true)) {
         space.unpin(found.segment());
+        if (uncached.isPresent()) {
+          uncached.get().close();
+        }
       }
     }
   }
 
   @Override
   Optional<StoredBlock> open(long id) throws IOException {
+    return pin(id, false);
+  }
+
+  @Override
+  Optional<StoredBlock> openUncached(long id) throws IOException {
+    return pin(id, true);
+  }
+
+  private Optional<StoredBlock> pin(long id, boolean uncached) throws IOException {
     Optional<Found> found = space.pin(id);
     if (found.isEmpty()) {
       return Optional.empty();
     }
     Reading reading = new Reading(found.get());
     try {
+      if (uncached) {
+        String path = SegmentWriter.path(found.get().segment().number);
+        reading.uncached = Optional.of(disk.openUncached(path));
+      }
       return Optional.of(reading.block());
     } catch (IOException | RuntimeException e) {
       reading.close();

@@ -1,5 +1,6 @@
 package io.sandstore.node;
 
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.extent.ExtentRewriter;
@@ -21,7 +22,7 @@ public final class Merger {
       BlockPlane blocks,
       BooleanSupplier coordinates) {
     rewriter =
-        new ExtentRewriter(host.clock(), cluster, new ExtentView(namespace), blocks, coordinates);
+        new ExtentRewriter(host.clock(), cluster, new ExtentView(namespace), blocks, new BackgroundBudget(host.clock()), coordinates);
   }
 
   /** Returns the number of extents merged since the start. */

@@ -1,5 +1,8 @@
 package io.sandstore.node;
 
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.node.internal.maintenance.MetadataScrub;
+import java.util.stream.Stream;
 import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
@@ -100,6 +103,7 @@ public final class Node implements Closeable {
   private final Peers peers;
   private final QueuedTraffic traffic;
   private final Founding founding;
+  private final BackgroundBudget background;
   private final RpcServer server;
   private final ServingState state = new ServingState();
   private final StatusReport status;
@@ -161,6 +165,7 @@ public final class Node implements Closeable {
       throw new IOException("cannot start profile " + profile.name() + ": " + lacks.get());
     }
     this.startedAt = host.clock().nanos();
+    this.background = new BackgroundBudget(host.clock());
     this.book = new AddressBook(discovery, state::members);
     this.peers = new Peers(host, book, this::hello);
     this.traffic = new QueuedTraffic(host, peers);
@@ -175,7 +180,7 @@ public final class Node implements Closeable {
         new Handshake(host, config, discovery, book, peers, founding, state, this::login);
     RequestDispatcher dispatcher =
         new RequestDispatcher(state, handshake, founding, traffic, doors, status::respond);
-    this.server = new RpcServer(host, config.listen(), new RequestHandler(host, dispatcher));
+    this.server = new RpcServer(host, config.listen(), new RequestHandler(host, dispatcher, background));
   }
 
   private Login login(Caller caller) {
@@ -249,7 +254,8 @@ public final class Node implements Closeable {
             uses,
             profile.readsEverywhere(),
             leases);
-    blocks.connect(namespace, router);
+    background.followLog(() -> commands.coordinates() ? 0 : commands.standing().lastIndex());
+    blocks.connect(namespace, router, background);
     LevelRaise level = new LevelRaise(clock(), router, namespace, namespace::level, build, outlook);
     Housekeeping chores =
         new Housekeeping(
@@ -274,7 +280,7 @@ public final class Node implements Closeable {
             !profile.survivesRestart());
     ExtentRewriter rewriter =
         new ExtentRewriter(
-            clock(), router, new ExtentView(namespace), blocks, commands::coordinates);
+            clock(), router, new ExtentView(namespace), blocks, background, commands::coordinates);
     StatusPoll<List<NodeStatus>> all = deadline -> StatusReport.responses(status.ofAll(deadline));
     MemberChanges members =
         new MemberChanges(config, discovery, views, peers, commands, namespace, blocks, all);
@@ -294,7 +300,8 @@ public final class Node implements Closeable {
     FileRequests files =
         new FileRequests(
             clock(), config.squash(), router, namespace, blocks, evictor, writeBack, space.get());
-    jobs = List.of(heapPoll, rewriter, evictor, chores);
+    Optional<MetadataScrub> scrub = metadata.map(store -> new MetadataScrub(clock(), store, blocks.scrubPeriod(), background));
+    jobs = Stream.concat(Stream.of(heapPoll, rewriter, evictor, chores), scrub.stream()).toList();
     state.publish(
         new Parts(
             commands, namespace, blocks, router, files, members, level, evictor, chores, rewriter,
@@ -318,6 +325,7 @@ public final class Node implements Closeable {
     if (namespace.isOnDisk()) {
       host.threads().start("heap members", heapPoll::run);
     }
+    scrub.ifPresent(job -> host.threads().start("scrub metadata", job::run));
     host.threads().start("chores", chores::run);
     host.threads().start("evict", evictor::run);
     host.threads().start("merge", rewriter::run);

@@ -59,6 +59,7 @@ final class SegmentBlocks extends FileBlocks {
         ReplicatedBlocks.RESERVE,
         SEGMENT,
         ReplicatedBlocks.SCRUB,
+        ReplicatedBlocks.SCRUB_PERIOD,
         ReplicatedBlocks.COLLECT,
         ReplicatedBlocks.REBALANCE);
   }

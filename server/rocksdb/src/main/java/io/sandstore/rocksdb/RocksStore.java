@@ -1,5 +1,6 @@
 package io.sandstore.rocksdb;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
 import io.sandstore.replication.CorruptLogException;
@@ -33,10 +34,6 @@ import org.slf4j.LoggerFactory;
  * discarded after a crash or a failed commit. So RocksDB never recovers a half-written database.
  */
 public final class RocksStore implements SortedStore {
-  private static final Logger log = LoggerFactory.getLogger(RocksStore.class);
-
-  /** One table file of about 8 MiB is verified this often. */
-  private static final Duration SCRUB_EVERY = Duration.ofSeconds(30);
 
   private interface Read<T> {
     T from(Database database) throws RocksDBException;
@@ -72,7 +69,6 @@ public final class RocksStore implements SortedStore {
     this.directory = directory;
     this.checkpoints = new Checkpoints(directory.path());
     this.tuning = new Tuning(cacheBytes);
-    host.threads().start("scrub metadata", this::scrub);
   }
 
   @Override
@@ -274,29 +270,11 @@ public final class RocksStore implements SortedStore {
         });
   }
 
-  /** Finds damage in rows that nobody reads, while other members still have them. */
-  private void scrub() {
-    for (int turn = host.random().nextInt(); !closed; turn++) {
-      try {
-        host.clock().sleep(SCRUB_EVERY);
-        verifyTable(turn);
-      } catch (IOException e) {
-        log.debug("cannot scrub the metadata: {}", e.getMessage());
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
-      }
-    }
-  }
-
-  void verifyTable(int turn) throws IOException {
-    exclusively(
-        () -> {
-          List<Path> tables = checkpoints.tables(current);
-          if (!tables.isEmpty()) {
-            Database.verify(tuning.options, tables.get(Math.floorMod(turn, tables.size())));
-          }
-        });
+  @Override
+  public boolean scrubNext(Duration period) throws IOException {
+    AtomicBoolean found = new AtomicBoolean();
+    exclusively(() -> found.set(TableScrub.verifyNext(checkpoints.tables(current), host.clock().millis(), period)));
+    return found.get();
   }
 
   @Override

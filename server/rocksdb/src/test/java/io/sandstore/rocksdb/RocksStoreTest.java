@@ -1,5 +1,7 @@
 package io.sandstore.rocksdb;
 
+import java.time.Duration;
+import java.nio.file.attribute.FileTime;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -64,6 +66,21 @@ class RocksStoreTest {
           .sorted()
           .findFirst()
           .orElseThrow();
+    }
+  }
+
+  @Test
+  void tableIsScrubbedOncePerPeriodAcrossRestarts() throws IOException {
+    long checkpoint = fill();
+    Duration period = Duration.ofDays(7);
+    FileTime due = FileTime.fromMillis(host.clock().millis() - period.toMillis());
+    Files.setLastModifiedTime(file(checkpoint, ".sst"), due);
+    for (int start = 0; start < 2; start++) {
+      try (RocksStore store = store()) {
+        store.open(checkpoint);
+        assertThat(store.scrubNext(period)).isEqualTo(start == 0);
+        assertThat(store.scrubNext(period)).isFalse();
+      }
     }
   }
 
@@ -170,7 +187,7 @@ class RocksStoreTest {
                               row -> assertThat(store.get(row.key())).isEqualTo(row.value()));
                   case "scan" -> all(store);
                   case "export" -> store.export(checkpoint, OutputStream.nullOutputStream());
-                  default -> store.verifyTable(0);
+                  default -> store.scrubNext(Duration.ZERO);
                 }
               })
           .isInstanceOf(IllegalStateException.class);

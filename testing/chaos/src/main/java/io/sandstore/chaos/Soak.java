@@ -126,7 +126,8 @@ public final class Soak implements Callable<Integer> {
                         "SANDSTORE_RESERVE_MB", "128",
                         "SANDSTORE_SNAPSHOT_MB", "16",
                         "SANDSTORE_BLOCK_GRACE_S", "120",
-                        "SANDSTORE_COLLECT_S", "30")))
+                        "SANDSTORE_SCRUB_PERIOD_S", "120",
+"SANDSTORE_COLLECT_S", "30")))
             .withPages()
             .withEtcd(Profile.named(profile).needsViews());
     cluster.stopAll();

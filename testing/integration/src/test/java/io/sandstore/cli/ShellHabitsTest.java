@@ -153,10 +153,10 @@ class ShellHabitsTest {
     String name = cluster.nodes.names().getLast();
     assertThat(succeed("node settings " + name).lines())
         .startsWith("# " + name)
-        .contains("SANDSTORE_NAME=" + name, "SANDSTORE_SCRUB_MS=50", "SANDSTORE_SQUASH=none")
+        .contains("SANDSTORE_NAME=" + name, "SANDSTORE_COLLECT_S=5", "SANDSTORE_SQUASH=none")
         .anyMatch(line -> line.matches("SANDSTORE_HEAP=\\d+MiB"));
     List<String> changed = succeed("node settings --changed").lines();
-    assertThat(changed).filteredOn("SANDSTORE_SCRUB_MS=50"::equals).hasSize(3);
+    assertThat(changed).filteredOn("SANDSTORE_COLLECT_S=5"::equals).hasSize(3);
     assertThat(changed).doesNotContain("SANDSTORE_SQUASH=none");
     JsonNode first = new ObjectMapper().readTree(succeed("node settings --json " + name).out());
     assertThat(first.path("node").asText()).isEqualTo(name);

@@ -100,7 +100,6 @@ public final class TestCluster implements AutoCloseable {
     environment.putIfAbsent("SANDSTORE_ORPHAN_GRACE_S", "30");
     environment.putIfAbsent("SANDSTORE_BLOCK_GRACE_S", "600");
     environment.putIfAbsent("SANDSTORE_COLLECT_S", "5");
-    environment.putIfAbsent("SANDSTORE_SCRUB_MS", "50");
     // These nodes live for seconds: the thorough compiler would only take their cores.
     LocalCluster plain =
         new LocalCluster(directory, base, environment)

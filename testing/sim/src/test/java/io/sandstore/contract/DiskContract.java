@@ -1,5 +1,7 @@
 package io.sandstore.contract;
 
+import java.util.List;
+import java.util.Random;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -35,6 +37,24 @@ abstract class DiskContract {
       assertThat(file.read(ByteBuffer.allocate(1), 8)).isEqualTo(-1);
       assertThatThrownBy(() -> file.readFully(ByteBuffer.allocate(9), 0))
           .isInstanceOf(EOFException.class);
+    }
+  }
+
+  @Test
+  void uncachedReadsReturnAnyRangeAndTheEndOfTheFile() throws IOException {
+    Disk disk = disk();
+    byte[] content = new byte[(1 << 20) + 5000];
+    new Random(1).nextBytes(content);
+    try (DiskFile file = disk.open("file", true)) {
+      file.write(ByteBuffer.wrap(content), 0);
+    }
+    try (DiskFile file = disk.openUncached("file")) {
+      for (int from : List.of(0, 1, 4095, 4096, content.length - 1)) {
+        ByteBuffer rest = ByteBuffer.allocate(content.length - from);
+        file.readFully(rest, from);
+        assertThat(rest.flip()).isEqualTo(ByteBuffer.wrap(content).position(from));
+      }
+      assertThat(file.read(ByteBuffer.allocate(1), content.length)).isEqualTo(-1);
     }
   }
 

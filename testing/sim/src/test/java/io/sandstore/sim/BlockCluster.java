@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.replication.BackgroundBudget;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -235,6 +236,7 @@ final class BlockCluster {
     final Member member;
     final SimDisk disk = new SimDisk(new Random(1));
     BlockPlane plane;
+    private BackgroundBudget budget;
 
     /** The length of the log that has reached this node. */
     private int received = Integer.MAX_VALUE;
@@ -303,7 +305,8 @@ final class BlockCluster {
                         ignoring(Traffic.class),
                         Views.none()));
             Namespace namespace = namespace(plane.sink(), plane.whereabouts());
-            plane.connect(counting(namespace), this);
+            budget = new BackgroundBudget(process.host.clock());
+plane.connect(counting(namespace), this, budget);
             new RpcServer(process.host, self() + ":9070", this);
             process.host.threads().start("apply", () -> apply(namespace, perEntry));
             plane.start();
@@ -357,6 +360,12 @@ final class BlockCluster {
               });
       assertThat(world.run(Duration.ofMinutes(10).toNanos(), done::isDone)).isTrue();
       done.join();
+    }
+
+    /** Keeps this node busy with clients from now on. */
+    void serveClients() {
+      budget.recordClientActivity();
+      world.after(Duration.ofMillis(100).toNanos(), this::serveClients);
     }
 
     void readAll() {

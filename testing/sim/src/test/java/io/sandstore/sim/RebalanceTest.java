@@ -97,7 +97,7 @@ class RebalanceTest {
     Node added = cluster.add("");
     cluster.world.run(Duration.ofMinutes(1).toNanos(), () -> cluster.bytesMoved > 0);
     if (reading) {
-      added.readAll();
+      added.serveClients();
     }
     cluster.pass(4);
     return cluster.bytesMoved >> 19;
@@ -111,7 +111,7 @@ class RebalanceTest {
         .isBetween(4L, 7L);
   }
 
-  /** Counts the batches, of about one second each, in the seven seconds after a client's reads. */
+  /** Counts the batches, of about one second each, in seven seconds with active clients. */
   private long batchesOfFourReceivers(UnaryOperator<Member.Builder> location) {
     BlockCluster cluster = cluster(3, 200);
     cluster.settings.put("SANDSTORE_REBALANCE_MB", "1");
@@ -119,7 +119,7 @@ class RebalanceTest {
     cluster.growTo(7);
     List<Node> added = cluster.nodes.subList(3, 7);
     added.forEach(node -> node.change(location));
-    added.forEach(Node::readAll);
+    added.forEach(Node::serveClients);
     cluster.world.run(Duration.ofMinutes(1).toNanos(), () -> cluster.bytesMoved > 0);
     cluster.pass(7);
     return cluster.bytesMoved >> 19;

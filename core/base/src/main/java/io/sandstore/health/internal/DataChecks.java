@@ -102,7 +102,7 @@ record DataChecks(Reports reports, List<Condition> found) {
               name,
               "%s may have blocks that were not verified for %s days."
                   .formatted(name, age.toDays()),
-              "restart the node with a lower SANDSTORE_SCRUB_MS"));
+              "keep the node running until it catches up; unset SANDSTORE_SCRUB_MS if it is set"));
     }
   }
 }

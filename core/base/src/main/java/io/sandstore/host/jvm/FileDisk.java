@@ -37,6 +37,7 @@ public final class FileDisk implements Disk {
   private final Path root;
   private final FileStore store;
   private final String id;
+  private final DirectReads directReads;
   private final Set<String> madeDirectories = java.util.concurrent.ConcurrentHashMap.newKeySet();
 
   /** Empty where syncfs is used. */
@@ -55,6 +56,7 @@ public final class FileDisk implements Disk {
     this.root = root.toRealPath();
     this.store = Files.getFileStore(this.root);
     this.id = FileSystemId.of(this.root);
+    this.directReads = new DirectReads(store, DIRECT);
   }
 
   private static Optional<OpenOption> direct() {
@@ -148,6 +150,11 @@ public final class FileDisk implements Disk {
     int parent = directory.lastIndexOf('/');
     forceDirectory(parent < 0 ? "" : directory.substring(0, parent));
     madeDirectories.add(directory);
+  }
+
+  @Override
+  public DiskFile openUncached(String path) throws IOException {
+    return directReads.open(root.resolve(path), open(path, false));
   }
 
   @Override

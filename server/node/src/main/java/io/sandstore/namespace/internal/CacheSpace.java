@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal;
 
+import java.util.concurrent.Future;
 import io.sandstore.namespace.CacheFiles;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.checkpoint.DiskTable;
@@ -137,6 +138,11 @@ public final class CacheSpace {
 
   public boolean isOnDisk() {
     return tree.inodes.stored() instanceof DiskTable<?, ?>;
+  }
+
+  /** Returns a future that completes at the next change of a file or directory. */
+  public Future<Boolean> nextChange() {
+    return state.changes.next();
   }
 
   public long dateMs() {

@@ -147,6 +147,7 @@ public final class Evictor extends PeriodicJob {
   private final AtomicLong bytes = new AtomicLong();
   private final boolean inMemory;
   private final ExpiryClock date;
+  private final CacheSurvey survey = new CacheSurvey();
   private CacheFiles.Position cursor = CacheFiles.Position.BEGIN;
 
   /** True from a writer's failed search for files to evict until the next eviction. */
@@ -453,11 +454,19 @@ public final class Evictor extends PeriodicJob {
     // A quota is free as soon as the name is gone, so files that were just used can stay open.
     long inUseMs =
         needs.containsKey(Resource.BLOCKS) || needs.containsKey(Resource.HEAP) ? 0 : IN_USE_MS;
+    long epoch = commands.standing().epoch();
+    if (!full && !metadata && !mayBeLost && survey.nothingIsDue(epoch, certain, !needs.isEmpty())) {
+      return new ArrayList<>();
+    }
     int pagesMax = !needs.isEmpty() || mayBeLost ? SAMPLE_PAGES : EXPIRY_PAGES;
     boolean fromStart = cursor.equals(CacheFiles.Position.BEGIN);
     long firstSeen = 0;
     for (int pages = 0; isRunning() && (pages < pagesMax || (full && firstSeen == 0)); pages++) {
+      if (cursor.equals(CacheFiles.Position.BEGIN)) {
+        survey.begin(namespace.nextChange(), epoch);
+      }
       CacheFiles.Page page = namespace.cacheFiles(cursor, PAGE, emptyBefore);
+      survey.add(page);
       for (CacheFile file : page.files()) {
         if (firstSeen == file.inode()) {
           return new ArrayList<>(first); // once around

@@ -1,5 +1,7 @@
 package io.sandstore.node.internal.extent;
 
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.host.Clock;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
@@ -38,30 +40,32 @@ public final class ExtentRewriter extends PeriodicJob {
   /** A failed merge may leave a block as garbage for minutes, so it must not repeat quickly. */
   private static final Duration AFTER_FAILURE = Duration.ofSeconds(10);
 
-  /** Shorter delays add up, so that small extents do not cost a wake-up each. */
-  private static final Duration DELAY_MIN = Duration.ofMillis(10);
+  /** Compaction is urgent once less than one part in this many of the disk is available. */
+  private static final int NEARLY_FULL_PARTS = 10;
 
   private final Cluster cluster;
   private final ExtentView extents;
   private final BlockPlane blocks;
+  private final BackgroundBudget budget;
   private final BooleanSupplier active;
   private final MergePlanner merges;
   private final CompactionPlanner compactions;
   private final PackPlanner packs;
   private final AtomicLong merged = new AtomicLong();
   private final AtomicLong compacted = new AtomicLong();
-  private Duration delay = Duration.ZERO;
 
   public ExtentRewriter(
       Clock clock,
       Cluster cluster,
       ExtentView extents,
       BlockPlane blocks,
+ BackgroundBudget budget,
       BooleanSupplier primary) {
     super("rewriting extents", clock, Duration.ofSeconds(1));
     this.cluster = cluster;
     this.extents = extents;
     this.blocks = blocks;
+    this.budget = budget;
     this.active = () -> isRunning() && primary.getAsBoolean();
     this.merges = new MergePlanner(extents, this::rewrite, active);
     this.compactions =
@@ -105,10 +109,18 @@ public final class ExtentRewriter extends PeriodicJob {
 
   /** Copies, stores and commits one block. Gives up when this node stops being the primary. */
   Rewrite.Result rewrite(Rewrite plan) throws IOException, InterruptedException {
-    return switch (plan.kind()) {
-      case MERGE -> merge(plan);
-      case COMPACT, PACK -> compact(plan);
-    };
+    boolean urgent = plan.kind() == Rewrite.Kind.COMPACT && isNearlyFull();
+    try (var _ = budget.begin(urgent ? Work.RECLAIM : Work.COMPACT)) {
+      return switch (plan.kind()) {
+        case MERGE -> merge(plan);
+        case COMPACT, PACK -> compact(plan);
+      };
+    }
+  }
+
+  private boolean isNearlyFull() throws IOException {
+    BlockPlane.Capacity space = blocks.capacity();
+    return space.availableBytes() < space.totalBytes() / NEARLY_FULL_PARTS;
   }
 
   /** Reads nearby extents of a block together. Fails if any of them is unreadable. */
@@ -128,9 +140,6 @@ public final class ExtentRewriter extends PeriodicJob {
     for (JoinedRange range : JoinedRange.of(parts)) {
       if (!active.getAsBoolean()) {
         return new Rewrite.Result(0, 0);
-      }
-      for (JoinedRange.Part part : range.parts()) {
-        pace(plan, plan.holeBefore(part.index()) + part.length());
       }
       try (Reply bytes = read(range.request())) {
         range.scatter(bytes.payload(), data);
@@ -159,7 +168,6 @@ public final class ExtentRewriter extends PeriodicJob {
         continue;
       }
       int length = source.end() - source.start();
-      pace(plan, Math.max(length, plan.kind().sourceBytesMin));
       ReadBlock.Builder request =
           ReadBlock.newBuilder().setBlock(source.id()).setOffset(source.start()).setLength(length);
       try (Reply bytes = read(request)) {
@@ -180,15 +188,6 @@ public final class ExtentRewriter extends PeriodicJob {
     commit(plan, data.flip(), moves);
     compacted.addAndGet(copied);
     return new Rewrite.Result(copied, unreadable);
-  }
-
-  /** Waits for as long as these bytes take at the plan's rate. */
-  private void pace(Rewrite plan, int bytes) throws InterruptedException {
-    delay = delay.plusNanos(1_000_000_000L * bytes / plan.kind().bytesPerSecond);
-    if (delay.compareTo(DELAY_MIN) >= 0) {
-      clock.sleep(delay);
-      delay = Duration.ZERO;
-    }
   }
 
   /** Reads a range and verifies its checksums. */

@@ -19,21 +19,11 @@ record Rewrite(Kind kind, List<SparseBlock> sources) {
 
   enum Kind {
     /** Each source is one extent of the same file. All are needed, and holes become zeros. */
-    MERGE(8 << 20, 0),
+    MERGE,
     /** The sources are packed without gaps. Any may be left out, and the reserve may be used. */
-    COMPACT(16 << 20, 0),
+    COMPACT,
     /** As {@link #COMPACT}, for small blocks. It frees little space, so it spares the reserve. */
-    PACK(8 << 20, 16 << 10);
-
-    final int bytesPerSecond;
-
-    /** A source counts as at least this many bytes, for its seek and for deleting its replicas. */
-    final int sourceBytesMin;
-
-    Kind(int bytesPerSecond, int sourceBytesMin) {
-      this.bytesPerSecond = bytesPerSecond;
-      this.sourceBytesMin = sourceBytesMin;
-    }
+    PACK
   }
 
   /** The numbers of sources that were rewritten, and that were left out as unreadable. */

@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.request;
 
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;
@@ -37,16 +38,18 @@ public final class RequestHandler implements RpcServer.Handler {
   private final Host host;
   private final Handshake handshake;
   private final RequestDispatcher dispatcher;
+  private final BackgroundBudget background;
 
   // Each limit applies across all connections.
   private final LogLimit droppedLog;
   private final LogLimit deniedLog;
   private final LogLimit unauthenticatedLog;
 
-  public RequestHandler(Host host, RequestDispatcher dispatcher) {
+  public RequestHandler(Host host, RequestDispatcher dispatcher, BackgroundBudget background) {
     this.host = host;
     this.handshake = dispatcher.handshake();
     this.dispatcher = dispatcher;
+    this.background = background;
     this.droppedLog = new LogLimit(LOG_INTERVAL, host.clock()::nanos);
     this.deniedLog = new LogLimit(LOG_INTERVAL, host.clock()::nanos);
     this.unauthenticatedLog = new LogLimit(LOG_INTERVAL, host.clock()::nanos);
@@ -120,6 +123,9 @@ public final class RequestHandler implements RpcServer.Handler {
         if (!(caller instanceof Caller.Node) && request.getMutate().getCommand().hasOpenSession()) {
           sessions.take();
         }
+        if (isClientWork(request)) {
+          background.recordClientActivity();
+        }
         Reply answer = dispatcher.dispatch(principal, request, payload, deadline);
         outcome = RequestLabels.outcome(answer.header());
         applied = answer.header().getOutcome();
@@ -141,6 +147,13 @@ public final class RequestHandler implements RpcServer.Handler {
           AuditLog.deniedItems(as, from, request, answered);
         }
       }
+    }
+
+    /** Includes what another node forwards. The commands of background work have no session. */
+    private boolean isClientWork(Header request) {
+      return RequestLabels.isFromClient(caller, request)
+          || request.hasAsk()
+          || request.getMutate().getCommand().getSession() != 0;
     }
 
     /** Ends the connection if the account was revoked. The caller may retry with a new token. */

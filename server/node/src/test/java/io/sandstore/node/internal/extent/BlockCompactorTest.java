@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.extent;
 
+import io.sandstore.replication.BackgroundBudget;
 import static io.sandstore.node.Proxies.proxy;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -57,7 +58,7 @@ class BlockCompactorTest {
     Cluster cluster =
         proxy(Cluster.class, (_, _, arguments) -> apply(((Command) arguments[0]).toBuilder()));
     ExtentRewriter compactor =
-        new ExtentRewriter(clock(), cluster, new ExtentView(namespace), blocks(), () -> true);
+        new ExtentRewriter(clock(), cluster, new ExtentView(namespace), blocks(), new BackgroundBudget(clock()), () -> true);
 
     for (int second = 0; second < 200 && compactor.compactedBlocks() < FILES; second++) {
       nanos += Duration.ofSeconds(1).toNanos();
@@ -96,7 +97,7 @@ class BlockCompactorTest {
   private BlockPlane blocks() {
     return proxy(
         BlockPlane.class,
-        (_, _, arguments) ->
+        (_, method, arguments) -> method.getName().equals("capacity") ? new BlockPlane.Capacity(1, 1, 1) :
             arguments[0] instanceof ReadBlock read
                 ? new Reply(
                     Header.newBuilder(), ByteBuffer.allocate(read.getLength()), null, () -> {})

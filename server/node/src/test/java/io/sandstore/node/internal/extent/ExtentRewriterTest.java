@@ -1,5 +1,8 @@
 package io.sandstore.node.internal.extent;
 
+import io.sandstore.replication.BackgroundBudget;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static io.sandstore.node.Proxies.proxy;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -38,6 +41,9 @@ class ExtentRewriterTest {
   private final List<String> written = new ArrayList<>();
   private final List<Command> committed = new ArrayList<>();
   private final List<Duration> sleeps = new ArrayList<>();
+  private final BackgroundBudget budget = new BackgroundBudget(clock());
+  private long nanos;
+  private int availablePercent = 100;
   private long index;
   private int reads;
   private int failingRead;
@@ -88,10 +94,17 @@ class ExtentRewriterTest {
     assertThat(written).isEmpty();
   }
 
-  @Test
-  void smallExtentsShareTheirDelays() throws Exception {
-    rewrite(Kind.MERGE, 512, 1024); // 1 MiB with the holes, or 125 ms
-    assertThat(sleeps).hasSize(12);
+  /** Each rewrite takes 20 ms. */
+  @ParameterizedTest
+  @CsvSource({"MERGE,0,140", "COMPACT,10,140", "COMPACT,9,20"})
+  void onlyCompactionOfANearlyFullDiskIsUrgent(Kind kind, int percent, int pauseMillis) throws Exception {
+    availablePercent = percent;
+    rewrite(kind, 2, 2);
+    assertThat(sleeps).isEmpty();
+    budget.recordClientActivity();
+    budget.begin(BackgroundBudget.Work.COMPACT).close();
+    budget.begin(BackgroundBudget.Work.RECLAIM).close();
+    assertThat(sleeps).containsExactly(Duration.ofMillis(pauseMillis));
   }
 
   /** Rewrites a file whose extents alternate with holes of the same length. */
@@ -117,7 +130,7 @@ class ExtentRewriterTest {
               return Outcome.getDefaultInstance();
             });
     return new ExtentRewriter(
-            clock(), cluster, new ExtentView(namespace), blocks(), () -> reads < readsAsPrimary)
+            clock(), cluster, new ExtentView(namespace), blocks(), budget, () -> reads < readsAsPrimary)
         .rewrite(new Rewrite(kind, sources));
   }
 
@@ -133,7 +146,11 @@ class ExtentRewriterTest {
     return proxy(
         BlockPlane.class,
         (_, method, arguments) -> {
+          if (method.getName().equals("capacity")) {
+            return new BlockPlane.Capacity(100, availablePercent, availablePercent);
+          }
           if (arguments[0] instanceof ReadBlock read) {
+            nanos += Duration.ofMillis(10).toNanos();
             if (++reads == failingRead) {
               throw new IOException("unreadable");
             }
@@ -152,8 +169,9 @@ class ExtentRewriterTest {
         (self, method, arguments) -> {
           if (method.getName().equals("sleep")) {
             sleeps.add((Duration) arguments[0]);
+ nanos += sleeps.getLast().toNanos();
           }
-          return method.isDefault() ? InvocationHandler.invokeDefault(self, method, arguments) : 0L;
+          return method.isDefault() ? InvocationHandler.invokeDefault(self, method, arguments) : nanos;
         });
   }
 }

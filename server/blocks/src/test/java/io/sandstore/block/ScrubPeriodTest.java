@@ -1,0 +1,72 @@
+package io.sandstore.block;
+
+import java.time.Duration;
+import io.sandstore.host.jvm.FileDisk;
+import java.io.IOException;
+import io.sandstore.host.Mailbox;
+import java.util.Optional;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.nio.file.Path;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.provider.ValueSource;
+import static org.assertj.core.api.Assertions.assertThat;
+
+class ScrubPeriodTest {
+
+  private static final Duration PERIOD = Duration.ofDays(7);
+  private static final int BLOCKS = 21_000;
+
+  @TempDir Path directory;
+
+  private Scrubber start(SyntheticMember member) throws IOException {
+    return new Scrubber(member.local, new ScrubSchedule(PERIOD, Duration.ZERO), Optional.of(new FileDisk(directory)), new Mailbox<>(member, 1));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 150, BLOCKS, 1_000_000})
+  void eachBlockIsReadOncePerPeriod(int blocks) throws IOException {
+    SyntheticMember member = new SyntheticMember(blocks);
+    Scrubber scrubber = start(member);
+    member.run(scrubber::run, PERIOD.minusHours(1));
+    assertThat(member.scrubbed.cardinality()).isEqualTo(blocks);
+    assertThat(member.scrubs).isEqualTo(blocks);
+    member.run(scrubber::run, Duration.ofHours(2));
+    assertThat(member.scrubs).isGreaterThan(blocks);
+  }
+
+  @Test
+  void dailyCrashesNeitherRestartNorHurryAPass() throws IOException {
+    SyntheticMember member = new SyntheticMember(BLOCKS);
+    for (long day = 1; day <= 5; day++) {
+      member.run(start(member)::run, Duration.ofDays(1));
+      assertThat(member.scrubs).isBetween(day * 3950, day * 4050);
+    }
+    member.run(start(member)::run, Duration.ofDays(1));
+    assertThat(member.scrubbed.cardinality()).isEqualTo(BLOCKS);
+    member.lookups = 0;
+    member.run(start(member)::run, Duration.ofHours(23));
+    assertThat(member.lookups).as("between two passes").isZero();
+  }
+
+  @Test
+  void machineThatRunsTwoHoursADayFinishesWithinThePeriod() throws IOException {
+    SyntheticMember member = new SyntheticMember(BLOCKS);
+    Scrubber scrubber = start(member);
+    for (int day = 0; day < 7; day++) {
+      member.run(scrubber::run, Duration.ofHours(2));
+      member.slept = member.slept.plusHours(22);
+    }
+    assertThat(member.scrubs).isEqualTo(BLOCKS);
+  }
+
+  @Test
+  void clockSetBackAYearDelaysAPassByOnePeriodAtMost() throws IOException {
+    SyntheticMember member = new SyntheticMember(10);
+    Scrubber scrubber = start(member);
+    member.run(scrubber::run, Duration.ofDays(1));
+    member.slept = member.slept.minusDays(365);
+    member.run(scrubber::run, PERIOD.plusHours(1));
+    assertThat(member.scrubs).isEqualTo(20);
+  }
+}
