@@ -10,6 +10,7 @@ cd "$(dirname "$0")/../.." || exit
 STEPS='mount 7 root weed git npm
 mount-remote 3 root weed
 slow-link 4 root weed rsync gcc
+device 3 root weed
 s3 8 wrk weed minio
 s3-remote 5 wrk weed
 metadata 6 etcd
@@ -30,6 +31,7 @@ measure() {
   mount) bin/compare mounts --scale "$(size 0.5 0.02)" --workloads $files,git_clone,npm_install ;;
   mount-remote) SANDSTORE_SOCKET_DIR=off bin/compare mounts --scale "$(size 0.5 0.02)" --workloads $files --peers mount,seaweedfs ;;
   slow-link) bin/compare slow-link --scale "$(size 1 0.04)" ;;
+  device) bin/compare device --profile large --scale "$(size 1 0.04)" ;;
   s3) bin/compare s3 --scale "$(size 1 0.25)" ;;
   s3-remote) SANDSTORE_SOCKET_DIR=off bin/compare s3 --scale "$(size 1 0.25)" --peers sandstore,seaweedfs ;;
   metadata) bin/compare --peers sandstore_tls,etcd --phases create,stat --warm-up "$(size 24 1)" --duration "$(size 3 1)" ;;
@@ -140,8 +142,8 @@ for step in "${steps[@]}"; do
   fi
 done
 
-if [ "${1:-}" = slow-link ] && [ $status = 0 ] && [ -n "$(pending)" ]; then
-  bin/experiment page --run "$results" --step slow-link ${quick:+--preview "$results/preview"}
+if [[ ${1:-} =~ ^(slow-link|device)$ ]] && [ $status = 0 ] && [ -n "$(pending)" ]; then
+  bin/experiment page --run "$results" --step "$1" ${quick:+--preview "$results/preview"}
   exit
 fi
 if [ -n "$(pending)" ]; then

@@ -13,6 +13,9 @@ import java.util.List;
  */
 final class DefaultCluster {
 
+  /** The subdirectory of the rig that holds all of the nodes' data. */
+  static final String STORAGE = "sandstore";
+
   private static final Path SANDSTORE = Path.of("bin/sandstore").toAbsolutePath();
   private static final int GATEWAY_PORT = 9000;
 
@@ -24,7 +27,7 @@ final class DefaultCluster {
   DefaultCluster(Rig rig, String profile) throws IOException, InterruptedException {
     this.rig = rig;
     this.profile = profile;
-    directory = rig.path("sandstore");
+    directory = rig.path(STORAGE);
     rig.setUp(
         () -> rig.run("%s cluster up --dir %s --profile %s", SANDSTORE, directory, profile),
         () -> rig.run("%s cluster down --dir %s", SANDSTORE, directory));

@@ -37,7 +37,7 @@ final class Rig implements AutoCloseable {
   }
 
   /** Sparse. Sand Store keeps overwritten blocks for longer than a turn takes. */
-  private static final String DISK_SIZE = "24G";
+  private static final long DISK_BYTES = 24L << 30;
 
   private static final Duration PATIENCE = Duration.ofMinutes(2);
   private static final Duration LOOK_EVERY = Duration.ofMillis(250);
@@ -151,8 +151,12 @@ final class Rig implements AutoCloseable {
 
   /** An empty block device; direct, or its image's pages would be a second cache. */
   synchronized String loopDevice(String name) throws IOException {
+    return loopDevice(name, DISK_BYTES);
+  }
+
+  private synchronized String loopDevice(String name, long bytes) throws IOException {
     Path image = path(name + ".img");
-    run("truncate --size %s %s", DISK_SIZE, image);
+    run("truncate --size %s %s", bytes, image);
     String device = run("losetup --find --show --direct-io=on %s", image);
     undoing.push(() -> run("losetup --detach %s", device));
     return device;
@@ -160,13 +164,21 @@ final class Rig implements AutoCloseable {
 
   /** An empty ext4 on a loop device, which does not initialize itself while it is measured. */
   synchronized Path ext4(String name) throws IOException {
+    return ext4(name, DISK_BYTES, 16 << 10);
+  }
+
+  synchronized Path ext4(String name, long bytes, int bytesPerInode) throws IOException {
     Path point = Files.createDirectories(path(name));
-    String device = loopDevice(name);
+    String device = loopDevice(name, bytes);
     // Inodes with room for GlusterFS's attributes, as its manual asks.
-    run("mkfs.ext4 -q -m 0 -I 512 -E lazy_itable_init=1 %s", device);
-    run("mount -o noatime,noinit_itable %s %s", device, point);
+    run("mkfs.ext4 -q -m 0 -I 512 -i %s -E lazy_itable_init=1 %s", bytesPerInode, device);
+    mountExt4(device, point);
     undoing.push(() -> run("umount --lazy %s", point));
     return point;
+  }
+
+  void mountExt4(String device, Path point) throws IOException {
+    run("mount -o noatime,noinit_itable %s %s", device, point);
   }
 
   /** Starts a FUSE daemon, whose last argument is added here, and returns where it has mounted. */

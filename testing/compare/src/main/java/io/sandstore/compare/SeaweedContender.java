@@ -56,7 +56,7 @@ final class SeaweedContender extends DirectoryContender {
 
   /** Starts the master, the volume servers and the filer, and returns their directory. */
   private Path startServers(Rig rig) throws IOException, InterruptedException {
-    Path home = Files.createDirectory(rig.path(STORAGE));
+    Path home = Files.createDirectories(rig.path(STORAGE));
     writeConfiguration(home);
     rig.daemon(
         "weed-master",
@@ -115,8 +115,13 @@ final class SeaweedContender extends DirectoryContender {
 
   @Override
   Path mount(Rig rig) throws IOException, InterruptedException {
+    return mount(rig, rig.path(STORAGE));
+  }
+
+  /** Starts the servers, and a mount whose cache is below a directory. */
+  Path mount(Rig rig, Path caches) throws IOException, InterruptedException {
     startServers(rig);
-    Path mounted = addMount(rig, "mounted");
+    Path mounted = addMount(rig, "mounted", caches);
     // Writes fail until all three volume servers have registered with the master.
     Path probe = mounted.resolve("probe");
     rig.await(() -> rig.run("dd if=/dev/urandom of=%s bs=64k count=1 conv=fsync", probe));
@@ -125,7 +130,7 @@ final class SeaweedContender extends DirectoryContender {
   }
 
   /** Mounts the running servers, with a cache of its own. */
-  static Path addMount(Rig rig, String name) throws IOException, InterruptedException {
+  static Path addMount(Rig rig, String name, Path caches) throws IOException, InterruptedException {
     Path home = rig.path(STORAGE);
     return rig.fuseAt(
         name,
@@ -133,7 +138,7 @@ final class SeaweedContender extends DirectoryContender {
         home,
         HOST,
         FILER_PORT,
-        Files.createDirectory(home.resolve(name + "-cache")),
+        Files.createDirectory(caches.resolve(name + "-cache")),
         home.resolve(name + ".sock"));
   }
 

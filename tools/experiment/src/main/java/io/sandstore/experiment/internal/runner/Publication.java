@@ -22,8 +22,8 @@ public record Publication(Path root) {
   private static final String BEGIN = "<!-- Begin of the output of `make benchmarks`. -->\n";
   private static final String END = "<!-- End of the output of `make benchmarks`. -->\n";
 
-  /** May be from another run, because its sections state their own commit and machine. */
-  private static final String SEPARATE_STEP = "slow-link";
+  /** May be from another run, because their sections state their own commit and machine. */
+  private static final List<String> SEPARATE_STEPS = List.of("slow-link", "device");
 
   /** Facts that must be equal in all other results. */
   private static final List<String> SHARED =
@@ -70,7 +70,7 @@ public record Publication(Path root) {
    */
   public Map<String, String> generate(List<Result> results) throws IOException {
     for (Result result : results) {
-      requirePublishable(result, result.name().equals(SEPARATE_STEP) ? result : results.getFirst());
+      requirePublishable(result, SEPARATE_STEPS.contains(result.name()) ? result : results.getFirst());
     }
     return render(results);
   }

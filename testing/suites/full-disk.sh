@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# Fills a file system until ENOSPC, kills the nodes, reads every byte cold and empties it (GB=15, PROFILE=large, MEMORY_MB=832).
+# Needs: root setsid losetup mkfs.ext4
+. testing/suites/lib.sh
+
+make --no-print-directory build
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+classes="tools/cli/target/lib/*:tools/experiment/target/classes:$work/classes"
+# Maven would also fetch the clients of the systems that the module compares.
+"$(bin/find-jdk)/bin/javac" -proc:none -d "$work/classes" -cp "$classes" \
+  testing/compare/src/main/java/io/sandstore/compare/{FullDisk,NumberedFiles,Rig,Volume}.java
+bin/tool-java -Xmx1g -cp "$classes" io.sandstore.compare.FullDisk "$work/run" "${GB:-15}" "${PROFILE:-large}" "${MEMORY_MB:-832}"
