@@ -58,6 +58,7 @@ public final class BackgroundBudget {
   private static final class Account {
     int openTurns;
     long resumeNanos;
+    boolean usedBusyPeer;
   }
 
   private final Clock clock;
@@ -77,6 +78,16 @@ public final class BackgroundBudget {
     if (idleAt - idleAtNanos > PAUSE_MIN_NANOS) { // Avoids a contended write per request.
       idleAtNanos = idleAt;
     }
+  }
+
+  /** Returns true if this node has recently worked for a client. */
+  public boolean isBusy() {
+    return clock.nanos() < idleAtNanos;
+  }
+
+  /** Records a copy from a node that is busy. A pause then follows each turn in progress. */
+  public synchronized void recordBusyPeer() {
+    accounts.values().forEach(account -> account.usedBusyPeer |= account.openTurns > 0);
   }
 
   /**
@@ -134,7 +145,7 @@ public final class BackgroundBudget {
 
   private synchronized long pauseNanos(Work work) {
     long now = clock.nanos();
-    boolean yields = now < idleAtNanos || (!work.urgent && account(Work.REPAIR).openTurns > 0);
+    boolean yields = isBusy() || account(work).usedBusyPeer || (!work.urgent && account(Work.REPAIR).openTurns > 0);
     if (!yields) {
       account(work).resumeNanos = now;
     }
@@ -144,6 +155,7 @@ public final class BackgroundBudget {
   private synchronized Turn open(Work work, int nodes) {
     long started = clock.nanos();
     account(work).openTurns++;
+    account(work).usedBusyPeer = false;
     return () -> charge(work, nodes, started);
   }
 

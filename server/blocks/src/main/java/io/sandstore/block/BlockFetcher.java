@@ -233,6 +233,9 @@ final class BlockFetcher {
     try {
       Frame whole = reader.fetchWhole(block, length);
       lost.forget(block);
+      if (whole.header().getReadBlockReply().getBusy()) {
+        local.budget.recordBusyPeer();
+      }
       return whole;
     } catch (PosixException e) {
       lost.suspect(block);

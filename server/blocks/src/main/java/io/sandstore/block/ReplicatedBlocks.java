@@ -269,7 +269,11 @@ public final class ReplicatedBlocks implements BlockPlane {
     }
     try {
       // Also for a lost block: the range may be intact in one of its corrupt copies.
-      return parts().repair.reader().read(request, deadline);
+      Reply reply = parts().repair.reader().read(request, deadline);
+      if (request.getLocal() && parts().local.budget.isBusy()) {
+        reply.header().getReadBlockReplyBuilder().setBusy(true);
+      }
+      return reply;
     } catch (PosixException e) {
       if (request.getLocal() || e.errno() == Errno.EINVAL || !isLost(block)) {
         throw e;

@@ -85,20 +85,21 @@ class RebalanceTest {
 
   @Test
   void slowMovesPauseOnlyWhileClientsAreActive() {
-    assertThat(batchesInFourSeconds(false)).isGreaterThanOrEqualTo(3);
-    assertThat(batchesInFourSeconds(true)).isOne();
+    assertThat(batchesInFourSeconds()).isGreaterThanOrEqualTo(3);
+    assertThat(batchesInFourSeconds(3)).as("on the receiver").isOne();
+    assertThat(batchesInFourSeconds(0, 1, 2)).as("on the sources").isOne();
   }
 
   /** Each batch has 512 KiB and takes about one second. */
-  private long batchesInFourSeconds(boolean reading) {
+  private long batchesInFourSeconds(int... busyNodes) {
     BlockCluster cluster = cluster(3, 100);
     cluster.settings.put("SANDSTORE_REBALANCE_MB", "1");
     cluster.moveDelay = Duration.ofMillis(400);
-    Node added = cluster.add("");
-    cluster.world.run(Duration.ofMinutes(1).toNanos(), () -> cluster.bytesMoved > 0);
-    if (reading) {
-      added.serveClients();
+    cluster.add("");
+    for (int busy : busyNodes) {
+      cluster.nodes.get(busy).serveClients();
     }
+    cluster.world.run(Duration.ofMinutes(1).toNanos(), () -> cluster.bytesMoved > 0);
     cluster.pass(4);
     return cluster.bytesMoved >> 19;
   }
