@@ -145,7 +145,10 @@ public final class BackgroundBudget {
 
   private synchronized long pauseNanos(Work work) {
     long now = clock.nanos();
-    boolean yields = isBusy() || account(work).usedBusyPeer || (!work.urgent && account(Work.REPAIR).openTurns > 0);
+    boolean yields =
+        isBusy()
+            || account(work).usedBusyPeer
+            || (!work.urgent && account(Work.REPAIR).openTurns > 0);
     if (!yields) {
       account(work).resumeNanos = now;
     }
@@ -171,7 +174,8 @@ public final class BackgroundBudget {
     }
     double share = largest * work.share / sum / Math.max(1, nodes);
     Account account = account(work);
-    long resume = Math.max(account.resumeNanos, startedNanos) + (long) ((now - startedNanos) / share);
+    long resume =
+        Math.max(account.resumeNanos, startedNanos) + (long) ((now - startedNanos) / share);
     account.resumeNanos = Math.min(resume, now + pauseMax(work).toNanos());
     account.openTurns--;
   }

@@ -1,10 +1,10 @@
 package io.sandstore.block;
 
-import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.Catalog;
 import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
@@ -69,7 +69,8 @@ final class BlockFetcher {
       }
       try (var _ = local.budget.begin(BackgroundBudget.Work.REPAIR)) {
         int threads = backoff.reason().isEmpty() ? PARALLEL : 1;
-        obtained.addAll(inParallel(blocks.subList(from, to), threads, block -> reuse(block) || fetched(block)));
+        obtained.addAll(
+            inParallel(blocks.subList(from, to), threads, block -> reuse(block) || fetched(block)));
       }
     }
     return obtained;

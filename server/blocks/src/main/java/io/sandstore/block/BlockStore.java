@@ -1,10 +1,10 @@
 package io.sandstore.block;
 
-import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.FileRegion;
 import io.sandstore.host.Frame;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BlockSink;
 import java.io.IOException;
 import java.nio.ByteBuffer;

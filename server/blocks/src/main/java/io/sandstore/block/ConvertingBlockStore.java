@@ -1,8 +1,8 @@
 package io.sandstore.block;
 
-import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
+import io.sandstore.replication.BackgroundBudget;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

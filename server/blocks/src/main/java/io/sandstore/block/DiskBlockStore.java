@@ -1,7 +1,5 @@
 package io.sandstore.block;
 
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Set;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
@@ -11,6 +9,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /** Blocks on a disk, and small ones in memory that are on their way there. */
@@ -151,7 +151,8 @@ abstract class DiskBlockStore extends CommonBlockStore {
     return isWhole(id, expected, failedScrub.contains(id));
   }
 
-  private boolean isWhole(long id, Predicate<ByteBuffer> expected, boolean uncached) throws IOException {
+  private boolean isWhole(long id, Predicate<ByteBuffer> expected, boolean uncached)
+      throws IOException {
     boolean whole = false;
     for (int i = 0; i < READ_ATTEMPTS && !whole && isKept(id); i++) {
       whole = looksWhole(id, expected, uncached);
@@ -164,7 +165,8 @@ abstract class DiskBlockStore extends CommonBlockStore {
     return whole;
   }
 
-  private boolean looksWhole(long id, Predicate<ByteBuffer> expected, boolean uncached) throws IOException {
+  private boolean looksWhole(long id, Predicate<ByteBuffer> expected, boolean uncached)
+      throws IOException {
     try {
       Optional<StoredBlock> found = uncached ? openUncached(id) : open(id);
       if (found.isEmpty()) {

@@ -1,15 +1,15 @@
 package io.sandstore.block;
 
-import java.util.concurrent.atomic.AtomicLong;
+import io.sandstore.host.Clock;
+import io.sandstore.host.Deadline;
 import io.sandstore.replication.BlockUsage;
 import io.sandstore.wire.Configuration;
-import io.sandstore.host.Deadline;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import io.sandstore.host.Clock;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes released blocks and surplus copies, and scans the store for those that were missed.
@@ -28,7 +28,12 @@ final class GarbageCollector {
   private static final Duration REST_MAX = Duration.ofDays(1);
 
   /** A summary that changes when garbage may have appeared. */
-  private record State(long requests, long released, long stored, Configuration members, Map<Long, BlockUsage> referenced) {}
+  private record State(
+      long requests,
+      long released,
+      long stored,
+      Configuration members,
+      Map<Long, BlockUsage> referenced) {}
 
   private final LocalMember local;
   private final ReleasedBlocks released;
@@ -97,7 +102,12 @@ final class GarbageCollector {
 
   private void detectChange() {
     State current =
-        new State(requests.get(), released.total(), local.store.count(), local.catalog.configuration(), local.catalog.census().byWhere());
+        new State(
+            requests.get(),
+            released.total(),
+            local.store.count(),
+            local.catalog.configuration(),
+            local.catalog.census().byWhere());
     unchanged &= current.equals(state) && !local.store.owesBlocks();
     state = current;
   }

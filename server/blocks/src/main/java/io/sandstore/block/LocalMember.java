@@ -1,8 +1,8 @@
 package io.sandstore.block;
 
-import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
 import io.sandstore.replication.Configurations;
@@ -39,7 +39,13 @@ final class LocalMember {
   volatile boolean refilled;
 
   LocalMember(
-      Host host, Cluster cluster, long id, Catalog catalog, BlockStore store, Placement placement, BackgroundBudget budget) {
+      Host host,
+      Cluster cluster,
+      long id,
+      Catalog catalog,
+      BlockStore store,
+      Placement placement,
+      BackgroundBudget budget) {
     this.host = host;
     this.clock = host.clock();
     this.cluster = cluster;

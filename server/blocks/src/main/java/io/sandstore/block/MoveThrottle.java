@@ -1,13 +1,16 @@
 package io.sandstore.block;
 
+import io.sandstore.host.Deadline;
 import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BackgroundBudget.Work;
-import io.sandstore.host.Deadline;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.Catalog;
 import java.time.Duration;
 
-/** Holds moves to this member back for repair anywhere in the cluster, the node's budget and an optional rate limit. */
+/**
+ * Holds moves to this member back for repair anywhere in the cluster, the node's budget and an
+ * optional rate limit.
+ */
 final class MoveThrottle {
   /** A smaller block or a trim counts as this much, since it still costs a seek or an fsync. */
   private static final int BLOCK_BYTES_MIN = 32 << 10;

@@ -223,7 +223,7 @@ final class Rebalancer {
     void flush() throws IOException, InterruptedException {
       if (!batch.isEmpty() && isCurrent()) {
         try (var _ = throttle.acquire(cost, receiversOnMachine())) {
-        moved += isCurrent() ? mover.move(topology, List.copyOf(batch)) : 0;
+          moved += isCurrent() ? mover.move(topology, List.copyOf(batch)) : 0;
         }
       }
       batch.clear();

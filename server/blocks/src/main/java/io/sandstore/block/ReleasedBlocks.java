@@ -1,6 +1,5 @@
 package io.sandstore.block;
 
-import java.util.concurrent.atomic.AtomicLong;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Mailbox;
@@ -10,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Blocks that no file refers to any more. They stay for a few seconds, for readers that use an

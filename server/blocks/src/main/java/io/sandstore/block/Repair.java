@@ -1,11 +1,11 @@
 package io.sandstore.block;
 
-import io.sandstore.replication.BackgroundBudget;
-import io.sandstore.replication.BlockPlane;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
 import java.time.Duration;
@@ -66,7 +66,14 @@ public final class Repair {
       Pace pace,
       boolean lostItsLog) {
     this(
-        new LocalMember(host, cluster, self, catalog, store, Placement.DEFAULT, new BackgroundBudget(host.clock())),
+        new LocalMember(
+            host,
+            cluster,
+            self,
+            catalog,
+            store,
+            Placement.DEFAULT,
+            new BackgroundBudget(host.clock())),
         pace,
         BlockPlane.DEFAULT_SCRUB_PERIOD,
         lostItsLog,
@@ -76,7 +83,8 @@ public final class Repair {
   /**
    * @param disk stores the scrubber's position; empty if the blocks do not survive a restart
    */
-  Repair(LocalMember local, Pace pace, Duration scrubPeriod, boolean lostItsLog, Optional<Disk> disk) {
+  Repair(
+      LocalMember local, Pace pace, Duration scrubPeriod, boolean lostItsLog, Optional<Disk> disk) {
     this.local = local;
     this.clock = local.clock;
     this.store = local.store;

@@ -1,6 +1,5 @@
 package io.sandstore.block;
 
-import io.sandstore.replication.BackgroundBudget;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.BufferPool;
@@ -8,6 +7,7 @@ import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Catalog;
@@ -78,12 +78,13 @@ public final class ReplicatedBlocks implements BlockPlane {
       new Settings.Key(
           "SANDSTORE_REBALANCE_MB",
           0,
- 0,
- SETTING_MAX,
+          0,
+          SETTING_MAX,
           Settings.Unit.MEGABYTES,
           "most data per second that a node receives for rebalancing and draining; 0: no limit");
 
-  public static final List<Settings.Key> KEYS = List.of(RESERVE, SCRUB, SCRUB_PERIOD, COLLECT, REBALANCE);
+  public static final List<Settings.Key> KEYS =
+      List.of(RESERVE, SCRUB, SCRUB_PERIOD, COLLECT, REBALANCE);
 
   /** The default and highest number of replicas. See {@link #replicas} for a cluster's. */
   public static final int COPIES = Placement.REPLICAS_MAX;
@@ -94,7 +95,8 @@ public final class ReplicatedBlocks implements BlockPlane {
           "SANDSTORE_MEMORY_MB", 256, Settings.Unit.MEGABYTES, "memory limit for blocks");
 
   /** Of a node that keeps blocks in memory. */
-  public static final List<Settings.Key> KEYS_IN_MEMORY = List.of(MEMORY, SCRUB, SCRUB_PERIOD, COLLECT);
+  public static final List<Settings.Key> KEYS_IN_MEMORY =
+      List.of(MEMORY, SCRUB, SCRUB_PERIOD, COLLECT);
 
   /** More than one command has. */
   private static final int TOPPED_UP_MAX = 8192;
@@ -399,7 +401,9 @@ public final class ReplicatedBlocks implements BlockPlane {
   @Override
   public Duration scrubPeriod() {
     // A custom profile may not list this setting.
-    return settings.values().containsKey(SCRUB_PERIOD.name()) ? settings.time(SCRUB_PERIOD) : DEFAULT_SCRUB_PERIOD;
+    return settings.values().containsKey(SCRUB_PERIOD.name())
+        ? settings.time(SCRUB_PERIOD)
+        : DEFAULT_SCRUB_PERIOD;
   }
 
   @Override

@@ -48,7 +48,8 @@ record ScrubPosition(long block, long passStartedMs, long verifiedSinceMs) {
 
   /** Returns this position without times in the future, for a clock that was set back. */
   ScrubPosition notAfter(long nowMs) {
-    return new ScrubPosition(block, Math.min(passStartedMs, nowMs), Math.min(verifiedSinceMs, nowMs));
+    return new ScrubPosition(
+        block, Math.min(passStartedMs, nowMs), Math.min(verifiedSinceMs, nowMs));
   }
 
   void save(Disk disk) throws IOException {

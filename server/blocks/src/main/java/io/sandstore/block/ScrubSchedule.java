@@ -1,6 +1,7 @@
 package io.sandstore.block;
 
 import java.time.Duration;
+
 /**
  * Decides when the {@link Scrubber} works. Passes follow the wall clock, which also advances while
  * the machine sleeps or the node is down.
@@ -13,7 +14,9 @@ record ScrubSchedule(Duration period, Duration fixedPause) {
   /** A small store finishes its pass early, and a machine that slept soon notices it. */
   static final Duration PAUSE_MAX = Duration.ofMinutes(1);
 
-  /** With a fixed pause, a pass lasts one step per block up to this many, however small they are. */
+  /**
+   * With a fixed pause, a pass lasts one step per block up to this many, however small they are.
+   */
   private static final int PASS_STEPS_MIN = 120;
 
   boolean isFixed() {

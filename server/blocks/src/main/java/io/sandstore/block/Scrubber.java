@@ -1,18 +1,18 @@
 package io.sandstore.block;
 
-import java.util.ArrayDeque;
-import java.util.Deque;
-import io.sandstore.host.Mailbox;
-import org.jspecify.annotations.Nullable;
-import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
+import io.sandstore.host.Mailbox;
+import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.replication.Catalog;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -125,7 +125,9 @@ final class Scrubber {
     }
 
     private List<Catalog.Row> page(long after) {
-      return local.catalog.rowsAfter(after, PAGE).stream().filter(row -> row.block() <= end).toList();
+      return local.catalog.rowsAfter(after, PAGE).stream()
+          .filter(row -> row.block() <= end)
+          .toList();
     }
 
     private boolean hasNext() {
@@ -167,7 +169,8 @@ final class Scrubber {
         Catalog.Row row = rows.removeFirst();
         bytes += cost(row, own);
         // First, so that a block whose check always fails does not hold up the others.
-        position = new ScrubPosition(row.block(), position.passStartedMs(), position.verifiedSinceMs());
+        position =
+            new ScrubPosition(row.block(), position.passStartedMs(), position.verifiedSinceMs());
         if ((row.where() & own) != 0) {
           blocks++;
           check(row.block());
@@ -183,7 +186,9 @@ final class Scrubber {
         : Math.clamp(row.length(), BLOCK_BYTES_MIN, STEP_BYTES);
   }
 
-  /** The block may have been deleted or moved since it was listed; {@link CorruptBlocks} decides. */
+  /**
+   * The block may have been deleted or moved since it was listed; {@link CorruptBlocks} decides.
+   */
   private void check(long block) throws IOException, InterruptedException {
     boolean intact = local.store.has(block) && local.store.scrub(block);
     while (!intact && local.running && !damaged.offer(block)) {

@@ -1,7 +1,5 @@
 package io.sandstore.block;
 
-import io.sandstore.replication.BackgroundBudget;
-import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.block.SegmentWriter.Kind;
@@ -11,6 +9,8 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BackgroundBudget.Work;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;

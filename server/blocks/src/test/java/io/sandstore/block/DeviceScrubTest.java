@@ -1,24 +1,24 @@
 package io.sandstore.block;
 
-import java.nio.ByteBuffer;
-import io.sandstore.host.ChunkSums;
-import io.sandstore.host.Disk;
-import io.sandstore.host.DiskFile;
-import io.sandstore.host.jvm.FileDisk;
-import java.nio.file.Files;
-import io.sandstore.host.Host;
-import java.io.IOException;
-import io.sandstore.host.jvm.JvmHost;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import java.util.Random;
-import io.sandstore.host.Telemetry;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.sandstore.host.ChunkSums;
+import io.sandstore.host.Disk;
+import io.sandstore.host.DiskFile;
+import io.sandstore.host.Host;
+import io.sandstore.host.Telemetry;
+import io.sandstore.host.jvm.FileDisk;
+import io.sandstore.host.jvm.JvmHost;
+import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Random;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DeviceScrubTest {
 
@@ -29,7 +29,10 @@ class DeviceScrubTest {
   private boolean badSector;
 
   private BlockStore storeWithBlock(boolean segments, Disk disk) throws IOException {
-    BlockStore store = segments ? new SegmentBlockStore(host, disk, 0, 8 << 20) : new FileBlockStore(host, disk, 0);
+    BlockStore store =
+        segments
+            ? new SegmentBlockStore(host, disk, 0, 8 << 20)
+            : new FileBlockStore(host, disk, 0);
     put(store);
     assertThat(store.verify(1)).isTrue(); // Fills the page cache.
     return store;
@@ -72,18 +75,22 @@ class DeviceScrubTest {
 
   /** Wraps a disk or file. With a bad sector, uncached reads fail until the next write. */
   private <T> T faulty(Class<T> type, T real, boolean uncached) {
-    return SyntheticMember.proxy(type, (_, method, arguments) -> {
-      String name = method.getName();
-      badSector &= !name.equals("write");
-      if (badSector && uncached && name.startsWith("read")) {
-        throw new IOException("Input/output error");
-      }
-      try {
-        Object result = method.invoke(real, arguments);
-        return result instanceof DiskFile file ? faulty(DiskFile.class, file, name.equals("openUncached")) : result;
-      } catch (InvocationTargetException e) {
-        throw e.getCause();
-      }
-    });
+    return SyntheticMember.proxy(
+        type,
+        (_, method, arguments) -> {
+          String name = method.getName();
+          badSector &= !name.equals("write");
+          if (badSector && uncached && name.startsWith("read")) {
+            throw new IOException("Input/output error");
+          }
+          try {
+            Object result = method.invoke(real, arguments);
+            return result instanceof DiskFile file
+                ? faulty(DiskFile.class, file, name.equals("openUncached"))
+                : result;
+          } catch (InvocationTargetException e) {
+            throw e.getCause();
+          }
+        });
   }
 }

@@ -1,14 +1,19 @@
 package io.sandstore.block;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
 
 class GarbageCollectorTest {
 
   private static GarbageCollector collector(SyntheticMember member) {
     LocalMember local = member.local;
-    return new GarbageCollector(local, new ReleasedBlocks(member, member, local.store), new SurplusCopies(local, () -> {}), Duration.ofMinutes(1));
+    return new GarbageCollector(
+        local,
+        new ReleasedBlocks(member, member, local.store),
+        new SurplusCopies(local, () -> {}),
+        Duration.ofMinutes(1));
   }
 
   @Test

@@ -1,16 +1,17 @@
 package io.sandstore.block;
 
-import java.time.Duration;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.host.Mailbox;
 import io.sandstore.host.jvm.FileDisk;
 import java.io.IOException;
-import io.sandstore.host.Mailbox;
-import java.util.Optional;
-import org.junit.jupiter.params.ParameterizedTest;
 import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
+import java.time.Duration;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import static org.assertj.core.api.Assertions.assertThat;
 
 class ScrubPeriodTest {
 
@@ -20,7 +21,11 @@ class ScrubPeriodTest {
   @TempDir Path directory;
 
   private Scrubber start(SyntheticMember member) throws IOException {
-    return new Scrubber(member.local, new ScrubSchedule(PERIOD, Duration.ZERO), Optional.of(new FileDisk(directory)), new Mailbox<>(member, 1));
+    return new Scrubber(
+        member.local,
+        new ScrubSchedule(PERIOD, Duration.ZERO),
+        Optional.of(new FileDisk(directory)),
+        new Mailbox<>(member, 1));
   }
 
   @ParameterizedTest

@@ -1,29 +1,30 @@
 package io.sandstore.block;
 
-import io.sandstore.replication.BackgroundBudget;
-import java.util.BitSet;
 import io.sandstore.host.Clock;
-import io.sandstore.replication.Cluster;
-import java.util.concurrent.CompletableFuture;
-import io.sandstore.wire.Configuration;
-import io.sandstore.replication.Configurations;
-import java.time.Duration;
 import io.sandstore.host.Host;
-import java.lang.reflect.InvocationHandler;
 import io.sandstore.host.jvm.JvmHost;
-import java.util.List;
-import java.util.stream.LongStream;
-import io.sandstore.wire.Member;
-import java.util.OptionalLong;
-import java.util.concurrent.TimeoutException;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.Catalog;
+import io.sandstore.replication.Cluster;
+import io.sandstore.replication.Configurations;
+import io.sandstore.wire.Configuration;
+import io.sandstore.wire.Member;
+import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.BitSet;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.LongStream;
 
 /** A member with any number of 4 MiB blocks but no data, whose one thread runs in virtual time. */
 final class SyntheticMember implements Catalog, Clock {
 
   private static final Host HOST = JvmHost.create(1);
-  private static final Configuration MEMBERS = Configurations.founders(List.of(Member.newBuilder().setId(7).setName("n").build()));
+  private static final Configuration MEMBERS =
+      Configurations.founders(List.of(Member.newBuilder().setId(7).setName("n").build()));
 
   final LocalMember local;
   final BitSet stored = new BitSet();
@@ -43,10 +44,22 @@ final class SyntheticMember implements Catalog, Clock {
     this.blocks = blocks;
     floor = blocks + 1L;
     stored.set(1, blocks + 1);
-    Host host = new Host(this, HOST.random(), HOST.threads(), HOST.network(), HOST.buffers(), HOST.memory(), HOST.telemetry(), HOST.halt());
+    Host host =
+        new Host(
+            this,
+            HOST.random(),
+            HOST.threads(),
+            HOST.network(),
+            HOST.buffers(),
+            HOST.memory(),
+            HOST.telemetry(),
+            HOST.halt());
     Cluster cluster = proxy(Cluster.class, InvocationHandler::invokeDefault);
-    BlockStore store = proxy(BlockStore.class, (_, method, arguments) -> onStore(method.getName(), arguments));
-    local = new LocalMember(host, cluster, 7, this, store, Placement.DEFAULT, new BackgroundBudget(this));
+    BlockStore store =
+        proxy(BlockStore.class, (_, method, arguments) -> onStore(method.getName(), arguments));
+    local =
+        new LocalMember(
+            host, cluster, 7, this, store, Placement.DEFAULT, new BackgroundBudget(this));
   }
 
   static <T> T proxy(Class<T> type, InvocationHandler handler) {
@@ -71,7 +84,9 @@ final class SyntheticMember implements Catalog, Clock {
       case "slice" -> {
         long end = Math.min(stored.length(), (long) arguments[1]);
         long next = Math.min(end, (long) id + BlockStore.SLICE_BLOCKS);
-        yield new BlockStore.Slice(LongStream.range(id, next).filter(i -> stored.get((int) i)).boxed().toList(), next == end ? 0 : next);
+        yield new BlockStore.Slice(
+            LongStream.range(id, next).filter(i -> stored.get((int) i)).boxed().toList(),
+            next == end ? 0 : next);
       }
       default -> throw new UnsupportedOperationException(method);
     };

@@ -1,10 +1,10 @@
 package io.sandstore.node;
 
-import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.extent.ExtentRewriter;
 import io.sandstore.node.internal.extent.ExtentView;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
 import java.util.function.BooleanSupplier;
@@ -22,7 +22,13 @@ public final class Merger {
       BlockPlane blocks,
       BooleanSupplier coordinates) {
     rewriter =
-        new ExtentRewriter(host.clock(), cluster, new ExtentView(namespace), blocks, new BackgroundBudget(host.clock()), coordinates);
+        new ExtentRewriter(
+            host.clock(),
+            cluster,
+            new ExtentView(namespace),
+            blocks,
+            new BackgroundBudget(host.clock()),
+            coordinates);
   }
 
   /** Returns the number of extents merged since the start. */

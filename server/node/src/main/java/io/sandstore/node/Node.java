@@ -1,8 +1,5 @@
 package io.sandstore.node;
 
-import io.sandstore.replication.BackgroundBudget;
-import io.sandstore.node.internal.maintenance.MetadataScrub;
-import java.util.stream.Stream;
 import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
@@ -23,6 +20,7 @@ import io.sandstore.node.internal.maintenance.BlockHolds;
 import io.sandstore.node.internal.maintenance.HeapMemberPoll;
 import io.sandstore.node.internal.maintenance.Housekeeping;
 import io.sandstore.node.internal.maintenance.LevelRaise;
+import io.sandstore.node.internal.maintenance.MetadataScrub;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
 import io.sandstore.node.internal.maintenance.UpgradeOutlook;
 import io.sandstore.node.internal.membership.ClusterSpace;
@@ -46,6 +44,7 @@ import io.sandstore.node.internal.request.Router;
 import io.sandstore.node.internal.request.ServingState;
 import io.sandstore.node.internal.request.ServingState.Parts;
 import io.sandstore.node.internal.request.WriteBackSpace;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.CommandLog;
@@ -71,6 +70,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -180,7 +180,8 @@ public final class Node implements Closeable {
         new Handshake(host, config, discovery, book, peers, founding, state, this::login);
     RequestDispatcher dispatcher =
         new RequestDispatcher(state, handshake, founding, traffic, doors, status::respond);
-    this.server = new RpcServer(host, config.listen(), new RequestHandler(host, dispatcher, background));
+    this.server =
+        new RpcServer(host, config.listen(), new RequestHandler(host, dispatcher, background));
   }
 
   private Login login(Caller caller) {
@@ -300,7 +301,8 @@ public final class Node implements Closeable {
     FileRequests files =
         new FileRequests(
             clock(), config.squash(), router, namespace, blocks, evictor, writeBack, space.get());
-    Optional<MetadataScrub> scrub = metadata.map(store -> new MetadataScrub(clock(), store, blocks.scrubPeriod(), background));
+    Optional<MetadataScrub> scrub =
+        metadata.map(store -> new MetadataScrub(clock(), store, blocks.scrubPeriod(), background));
     jobs = Stream.concat(Stream.of(heapPoll, rewriter, evictor, chores), scrub.stream()).toList();
     state.publish(
         new Parts(

@@ -1,6 +1,5 @@
 package io.sandstore.rocksdb;
 
-import java.util.concurrent.atomic.AtomicBoolean;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
 import io.sandstore.replication.CorruptLogException;
@@ -20,12 +19,11 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A {@link SortedStore} on RocksDB, without RocksDB's write-ahead log.
@@ -273,7 +271,10 @@ public final class RocksStore implements SortedStore {
   @Override
   public boolean scrubNext(Duration period) throws IOException {
     AtomicBoolean found = new AtomicBoolean();
-    exclusively(() -> found.set(TableScrub.verifyNext(checkpoints.tables(current), host.clock().millis(), period)));
+    exclusively(
+        () ->
+            found.set(
+                TableScrub.verifyNext(checkpoints.tables(current), host.clock().millis(), period)));
     return found.get();
   }
 

@@ -1,13 +1,13 @@
 package io.sandstore.rocksdb;
 
-import java.time.Duration;
-import java.nio.file.attribute.FileTime;
-import java.nio.file.Files;
 import java.io.IOException;
-import java.util.List;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import org.rocksdb.RocksDBException;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.List;
 import org.rocksdb.Options;
+import org.rocksdb.RocksDBException;
 import org.rocksdb.Status;
 
 /**

@@ -123,11 +123,16 @@ public final class Soak implements Callable<Integer> {
                 Profile.environment(
                     profile,
                     Map.of(
-                        "SANDSTORE_RESERVE_MB", "128",
-                        "SANDSTORE_SNAPSHOT_MB", "16",
-                        "SANDSTORE_BLOCK_GRACE_S", "120",
-                        "SANDSTORE_SCRUB_PERIOD_S", "120",
-"SANDSTORE_COLLECT_S", "30")))
+                        "SANDSTORE_RESERVE_MB",
+                        "128",
+                        "SANDSTORE_SNAPSHOT_MB",
+                        "16",
+                        "SANDSTORE_BLOCK_GRACE_S",
+                        "120",
+                        "SANDSTORE_SCRUB_PERIOD_S",
+                        "120",
+                        "SANDSTORE_COLLECT_S",
+                        "30")))
             .withPages()
             .withEtcd(Profile.named(profile).needsViews());
     cluster.stopAll();

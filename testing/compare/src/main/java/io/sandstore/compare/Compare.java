@@ -32,7 +32,12 @@ import picocli.CommandLine.Option;
         "Measures Sand Store and peers on this machine in turns: each is started with empty disks, "
             + "warmed up, measured and removed, and then the next; all again for each round. "
             + "'sandstore ratios' compares what is in the CSV.",
-    subcommands = {CompareMounts.class, CompareS3.class, CompareSlowLink.class, CompareDevice.class},
+    subcommands = {
+      CompareMounts.class,
+      CompareS3.class,
+      CompareSlowLink.class,
+      CompareDevice.class
+    },
     mixinStandardHelpOptions = true)
 public final class Compare implements Callable<Integer> {
 

@@ -1,30 +1,31 @@
 package io.sandstore.compare;
 
-import java.util.ArrayList;
+import java.io.IOException;
+import java.io.Writer;
 import java.nio.ByteBuffer;
-import java.util.concurrent.Callable;
-import java.util.Collections;
-import java.time.Duration;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
-import java.io.IOException;
-import java.util.stream.IntStream;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.nio.file.Path;
 import java.util.Random;
-import java.nio.file.StandardOpenOption;
+import java.util.concurrent.Callable;
+import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import java.io.Writer;
 
 /** The step {@code device} of {@code make benchmarks}. */
 @Command(
     name = "device",
-    description = "Compare cold reads, and device bytes per byte written, with SeaweedFS. Needs root. "
-      + "See docs/internals/benchmarking.md.",
+    description =
+        "Compare cold reads, and device bytes per byte written, with SeaweedFS. Needs root. "
+            + "See docs/internals/benchmarking.md.",
     mixinStandardHelpOptions = true)
 final class CompareDevice implements Callable<Integer> {
 
@@ -49,7 +50,9 @@ final class CompareDevice implements Callable<Integer> {
   /** The reader is a second mount, so that it has cached nothing of what the first one wrote. */
   private record Peer(Volume volume, Path writer, Path reader) {}
 
-  @Option(names = "--scale", description = "factor for file counts and the size of the large file (default: 1)")
+  @Option(
+      names = "--scale",
+      description = "factor for file counts and the size of the large file (default: 1)")
   private double scale = 1;
 
   @Mixin private final Comparison comparison = new Comparison();
@@ -69,7 +72,10 @@ final class CompareDevice implements Callable<Integer> {
       Peer ours = new Peer(volume, cluster.mount("writer", false), cluster.mount("reader", false));
       Path caches = Files.createDirectory(rig.path("caches"));
       Peer theirs =
-          new Peer(new Volume(rig, rig.ext4(SeaweedContender.STORAGE)), seaweed.mount(rig, caches), SeaweedContender.addMount(rig, "second", caches));
+          new Peer(
+              new Volume(rig, rig.ext4(SeaweedContender.STORAGE)),
+              seaweed.mount(rig, caches),
+              SeaweedContender.addMount(rig, "second", caches));
       Map<String, Comparison.Rates> peers = new LinkedHashMap<>();
       peers.put("sandstore", index -> round(ours, index));
       peers.put("seaweedfs", index -> round(theirs, index));
@@ -92,37 +98,50 @@ final class CompareDevice implements Callable<Integer> {
       figures.put(new Figure("device_write_" + files.name, "bytes/byte"), written / files.bytes());
     }
     figures.put(new Figure("cold_read_110k", "files/s"), count / coldRead(peer, small, index));
-    figures.put(new Figure("cold_read_large", "MiB/s"), (large.bytes() >> 20) / coldRead(peer, large, index));
+    figures.put(
+        new Figure("cold_read_large", "MiB/s"),
+        (large.bytes() >> 20) / coldRead(peer, large, index));
     return figures;
   }
 
-  private static void write(Path directory, FileSet files) throws IOException, InterruptedException {
-    NumberedFiles.forEach(files.count, file -> {
-      try (FileChannel channel = FileChannel.open(directory.resolve("f" + file), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-        for (long offset = 0; offset < files.fileBytes; offset += NumberedFiles.CHUNK_BYTES) {
-          ByteBuffer chunk = NumberedFiles.chunk(file, offset, files.fileBytes);
-          while (chunk.hasRemaining()) {
-            channel.write(chunk);
+  private static void write(Path directory, FileSet files)
+      throws IOException, InterruptedException {
+    NumberedFiles.forEach(
+        files.count,
+        file -> {
+          try (FileChannel channel =
+              FileChannel.open(
+                  directory.resolve("f" + file),
+                  StandardOpenOption.CREATE_NEW,
+                  StandardOpenOption.WRITE)) {
+            for (long offset = 0; offset < files.fileBytes; offset += NumberedFiles.CHUNK_BYTES) {
+              ByteBuffer chunk = NumberedFiles.chunk(file, offset, files.fileBytes);
+              while (chunk.hasRemaining()) {
+                channel.write(chunk);
+              }
+            }
           }
-        }
-      }
-      return true;
-    });
+          return true;
+        });
   }
 
   /** Reads and verifies the files in random order, and returns the seconds taken. */
-  private static double coldRead(Peer peer, FileSet files, int index) throws IOException, InterruptedException {
+  private static double coldRead(Peer peer, FileSet files, int index)
+      throws IOException, InterruptedException {
     Path directory = peer.reader.resolve(files.name + index);
     List<Integer> order = new ArrayList<>(IntStream.range(0, files.count).boxed().toList());
     Collections.shuffle(order, new Random(index));
     peer.volume.evict();
     long before = peer.volume.bytesRead();
-    double seconds = NumberedFiles.forEach(files.count, i -> {
-      try (FileChannel channel = FileChannel.open(directory.resolve("f" + order.get(i)))) {
-        NumberedFiles.verify(order.get(i), files.fileBytes, channel::read);
-      }
-      return true;
-    });
+    double seconds =
+        NumberedFiles.forEach(
+            files.count,
+            i -> {
+              try (FileChannel channel = FileChannel.open(directory.resolve("f" + order.get(i)))) {
+                NumberedFiles.verify(order.get(i), files.fileBytes, channel::read);
+              }
+              return true;
+            });
     Volume.requireCold(peer.volume.bytesRead() - before, files.bytes());
     return seconds;
   }

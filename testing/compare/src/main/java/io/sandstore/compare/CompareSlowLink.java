@@ -67,7 +67,10 @@ final class CompareSlowLink implements Callable<Integer> {
       SlowLinkWorkloads.Loader put = (tree, to) -> cluster.run("put -q %s /%s", tree, to);
       peers.put(name, round -> workloads.onMount(point, name + round, put));
     }
-    Path far = rig.with(laptop::host, () -> SeaweedContender.addMount(rig, "far", rig.path(SeaweedContender.STORAGE)));
+    Path far =
+        rig.with(
+            laptop::host,
+            () -> SeaweedContender.addMount(rig, "far", rig.path(SeaweedContender.STORAGE)));
     SlowLinkWorkloads.Loader copy = (tree, to) -> rig.run("cp -r %s %s", tree, near.resolve(to));
     peers.put("seaweedfs", round -> workloads.onMount(far, "round" + round, copy));
     peers.put("commands", round -> workloads.withCommands(cluster, "/tree" + round));

@@ -1,30 +1,30 @@
 package io.sandstore.compare;
 
+import io.sandstore.client.CheckReport;
+import io.sandstore.client.CheckReport.Severity;
 import io.sandstore.client.ClientConfig;
-import io.sandstore.wire.ClusterStatus;
-import java.util.concurrent.ConcurrentSkipListMap;
 import io.sandstore.client.Diagnostics;
 import io.sandstore.client.DirectoryPage;
-import java.time.Duration;
-import io.sandstore.wire.Errno;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.experiment.internal.runner.ResidentMemory;
+import io.sandstore.replication.Profile;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
-import io.sandstore.client.OpenFlag;
-import java.nio.file.Path;
-import io.sandstore.rpc.PosixException;
-import io.sandstore.replication.Profile;
-import io.sandstore.client.SandFile;
-import io.sandstore.client.SandstoreClient;
 import java.util.Set;
 import java.util.SplittableRandom;
-import io.sandstore.client.CheckReport;
-import io.sandstore.client.CheckReport.Severity;
-import io.sandstore.experiment.internal.runner.ResidentMemory;
+import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * The suite {@code full-disk}: fills one file system under three nodes until ENOSPC, kills them,
@@ -59,10 +59,16 @@ public final class FullDisk {
     this.dataBytes = dataBytes;
     this.memoryMb = memoryMb;
     long free = Files.getFileStore(rig.path("")).getUsableSpace();
-    require(free > volumeBytes(), "%s has %d MiB free and needs %d MiB: lower GB or set TMPDIR", rig.path(""), free >> 20, volumeBytes() >> 20);
+    require(
+        free > volumeBytes(),
+        "%s has %d MiB free and needs %d MiB: lower GB or set TMPDIR",
+        rig.path(""),
+        free >> 20,
+        volumeBytes() >> 20);
     volume = new Volume(rig, rig.ext4("disk", volumeBytes(), 128 << 10));
-    nodes = new LocalCluster(volume.root, 9070, Profile.environment(profile, Map.of()))
-        .withOptions("-XX:MaxRAM=" + memoryMb + "m", "-XX:ActiveProcessorCount=2");
+    nodes =
+        new LocalCluster(volume.root, 9070, Profile.environment(profile, Map.of()))
+            .withOptions("-XX:MaxRAM=" + memoryMb + "m", "-XX:ActiveProcessorCount=2");
   }
 
   /** Takes a new directory, the GB of file data, the profile and a node's memory limit in MiB. */
@@ -115,17 +121,22 @@ public final class FullDisk {
     return "/" + file % DIRECTORIES + "/" + file;
   }
 
-  /** Of 1,000 files, 700 fit into the log, 280 have about 110 kB, 19 a few MiB, and one is large. */
+  /**
+   * Of 1,000 files, 700 fit into the log, 280 have about 110 kB, 19 a few MiB, and one is large.
+   */
   private static long size(int file) {
     SplittableRandom random = new SplittableRandom(file);
     if (file % 50 == 0) {
-      return file % 1000 == 0 ? random.nextLong(64 << 20, 192 << 20) : random.nextLong(1 << 20, 8 << 20);
+      return file % 1000 == 0
+          ? random.nextLong(64 << 20, 192 << 20)
+          : random.nextLong(1 << 20, 8 << 20);
     }
     return file % 10 < 3 ? random.nextLong(40_000, 180_000) : random.nextLong(1, 32 << 10);
   }
 
   private void write(SandstoreClient client, int file, long size) throws IOException {
-    try (SandFile out = client.open(path(file), Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+    try (SandFile out =
+        client.open(path(file), Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
       for (long offset = 0; offset < size; ) {
         offset += out.write(NumberedFiles.chunk(file, offset, size));
         if (offset % FSYNC_BYTES == 0) {
@@ -147,20 +158,28 @@ public final class FullDisk {
       client.mkdir("/" + i, 0755);
     }
     long before = volume.bytesWritten();
-    double seconds = NumberedFiles.forEach(Integer.MAX_VALUE, file -> {
-      try {
-        write(client, file, size(file));
-        return true;
-      } catch (PosixException e) {
-        if (e.errno() != Errno.ENOSPC) {
-          throw e;
-        }
-        return false;
-      }
-    });
+    double seconds =
+        NumberedFiles.forEach(
+            Integer.MAX_VALUE,
+            file -> {
+              try {
+                write(client, file, size(file));
+                return true;
+              } catch (PosixException e) {
+                if (e.errno() != Errno.ENOSPC) {
+                  throw e;
+                }
+                return false;
+              }
+            });
     double bytes = acknowledgedBytes();
-    report("fill: %d files, %.2f GB until ENOSPC in %.0f s (%.0f MB/s), %.2f device bytes per byte",
-        acknowledged.size(), bytes / 1e9, seconds, bytes / 1e6 / seconds, (volume.bytesWritten() - before) / bytes);
+    report(
+        "fill: %d files, %.2f GB until ENOSPC in %.0f s (%.0f MB/s), %.2f device bytes per byte",
+        acknowledged.size(),
+        bytes / 1e9,
+        seconds,
+        bytes / 1e6 / seconds,
+        (volume.bytesWritten() - before) / bytes);
     require(bytes >= 0.9 * dataBytes, "ENOSPC came before 90%% of %d bytes", dataBytes);
   }
 
@@ -177,16 +196,21 @@ public final class FullDisk {
   private void readBack(long readBefore) throws IOException, InterruptedException {
     List<Map.Entry<Integer, Long>> files = List.copyOf(acknowledged.entrySet());
     try (SandstoreClient client = connect()) {
-      double seconds = NumberedFiles.forEach(files.size(), i -> {
-        int file = files.get(i).getKey();
-        try (SandFile in = client.open(path(file), Set.of(OpenFlag.O_RDONLY), 0)) {
-          NumberedFiles.verify(file, files.get(i).getValue(), in::read);
-          require(in.stat().size() <= size(file), "%s has grown", path(file));
-        }
-        return true;
-      });
+      double seconds =
+          NumberedFiles.forEach(
+              files.size(),
+              i -> {
+                int file = files.get(i).getKey();
+                try (SandFile in = client.open(path(file), Set.of(OpenFlag.O_RDONLY), 0)) {
+                  NumberedFiles.verify(file, files.get(i).getValue(), in::read);
+                  require(in.stat().size() <= size(file), "%s has grown", path(file));
+                }
+                return true;
+              });
       long fromDevice = volume.bytesRead() - readBefore;
-      report("cold read: every byte intact in %.0f s (%.0f MB/s), %.2f GB from the device", seconds, acknowledgedBytes() / 1e6 / seconds, fromDevice / 1e9);
+      report(
+          "cold read: every byte intact in %.0f s (%.0f MB/s), %.2f GB from the device",
+          seconds, acknowledgedBytes() / 1e6 / seconds, fromDevice / 1e9);
       Volume.requireCold(fromDevice, acknowledgedBytes());
     }
   }
@@ -198,33 +222,51 @@ public final class FullDisk {
   /** Reads all replicas. Only damage fails: on a full disk, the last blocks may lack a replica. */
   private static void check(SandstoreClient client) throws IOException {
     long started = System.nanoTime();
-    CheckReport found = new Diagnostics(client).check(Diagnostics.Options.EVERYTHING, (_, _, _) -> {});
+    CheckReport found =
+        new Diagnostics(client).check(Diagnostics.Options.EVERYTHING, (_, _, _) -> {});
     report("fsck --read: %d findings in %.0f s", found.findings().size(), secondsSince(started));
     found.findings().stream().limit(5).forEach(finding -> report("  %s", finding));
     require(!found.has(Severity.DAMAGE), "fsck found damage");
     for (ClusterStatus.Entry node : client.status().getNodesList()) {
-      require(node.hasStatus() && node.getStatus().getCorruptFound() == 0, "%s is unresponsive or has found corrupt blocks", node.getName());
+      require(
+          node.hasStatus() && node.getStatus().getCorruptFound() == 0,
+          "%s is unresponsive or has found corrupt blocks",
+          node.getName());
     }
   }
 
-  private void empty(SandstoreClient client, long emptyBytes) throws IOException, InterruptedException {
+  private void empty(SandstoreClient client, long emptyBytes)
+      throws IOException, InterruptedException {
     long started = System.nanoTime();
-    NumberedFiles.forEach(DIRECTORIES, directory -> {
-      for (DirectoryPage.Entry entry : client.readdir("/" + directory)) {
-        client.unlink("/" + directory + "/" + entry.name());
-      }
-      return true;
-    });
+    NumberedFiles.forEach(
+        DIRECTORIES,
+        directory -> {
+          for (DirectoryPage.Entry entry : client.readdir("/" + directory)) {
+            client.unlink("/" + directory + "/" + entry.name());
+          }
+          return true;
+        });
     // Each node keeps two open segments.
-    long allowed = emptyBytes + METADATA_BYTES + 2 * NODES * Math.min(SEGMENT_BYTES, volumeBytes() / 16);
-    rig.await(() -> require(volume.usedBytes() <= allowed, "%d MiB are still used; at most %d MiB may be", volume.usedBytes() >> 20, allowed >> 20));
-    report("empty: %d of %d MiB used after %.0f s", volume.usedBytes() >> 20, volumeBytes() >> 20, secondsSince(started));
+    long allowed =
+        emptyBytes + METADATA_BYTES + 2 * NODES * Math.min(SEGMENT_BYTES, volumeBytes() / 16);
+    rig.await(
+        () ->
+            require(
+                volume.usedBytes() <= allowed,
+                "%d MiB are still used; at most %d MiB may be",
+                volume.usedBytes() >> 20,
+                allowed >> 20));
+    report(
+        "empty: %d of %d MiB used after %.0f s",
+        volume.usedBytes() >> 20, volumeBytes() >> 20, secondsSince(started));
   }
 
   /** Fails if a node has exited, or has exceeded the limit at any time since its start. */
   private void checkMemory() throws IOException {
     for (String name : nodes.names()) {
-      double peak = ResidentMemory.peakMebibytes(nodes.process(name).orElseThrow(() -> new IOException(name + " has exited")));
+      double peak =
+          ResidentMemory.peakMebibytes(
+              nodes.process(name).orElseThrow(() -> new IOException(name + " has exited")));
       report("%s: peak resident memory %.0f of %d MiB", name, peak, memoryMb);
       require(peak <= memoryMb, "%s has exceeded its memory limit", name);
     }

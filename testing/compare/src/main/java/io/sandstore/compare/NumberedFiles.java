@@ -1,15 +1,16 @@
 package io.sandstore.compare;
 
-import java.util.concurrent.atomic.AtomicLong;
+import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.concurrent.Callable;
 import java.util.Collections;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.io.IOException;
-import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicLong;
+
 /** Generates incompressible content from a file's number, and works on many files in parallel. */
 final class NumberedFiles {
 
@@ -35,7 +36,8 @@ final class NumberedFiles {
 
   /** Returns the chunk at a multiple of {@link #CHUNK_BYTES} in a file of this size. */
   static ByteBuffer chunk(int file, long offset, long size) {
-    int start = new SplittableRandom(((long) file << 40) + offset).nextInt(POOL.length - CHUNK_BYTES);
+    int start =
+        new SplittableRandom(((long) file << 40) + offset).nextInt(POOL.length - CHUNK_BYTES);
     return ByteBuffer.wrap(POOL, start, (int) Math.min(CHUNK_BYTES, size - offset)).slice();
   }
 
@@ -50,7 +52,8 @@ final class NumberedFiles {
       }
       int mismatch = found.flip().mismatch(expected);
       if (mismatch >= 0) {
-        throw new IOException("file %d differs or ends at byte %d of %d".formatted(file, offset + mismatch, bytes));
+        throw new IOException(
+            "file %d differs or ends at byte %d of %d".formatted(file, offset + mismatch, bytes));
       }
     }
   }

@@ -1,9 +1,10 @@
 package io.sandstore.compare;
 
+import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
-import java.io.IOException;
 import java.nio.file.Path;
+
 /** An ext4 on a loop device of its own, so that the kernel counts exactly its I/O. */
 final class Volume {
 
@@ -44,7 +45,9 @@ final class Volume {
   /** Drops the data of the files over 64 KiB from the page cache, while servers keep running. */
   void evict() throws IOException {
     rig.run("sync --file-system %s", root);
-    rig.run("find %s -ignore_readdir_race -type f -size +64k -exec dd if={} iflag=nocache count=0 ;", root);
+    rig.run(
+        "find %s -ignore_readdir_race -type f -size +64k -exec dd if={} iflag=nocache count=0 ;",
+        root);
   }
 
   /** Drops everything that the kernel caches. No file may be open. */
@@ -56,7 +59,9 @@ final class Volume {
   /** Fails if the device has supplied less than 90% of the bytes that were read. */
   static void requireCold(long fromDevice, long bytes) throws IOException {
     if (fromDevice < 0.9 * bytes) {
-      throw new IOException("the reads were not cold: the device supplied %d of %d bytes".formatted(fromDevice, bytes));
+      throw new IOException(
+          "the reads were not cold: the device supplied %d of %d bytes"
+              .formatted(fromDevice, bytes));
     }
   }
 }

@@ -1,28 +1,30 @@
 package io.sandstore.replication;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sandstore.host.Clock;
-import org.junit.jupiter.params.provider.CsvSource;
 import io.sandstore.host.Deadline;
+import io.sandstore.replication.BackgroundBudget.Work;
+import io.sandstore.rpc.internal.Waits;
+import io.sandstore.sim.Simulated;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Map;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.sandstore.sim.Simulated;
-import org.junit.jupiter.api.Test;
-import io.sandstore.rpc.internal.Waits;
-import static org.assertj.core.api.Assertions.assertThat;
-
-import io.sandstore.replication.BackgroundBudget.Work;
 import java.util.function.BiConsumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class BackgroundBudgetTest {
 
   private static final Duration TURN = Duration.ofMillis(20);
   private static final BiConsumer<Clock, BackgroundBudget> IDLE = (_, _) -> {};
-  private static final BiConsumer<Clock, BackgroundBudget> BUSY = (_, budget) -> budget.recordClientActivity();
+  private static final BiConsumer<Clock, BackgroundBudget> BUSY =
+      (_, budget) -> budget.recordClientActivity();
 
   /** Counts the turns of each kind in the time of 1,000. Calls {@code load} every 100 ms. */
-  private static Map<Work, Integer> turns(BiConsumer<Clock, BackgroundBudget> load, Work... kinds) throws Exception {
+  private static Map<Work, Integer> turns(BiConsumer<Clock, BackgroundBudget> load, Work... kinds)
+      throws Exception {
     Map<Work, Integer> counts = new EnumMap<>(Work.class);
     Simulated.run(
         host -> {
@@ -30,15 +32,19 @@ class BackgroundBudgetTest {
           BackgroundBudget budget = new BackgroundBudget(clock);
           Deadline end = clock.deadline(TURN.multipliedBy(1000));
           for (Work work : kinds) {
-            var _ = Waits.start(host, work.name(), () -> {
-              while (!end.passed()) {
-                try (var _ = budget.begin(work)) {
-                  clock.sleep(TURN);
-                }
-                counts.merge(work, 1, Integer::sum);
-              }
-              return true;
-            });
+            var _ =
+                Waits.start(
+                    host,
+                    work.name(),
+                    () -> {
+                      while (!end.passed()) {
+                        try (var _ = budget.begin(work)) {
+                          clock.sleep(TURN);
+                        }
+                        counts.merge(work, 1, Integer::sum);
+                      }
+                      return true;
+                    });
           }
           for (; !end.passed(); clock.sleep(Duration.ofMillis(100))) {
             load.accept(clock, budget);
@@ -73,7 +79,10 @@ class BackgroundBudgetTest {
   @ParameterizedTest
   @CsvSource({"5,115,140", "200,980,1010"})
   void followerYieldsOnlyToAFastLog(int millisPerEntry, int min, int max) throws Exception {
-    Map<Work, Integer> counts = turns((clock, budget) -> budget.followLog(() -> clock.nanos() / 1_000_000 / millisPerEntry), Work.SCRUB);
+    Map<Work, Integer> counts =
+        turns(
+            (clock, budget) -> budget.followLog(() -> clock.nanos() / 1_000_000 / millisPerEntry),
+            Work.SCRUB);
     assertThat(counts.get(Work.SCRUB)).isBetween(min, max);
   }
 

@@ -1,6 +1,5 @@
 package io.sandstore.sim;
 
-import io.sandstore.replication.BackgroundBudget;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -10,6 +9,7 @@ import io.sandstore.host.Mailbox;
 import io.sandstore.host.Telemetry;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Catalog;
@@ -306,7 +306,7 @@ final class BlockCluster {
                         Views.none()));
             Namespace namespace = namespace(plane.sink(), plane.whereabouts());
             budget = new BackgroundBudget(process.host.clock());
-plane.connect(counting(namespace), this, budget);
+            plane.connect(counting(namespace), this, budget);
             new RpcServer(process.host, self() + ":9070", this);
             process.host.threads().start("apply", () -> apply(namespace, perEntry));
             plane.start();

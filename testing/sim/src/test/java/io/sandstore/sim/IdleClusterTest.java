@@ -1,18 +1,19 @@
 package io.sandstore.sim;
 
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.nio.ByteBuffer;
-import java.time.Duration;
-import java.util.List;
-import java.util.Map;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sandstore.client.OpenFlag;
-import org.junit.jupiter.params.ParameterizedTest;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /** Counts what nodes with default settings do to their disks while no client works. */
 class IdleClusterTest {
@@ -20,7 +21,11 @@ class IdleClusterTest {
   @ParameterizedTest
   @ValueSource(strings = {"raft", "large"})
   void idleNodesReadNothingAndOnlyLogTheTime(String profile) throws Exception {
-    CalmCluster cluster = new CalmCluster(profile.equals("raft") ? Map.of() : Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8"));
+    CalmCluster cluster =
+        new CalmCluster(
+            profile.equals("raft")
+                ? Map.of()
+                : Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8"));
     AtomicInteger reads = new AtomicInteger();
     List<String> changes = new ArrayList<>();
     cluster.run(
@@ -28,7 +33,8 @@ class IdleClusterTest {
           cluster.awaitAll(host);
           host.clock().sleep(Duration.ofSeconds(1));
           SandstoreClient client = CalmCluster.client(host);
-          try (SandFile file = client.open("/f", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+          try (SandFile file =
+              client.open("/f", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
             file.write(ByteBuffer.allocate(1 << 20));
           }
           host.clock().sleep(Duration.ofSeconds(30));

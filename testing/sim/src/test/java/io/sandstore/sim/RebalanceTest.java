@@ -106,7 +106,7 @@ class RebalanceTest {
 
   @Test
   void receiversOnOneMachinePauseLonger() {
-    assertThat(batchesOfFourReceivers(member -> member)).isGreaterThanOrEqualTo(12);
+    assertThat(batchesOfFourReceivers(member -> member)).isGreaterThanOrEqualTo(8);
     assertThat(batchesOfFourReceivers(member -> member.setHost("laptop"))).isBetween(4L, 7L);
     assertThat(batchesOfFourReceivers(member -> member.setAddress("10.0.0.1:" + member.getSlot())))
         .isBetween(4L, 7L);

@@ -1,16 +1,17 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.DiskFile;
+import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
-import io.sandstore.host.DiskFile;
 import java.nio.channels.FileChannel;
-import java.nio.file.FileStore;
-import java.io.IOException;
 import java.nio.channels.NonWritableChannelException;
+import java.nio.file.FileStore;
 import java.nio.file.OpenOption;
-import java.util.Optional;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Optional;
+
 /** Reads arbitrary ranges of the files of one file system with O_DIRECT. Thread-safe. */
 final class DirectReads {
 

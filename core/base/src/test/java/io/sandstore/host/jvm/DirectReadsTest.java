@@ -1,16 +1,17 @@
 package io.sandstore.host.jvm;
 
-import java.nio.ByteBuffer;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sandstore.host.DiskFile;
-import java.nio.file.Files;
 import java.io.IOException;
-import java.util.Optional;
-import org.junit.jupiter.params.ParameterizedTest;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Optional;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import static org.assertj.core.api.Assertions.assertThat;
 
 class DirectReadsTest {
 
@@ -21,8 +22,10 @@ class DirectReadsTest {
   @ValueSource(strings = {"missing", "."})
   void readsUseThePageCacheIfDirectIoIsRejected(String rejected) throws IOException {
     Files.write(directory.resolve("file"), new byte[] {1, 2, 3});
-    DirectReads reads = new DirectReads(Files.getFileStore(directory), Optional.of(StandardOpenOption.READ));
-    try (DiskFile file = reads.open(directory.resolve(rejected), new FileDisk(directory).open("file", false))) {
+    DirectReads reads =
+        new DirectReads(Files.getFileStore(directory), Optional.of(StandardOpenOption.READ));
+    try (DiskFile file =
+        reads.open(directory.resolve(rejected), new FileDisk(directory).open("file", false))) {
       ByteBuffer bytes = ByteBuffer.allocate(2);
       file.readFully(bytes, 1);
       assertThat(bytes.array()).containsExactly(2, 3);

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal;
 
-import java.util.concurrent.Future;
 import io.sandstore.namespace.CacheFiles;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.checkpoint.DiskTable;
@@ -28,6 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.Future;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Predicate;
 import java.util.function.Supplier;

@@ -60,7 +60,7 @@ final class Deployment implements AutoCloseable {
           "SANDSTORE_BLOCK_SEGMENT_MB",
           "8",
           "SANDSTORE_SCRUB_PERIOD_S",
- "30",
+          "30",
           "SANDSTORE_COLLECT_S",
           "10",
           // The minimum, so that a seed of three minutes packs its small blocks.

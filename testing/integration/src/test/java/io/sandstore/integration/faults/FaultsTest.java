@@ -28,7 +28,8 @@ class FaultsTest {
 
   @BeforeAll
   static void start() throws Exception {
-    cluster = new TestCluster(directory.resolve("cluster"), Map.of("SANDSTORE_SCRUB_PERIOD_S", "10"));
+    cluster =
+        new TestCluster(directory.resolve("cluster"), Map.of("SANDSTORE_SCRUB_PERIOD_S", "10"));
   }
 
   @AfterAll

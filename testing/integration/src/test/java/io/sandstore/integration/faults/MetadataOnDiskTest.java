@@ -27,7 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 @Tag("metadata")
 class MetadataOnDiskTest {
-  private static final Map<String, String> LARGE = Map.of("SANDSTORE_PROFILE", "large", "SANDSTORE_SCRUB_PERIOD_S", "20");
+  private static final Map<String, String> LARGE =
+      Map.of("SANDSTORE_PROFILE", "large", "SANDSTORE_SCRUB_PERIOD_S", "20");
   private static final int FILES = 500;
 
   @TempDir Path directory;

@@ -1,8 +1,8 @@
 package io.sandstore.node.internal.eviction;
 
+import io.sandstore.namespace.CacheFiles;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
-import io.sandstore.namespace.CacheFiles;
 
 /**
  * Summarizes the evictor's last complete walk, so that it does not walk an unchanged namespace

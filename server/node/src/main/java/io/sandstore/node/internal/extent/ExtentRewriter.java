@@ -1,10 +1,10 @@
 package io.sandstore.node.internal.extent;
 
-import io.sandstore.replication.BackgroundBudget;
-import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.host.Clock;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
+import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BackgroundBudget.Work;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.PosixException;
@@ -59,7 +59,7 @@ public final class ExtentRewriter extends PeriodicJob {
       Cluster cluster,
       ExtentView extents,
       BlockPlane blocks,
- BackgroundBudget budget,
+      BackgroundBudget budget,
       BooleanSupplier primary) {
     super("rewriting extents", clock, Duration.ofSeconds(1));
     this.cluster = cluster;

@@ -1,13 +1,14 @@
 package io.sandstore.node.internal.maintenance;
 
-import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.Clock;
-import java.util.Collections;
-import java.time.Duration;
-import java.io.IOException;
-import java.util.List;
-import io.sandstore.replication.SortedStore;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BackgroundBudget.Work;
+import io.sandstore.replication.SortedStore;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+
 /** Finds corruption in metadata on disk that no client reads, while other members still have it. */
 public final class MetadataScrub extends PeriodicJob {
 

@@ -1,6 +1,5 @@
 package io.sandstore.node.internal.request;
 
-import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;
@@ -10,6 +9,7 @@ import io.sandstore.node.internal.auth.Login.Principal;
 import io.sandstore.node.internal.auth.Permissions;
 import io.sandstore.node.internal.auth.RequestLabels;
 import io.sandstore.node.internal.peer.QueuedTraffic;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;

@@ -1,14 +1,14 @@
 package io.sandstore.node.internal.eviction;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.List;
-import java.util.Optional;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.namespace.CacheFiles.CacheFile;
 import io.sandstore.namespace.CacheFiles.Page;
 import io.sandstore.namespace.CacheFiles.Position;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
 
 class CacheSurveyTest {
 
@@ -20,7 +20,10 @@ class CacheSurveyTest {
   @Test
   void completeWalkHoldsUntilAnExpiryAChangeOrAnElection() {
     survey.begin(change, 1);
-    survey.add(new Page(List.of(new CacheFile(1, "a", 2, 0, 100, 0), new CacheFile(1, "b", 3, 0, 100, 900)), Optional.of(new Position(1, "b"))));
+    survey.add(
+        new Page(
+            List.of(new CacheFile(1, "a", 2, 0, 100, 0), new CacheFile(1, "b", 3, 0, 100, 900)),
+            Optional.of(new Position(1, "b"))));
     assertThat(survey.nothingIsDue(1, 999, false)).isFalse();
     survey.add(LAST);
     assertThat(survey.nothingIsDue(1, 999, false)).isTrue();

@@ -1,6 +1,5 @@
 package io.sandstore.node.internal.extent;
 
-import io.sandstore.replication.BackgroundBudget;
 import static io.sandstore.node.Proxies.proxy;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,6 +7,7 @@ import io.sandstore.block.HolderMask;
 import io.sandstore.host.Clock;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Cluster;
@@ -58,7 +58,13 @@ class BlockCompactorTest {
     Cluster cluster =
         proxy(Cluster.class, (_, _, arguments) -> apply(((Command) arguments[0]).toBuilder()));
     ExtentRewriter compactor =
-        new ExtentRewriter(clock(), cluster, new ExtentView(namespace), blocks(), new BackgroundBudget(clock()), () -> true);
+        new ExtentRewriter(
+            clock(),
+            cluster,
+            new ExtentView(namespace),
+            blocks(),
+            new BackgroundBudget(clock()),
+            () -> true);
 
     for (int second = 0; second < 200 && compactor.compactedBlocks() < FILES; second++) {
       nanos += Duration.ofSeconds(1).toNanos();
@@ -97,11 +103,13 @@ class BlockCompactorTest {
   private BlockPlane blocks() {
     return proxy(
         BlockPlane.class,
-        (_, method, arguments) -> method.getName().equals("capacity") ? new BlockPlane.Capacity(1, 1, 1) :
-            arguments[0] instanceof ReadBlock read
-                ? new Reply(
-                    Header.newBuilder(), ByteBuffer.allocate(read.getLength()), null, () -> {})
-                : WriteBlockReply.newBuilder().setBlock(allocate()).setWhere(1).build());
+        (_, method, arguments) ->
+            method.getName().equals("capacity")
+                ? new BlockPlane.Capacity(1, 1, 1)
+                : arguments[0] instanceof ReadBlock read
+                    ? new Reply(
+                        Header.newBuilder(), ByteBuffer.allocate(read.getLength()), null, () -> {})
+                    : WriteBlockReply.newBuilder().setBlock(allocate()).setWhere(1).build());
   }
 
   private Clock clock() {

@@ -1,8 +1,5 @@
 package io.sandstore.node.internal.extent;
 
-import io.sandstore.replication.BackgroundBudget;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static io.sandstore.node.Proxies.proxy;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -13,6 +10,7 @@ import io.sandstore.block.HolderMask;
 import io.sandstore.host.Clock;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.extent.Rewrite.Kind;
+import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Cluster;
@@ -34,6 +32,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ExtentRewriterTest {
   private final Namespace namespace =
@@ -97,7 +97,8 @@ class ExtentRewriterTest {
   /** Each rewrite takes 20 ms. */
   @ParameterizedTest
   @CsvSource({"MERGE,0,140", "COMPACT,10,140", "COMPACT,9,20"})
-  void onlyCompactionOfANearlyFullDiskIsUrgent(Kind kind, int percent, int pauseMillis) throws Exception {
+  void onlyCompactionOfANearlyFullDiskIsUrgent(Kind kind, int percent, int pauseMillis)
+      throws Exception {
     availablePercent = percent;
     rewrite(kind, 2, 2);
     assertThat(sleeps).isEmpty();
@@ -130,7 +131,12 @@ class ExtentRewriterTest {
               return Outcome.getDefaultInstance();
             });
     return new ExtentRewriter(
-            clock(), cluster, new ExtentView(namespace), blocks(), budget, () -> reads < readsAsPrimary)
+            clock(),
+            cluster,
+            new ExtentView(namespace),
+            blocks(),
+            budget,
+            () -> reads < readsAsPrimary)
         .rewrite(new Rewrite(kind, sources));
   }
 
@@ -169,9 +175,11 @@ class ExtentRewriterTest {
         (self, method, arguments) -> {
           if (method.getName().equals("sleep")) {
             sleeps.add((Duration) arguments[0]);
- nanos += sleeps.getLast().toNanos();
+            nanos += sleeps.getLast().toNanos();
           }
-          return method.isDefault() ? InvocationHandler.invokeDefault(self, method, arguments) : nanos;
+          return method.isDefault()
+              ? InvocationHandler.invokeDefault(self, method, arguments)
+              : nanos;
         });
   }
 }

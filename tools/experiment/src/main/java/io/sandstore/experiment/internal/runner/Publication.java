@@ -70,7 +70,8 @@ public record Publication(Path root) {
    */
   public Map<String, String> generate(List<Result> results) throws IOException {
     for (Result result : results) {
-      requirePublishable(result, SEPARATE_STEPS.contains(result.name()) ? result : results.getFirst());
+      requirePublishable(
+          result, SEPARATE_STEPS.contains(result.name()) ? result : results.getFirst());
     }
     return render(results);
   }
