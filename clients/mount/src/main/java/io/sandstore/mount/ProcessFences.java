@@ -67,7 +67,16 @@ final class ProcessFences {
   }
 
   /** The processes that rely on a handle's locks, and the ranges that it may hold exclusively. */
-  private record Holder(boolean whole, Set<Locker> lockers, Set<LockRange> exclusive) {}
+  private record Holder(boolean whole, Set<Locker> lockers, Set<LockRange> exclusive) {
+    boolean excludes(LockRange range) {
+      for (LockRange held : exclusive) {
+        if (range.overlaps(held)) {
+          return true;
+        }
+      }
+      return false;
+    }
+  }
 
   private final SandstoreClient client;
   private final Processes processes = new Processes();
@@ -154,9 +163,7 @@ final class ProcessFences {
    */
   synchronized List<OpenFile> writtenUnder(SandFile file, LockRange range, boolean certain) {
     Holder holder = holders.get(file);
-    if (holder == null
-        || holder.exclusive.isEmpty()
-        || holder.exclusive.stream().noneMatch(range::overlaps)) {
+    if (holder == null || !holder.excludes(range)) {
       return List.of();
     }
     if (certain) {

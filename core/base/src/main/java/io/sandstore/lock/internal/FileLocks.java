@@ -149,14 +149,23 @@ public record FileLocks(
 
   /** Locks and waits of an owner. */
   public int countOf(Owner owner) {
-    long count =
-        held.stream().filter(one -> one.owner.equals(owner)).count()
-            + waiters.stream().filter(one -> one.wanted.owner.equals(owner)).count();
-    return (int) count;
+    int count = 0;
+    for (Held one : held) {
+      count += one.owner.equals(owner) ? 1 : 0;
+    }
+    for (Waiter one : waiters) {
+      count += one.wanted.owner.equals(owner) ? 1 : 0;
+    }
+    return count;
   }
 
   public boolean isHeldAgainst(Held wanted) {
-    return held.stream().anyMatch(wanted::conflicts) || isDelegatedAgainst(wanted);
+    for (Held one : held) {
+      if (wanted.conflicts(one)) {
+        return true;
+      }
+    }
+    return !delegations.isEmpty() && isDelegatedAgainst(wanted);
   }
 
   public boolean isDelegatedAgainst(Held wanted) {
