@@ -165,6 +165,55 @@ class CopierTest {
     Files.createSymbolicLink(source.resolve(path), Path.of(target));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void theFilesOfAPatternShareTheirReads(String setting) throws Exception {
+    List<String> paths = new ArrayList<>();
+    for (int i = 0; i < 200; i++) {
+      file("f" + i, 1000 + i);
+      paths.add("/d/t/f" + i);
+    }
+    Files.writeString(back.resolve("f7"), "an older version");
+    run(
+        setting,
+        () -> {
+          up(sync());
+          Copier copier = new Copier(client, DOWNLOAD, new CopyOptions(Way.REPLACE), notices::add);
+          var groups = copier.group(paths, (_, _) -> {});
+          assertThat(groups).hasSize(1);
+          requests.clear();
+          try (CopyPlan plan = new CopyPlan()) {
+            copier.planFiles(plan, groups.getFirst(), back.toString());
+            copier.run(plan);
+          }
+          assertThat(requests.size()).isLessThan(20);
+        });
+    for (int i = 0; i < 200; i++) {
+      assertThat(back.resolve("f" + i)).hasSameBinaryContentAs(source.resolve("f" + i));
+    }
+  }
+
+  @Test
+  void sourcesThatMayDependOnEarlierOnesStartANewGroup() throws Exception {
+    for (String name : List.of("a", "b", "c", "d", "sub/A")) {
+      file(name, 10);
+    }
+    link("link", "a");
+    run(
+        "raft",
+        () -> {
+          up(sync());
+          List<String> paths =
+              Stream.of("a", "b", "sub/A", "c", "sub", "link", "missing", "d", "a")
+                  .map(name -> "/d/t/" + name)
+                  .toList();
+          Copier copier = new Copier(client, DOWNLOAD, new CopyOptions(Way.REPLACE), notices::add);
+          assertThat(copier.group(paths, (_, _) -> {}))
+              .map(List::size)
+              .containsExactly(2, 2, 1, 1, 1, 2);
+        });
+  }
+
   private static Map<String, String> contents(Path top) throws IOException {
     Map<String, String> all = new TreeMap<>();
     try (Stream<Path> paths = Files.walk(top)) {

@@ -7,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.NotDirectoryException;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -48,6 +49,22 @@ public final class Copier {
   /** Like {@link #findInCluster}, but fails with ENOENT. */
   public FileStat statInCluster(String path) throws IOException {
     return context.outages().get(() -> context.client().stat(path));
+  }
+
+  /** Looks up sources in the cluster concurrently, and returns those that can share a plan. */
+  public List<List<SourceGroups.Source>> group(List<String> paths, SourceGroups.Check check)
+      throws IOException {
+    return SourceGroups.of(context, paths, check);
+  }
+
+  /** Adds a group of regular files, which keep their names in a directory. */
+  public void planFiles(CopyPlan plan, List<SourceGroups.Source> group, String directory)
+      throws IOException {
+    for (SourceGroups.Source each : group) {
+      CopyEntry top = new CopyEntry("", 0, 0, requireNonNull(each.file()), "", null);
+      String to = CopyEntry.join(directory, CopyEntry.nameOf(each.path()));
+      plan(plan, Entries.of(List.of(top)), each.path(), to, false);
+    }
   }
 
   /** Starts to list a source in the background. A link at its top is followed. */

@@ -48,12 +48,18 @@ final class LocalTarget implements CopyTarget {
   private final CopyOptions options;
   private final ClusterSource source;
   private final Host host;
+  private boolean severalTops;
 
   LocalTarget(CopyContext context, ClusterSource source) {
     this.context = context;
     this.options = context.options();
     this.source = source;
     this.host = context.client().parts().host();
+  }
+
+  @Override
+  public void prepare(CopyPlan plan) {
+    severalTops = plan.tops.size() > 1;
   }
 
   @Override
@@ -106,8 +112,9 @@ final class LocalTarget implements CopyTarget {
   @Override
   public boolean batches(CopyStep file) {
     FileStat old = file.old();
-    return !file.isTop()
-        && (old == null || (old.isFile() && options.way != CopyOptions.Way.IN_PLACE));
+    return file.isTop()
+        ? severalTops && !Files.exists(Path.of(file.to()), NOFOLLOW_LINKS)
+        : old == null || (old.isFile() && options.way != CopyOptions.Way.IN_PLACE);
   }
 
   @Override

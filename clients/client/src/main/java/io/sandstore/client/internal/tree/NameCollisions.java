@@ -207,7 +207,7 @@ class NameCollisions implements Closeable {
     return Normalizer.normalize(name(path), Normalizer.Form.NFC);
   }
 
-  private static String fold(String name) {
+  static String fold(String name) {
     boolean plain = !name.endsWith(".") && !name.endsWith(" ");
     for (int i = 0; plain && i < name.length(); i++) {
       plain = name.charAt(i) < 128;

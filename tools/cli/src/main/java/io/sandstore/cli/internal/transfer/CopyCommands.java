@@ -14,6 +14,8 @@ import io.sandstore.client.internal.tree.CopyOptions;
 import io.sandstore.client.internal.tree.CopyOptions.Way;
 import io.sandstore.client.internal.tree.CopyPlan;
 import io.sandstore.client.internal.tree.NotCopiedException;
+import io.sandstore.client.internal.tree.SourceGroups;
+import io.sandstore.client.internal.tree.SourceGroups.Source;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -24,6 +26,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -114,8 +117,39 @@ public final class CopyCommands {
       }
     }
 
+    /** Copies one source with its own checks, progress bar and summary. */
+    interface SingleCopy {
+      void run(String source, String title) throws IOException;
+    }
+
+    /** Copies sources of the cluster in order. Several of them go into the directory. */
+    void copyAll(
+        Copier copier,
+        String command,
+        List<String> sources,
+        String directory,
+        SourceGroups.Check check,
+        SingleCopy alone)
+        throws IOException {
+      List<List<Source>> groups =
+          json || sources.size() == 1 // --json prints one summary for each source.
+              ? sources.stream().map(path -> List.of(new Source(path, null))).toList()
+              : copier.group(sources, check);
+      for (int i = 0; i < groups.size(); i++) {
+        List<Source> group = groups.get(i);
+        if (group.size() == 1) {
+          alone.run(group.getFirst().path(), title(command, i, groups));
+        } else {
+          try (CopyPlan plan = new CopyPlan()) {
+            copier.planFiles(plan, group, directory);
+            show(title(command, i, groups), plan, () -> copier.run(plan));
+          }
+        }
+      }
+    }
+
     /** On a terminal, numbers the bars of several sources, so that none looks like a restart. */
-    static String title(String command, int index, List<String> sources) {
+    private static String title(String command, int index, List<?> sources) {
       return sources.size() > 1 && Output.isTerminal()
           ? command + " " + (index + 1) + "/" + sources.size()
           : command;
@@ -184,15 +218,16 @@ public final class CopyCommands {
       Path to = Location.local(paths.getLast());
       List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
       checkTarget("copying", sources, to, Files.isDirectory(to));
-      for (int i = 0; i < sources.size(); i++) {
-        String root = sources.get(i);
-        boolean into = Files.isDirectory(to) && !ClusterFiles.name(root).isEmpty();
-        Path goal = into ? to.resolve(ClusterFiles.name(root)) : to;
-        if (!into && paths.getLast().endsWith("/")) {
-          checkSlash(paths.getLast(), copier.statInCluster(root).isDirectory());
-        }
-        copy(copier, root, goal.toString(), !into, title("get", i, sources));
-      }
+      SingleCopy alone =
+          (root, title) -> {
+            boolean into = Files.isDirectory(to) && !ClusterFiles.name(root).isEmpty();
+            Path goal = into ? to.resolve(ClusterFiles.name(root)) : to;
+            if (!into && paths.getLast().endsWith("/")) {
+              checkSlash(paths.getLast(), copier.statInCluster(root).isDirectory());
+            }
+            copy(copier, root, goal.toString(), !into, title);
+          };
+      copyAll(copier, "get", sources, to.toString(), (_, _) -> {}, alone);
     }
   }
 
@@ -236,17 +271,22 @@ public final class CopyCommands {
       if (!noReplace) {
         requireDistinctNames(client, sources);
       }
-      for (int i = 0; i < sources.size(); i++) {
-        String source = sources.get(i);
-        checkSlash(paths.getLast(), into || copier.statInCluster(source).isDirectory());
-        String path = into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal;
-        check(copier, source, path);
-        copy(copier, source, path, !into, title("cp", i, sources));
-      }
+      UnaryOperator<String> target =
+          source -> into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal;
+      SourceGroups.Check check =
+          (source, stat) -> check(copier, source, stat, target.apply(source));
+      SingleCopy alone =
+          (source, title) -> {
+            FileStat stat = copier.statInCluster(source);
+            checkSlash(paths.getLast(), into || stat.isDirectory());
+            check.run(source, stat);
+            copy(copier, source, target.apply(source), !into, title);
+          };
+      copyAll(copier, "cp", sources, goal, check, alone);
     }
 
-    private void check(Copier copier, String source, String goal) throws IOException {
-      FileStat stat = copier.statInCluster(source);
+    private void check(Copier copier, String source, FileStat stat, String goal)
+        throws IOException {
       if (stat.isDirectory() && !recursive) {
         throw new PosixException(Errno.EISDIR, source + " is a directory; use -r");
       }
