@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
 
 /**
@@ -63,6 +64,7 @@ public final class BackgroundBudget {
 
   private final Clock clock;
   private final Map<Work, Account> accounts = new EnumMap<>(Work.class);
+  private final AtomicInteger requestsInFlight = new AtomicInteger();
   private volatile long idleAtNanos;
   private volatile LongSupplier followedIndex = () -> 0;
   private long sampledIndex;
@@ -80,9 +82,19 @@ public final class BackgroundBudget {
     }
   }
 
-  /** Returns true if this node has recently worked for a client. */
+  /** Keeps the node busy until {@link #endClientRequest}, however slow the request is. */
+  public void beginClientRequest() {
+    requestsInFlight.incrementAndGet();
+  }
+
+  public void endClientRequest() {
+    recordClientActivity();
+    requestsInFlight.decrementAndGet();
+  }
+
+  /** Returns true if this node is working for a client, or has just done so. */
   public boolean isBusy() {
-    return clock.nanos() < idleAtNanos;
+    return requestsInFlight.get() > 0 || clock.nanos() < idleAtNanos;
   }
 
   /** Records a copy from a node that is busy. A pause then follows each turn in progress. */

@@ -97,9 +97,9 @@ final class BlockFetcher {
     return store.verify(row.block());
   }
 
-  /** Verifies a block that this member holds, and has it repaired if that fails. */
+  /** Verifies a block of this member on the device, and has it repaired if that fails. */
   boolean isIntact(long block) throws IOException {
-    boolean intact = hasWhole(block);
+    boolean intact = store.has(block) && store.scrub(block);
     if (!intact) {
       onDamage.accept(block);
     }

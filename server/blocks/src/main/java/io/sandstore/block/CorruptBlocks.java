@@ -1,8 +1,11 @@
 package io.sandstore.block;
 
+import io.sandstore.host.BufferPool;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.LinkedHashSet;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,7 +53,7 @@ final class CorruptBlocks {
         found.incrementAndGet();
         log.warn("block {} is corrupt on this node; repairing it", block);
       }
-      if (fetcher.fetch(block)) {
+      if (rewriteFromCache(block) || fetcher.fetch(block)) {
         lost.remove(block);
         repaired.incrementAndGet();
         log.info("block {} was repaired", block);
@@ -58,6 +61,20 @@ final class CorruptBlocks {
     } catch (IOException | RuntimeException | Error e) {
       fetcher.failures.failed(block);
       log.debug("cannot repair block {} yet: {}", block, e.toString());
+    }
+  }
+
+  /** After a failed scrub, the page cache may have the only intact bytes in the cluster. */
+  private boolean rewriteFromCache(long block) {
+    try {
+      ByteBuffer data = ByteBuffer.allocate(local.catalog.blockLength(block));
+      try (BufferPool.Lease cached = local.store.read(block, 0, data.capacity())) {
+        data.put(cached.buffer()).flip();
+      }
+      local.store.copy(block, data, local.store.sums(Optional.empty(), data));
+      return true;
+    } catch (IOException e) {
+      return false;
     }
   }
 

@@ -52,6 +52,14 @@ record ScrubPosition(long block, long passStartedMs, long verifiedSinceMs) {
         block, Math.min(passStartedMs, nowMs), Math.min(verifiedSinceMs, nowMs));
   }
 
+  /** Returns a position from which a pass still reaches a block. */
+  ScrubPosition before(long id) {
+    long previous = id == 1 ? -1 : id - 1; // 0 would end the pass.
+    return block != 0 && block < id
+        ? this
+        : new ScrubPosition(previous, passStartedMs, verifiedSinceMs);
+  }
+
   void save(Disk disk) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(BYTES).putLong(MAGIC).putInt(VERSION);
     bytes.putLong(block).putLong(passStartedMs).putLong(verifiedSinceMs).putInt(crc(bytes));

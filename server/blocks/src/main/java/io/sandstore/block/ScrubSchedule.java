@@ -19,6 +19,11 @@ record ScrubSchedule(Duration period, Duration fixedPause) {
    */
   private static final int PASS_STEPS_MIN = 120;
 
+  // A late pass reads this many bytes a second, or this multiple of its normal rate if that is
+  // more.
+  private static final int CATCH_UP_RATE = 32 << 20;
+  private static final int CATCH_UP_FACTOR = 8;
+
   boolean isFixed() {
     return fixedPause.isPositive();
   }
@@ -32,14 +37,20 @@ record ScrubSchedule(Duration period, Duration fixedPause) {
    * Returns the time from the start of a step to that of the next. A pass aims to end after three
    * quarters of the period, which leaves the rest for downtime and busy hours.
    *
-   * @param fraction the step's part of the work that was left before it
+   * @param bytes of this step
+   * @param bytesLeft before this step
+   * @param totalBytes of the whole pass
    */
-  Duration stepInterval(Duration sincePassStart, double fraction) {
+  Duration stepInterval(Duration sincePassStart, long bytes, long bytesLeft, long totalBytes) {
     if (isFixed()) {
       return fixedPause;
     }
-    double leftMs = period.toMillis() * 0.75 - sincePassStart.toMillis();
-    return Duration.ofNanos(Math.clamp((long) (leftMs * fraction * 1e6), 0, PAUSE_MAX.toNanos()));
+    double passSeconds = period.toMillis() / 1e3 * 0.75;
+    double secondsLeft = passSeconds - sincePassStart.toMillis() / 1e3;
+    double highestRate = Math.max(CATCH_UP_RATE, CATCH_UP_FACTOR * (totalBytes / passSeconds));
+    double seconds =
+        Math.max(secondsLeft * bytes / Math.max(bytes, bytesLeft), bytes / highestRate);
+    return Duration.ofNanos(Math.min((long) (seconds * 1e9), PAUSE_MAX.toNanos()));
   }
 
   /** Returns the time from the start of a pass's last step to the earliest next pass. */

@@ -11,7 +11,9 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentSkipListSet;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,6 +39,9 @@ final class Scrubber {
   private static final Duration RETRY = Duration.ofSeconds(1);
   private static final Duration SAVE_EVERY = Duration.ofMinutes(5);
 
+  /** A wall clock that is early at boot has been corrected after this time. */
+  private static final Duration CLOCK_SETTLES = Duration.ofMinutes(30);
+
   private final LocalMember local;
   private final Clock clock;
   private final ScrubSchedule schedule;
@@ -45,6 +50,12 @@ final class Scrubber {
   private volatile ScrubPosition position;
   private boolean neverScrubbed;
   private Deadline nextSave;
+  private Deadline trustEarlierClock;
+
+  /** Up to {@link #PAGE} failed blocks. A restart resumes before the first, to find them again. */
+  private final NavigableSet<Long> unrepaired = new ConcurrentSkipListSet<>();
+
+  private Deadline nextRecheck;
   private @Nullable Pass pass;
 
   /**
@@ -62,6 +73,8 @@ final class Scrubber {
     this.position = saved.orElse(new ScrubPosition(0, now, now));
     this.neverScrubbed = saved.isEmpty();
     this.nextSave = clock.deadline(Duration.ZERO);
+    this.nextRecheck = nextSave;
+    this.trustEarlierClock = clock.deadline(CLOCK_SETTLES);
   }
 
   /** Returns the time since the start of the last complete pass, or of the first one. */
@@ -74,6 +87,10 @@ final class Scrubber {
   }
 
   void run() {
+    if (schedule.isFixed()) {
+      log.warn(
+          "SANDSTORE_SCRUB_MS is set, so this node scrubs continuously; unset it to scrub once per period");
+    }
     try {
       while (local.running) {
         if (!local.cluster.hasReplayed()) { // The catalog may still list deleted blocks.
@@ -89,7 +106,12 @@ final class Scrubber {
 
   /** Runs a step if one is due, and returns the time until the next call. */
   private Duration advance() throws IOException, InterruptedException {
-    position = position.notAfter(clock.millis());
+    if (position.passStartedMs() <= clock.millis()) {
+      trustEarlierClock = clock.deadline(CLOCK_SETTLES);
+    } else if (trustEarlierClock.passed()) {
+      position = position.notAfter(clock.millis());
+    }
+    forgetRepaired();
     if (pass == null && position.block() == 0) {
       Duration rest = schedule.untilNextPass(age());
       if (rest.isPositive() && !neverScrubbed) {
@@ -109,16 +131,20 @@ final class Scrubber {
   private final class Pass {
     private final long end = local.catalog.lastBlock();
     private final Deque<Catalog.Row> rows = new ArrayDeque<>();
+    private long totalBytes;
     private long bytesLeft;
     private long blocks;
     private long steps;
 
     Pass() throws InterruptedException {
-      for (long at = position.block(); !schedule.isFixed() && at < end && local.running; ) {
+      for (long at = 0; !schedule.isFixed() && at < end && local.running; ) {
         try (var _ = local.budget.begin(Work.SCRUB)) {
           List<Catalog.Row> page = page(at);
           long own = local.topology().bit(local.id);
-          bytesLeft += page.stream().mapToLong(row -> cost(row, own)).sum();
+          for (Catalog.Row row : page) {
+            totalBytes += cost(row, own);
+            bytesLeft += row.block() > position.block() ? cost(row, own) : 0;
+          }
           at = page.isEmpty() ? end : page.getLast().block();
         }
       }
@@ -155,11 +181,9 @@ final class Scrubber {
         nextSave = clock.deadline(SAVE_EVERY);
         save();
       }
-      double fraction = (double) bytes / Math.max(1, bytesLeft);
+      Duration interval = schedule.stepInterval(elapsed, bytes, bytesLeft, totalBytes);
       bytesLeft -= bytes;
-      return ended
-          ? schedule.afterPass(blocks, steps)
-          : schedule.stepInterval(elapsed, Math.min(1, fraction));
+      return ended ? schedule.afterPass(blocks, steps) : interval;
     }
 
     private long checkSome() throws IOException, InterruptedException {
@@ -191,15 +215,33 @@ final class Scrubber {
    */
   private void check(long block) throws IOException, InterruptedException {
     boolean intact = local.store.has(block) && local.store.scrub(block);
+    if (!intact && unrepaired.size() < PAGE && local.store.has(block)) {
+      unrepaired.add(block); // After a restart, the presence check finds a missing one.
+    }
     while (!intact && local.running && !damaged.offer(block)) {
       clock.sleep(POLL);
     }
   }
 
+  private void forgetRepaired() throws IOException {
+    if (unrepaired.isEmpty() || !nextRecheck.passed()) {
+      return;
+    }
+    nextRecheck = clock.deadline(SAVE_EVERY);
+    for (long block : unrepaired) {
+      if (local.store.has(block) && !local.isLost(block) && !local.store.verify(block)) {
+        break;
+      }
+      unrepaired.remove(block);
+    }
+    save();
+  }
+
   void save() {
+    Long first = unrepaired.ceiling(0L);
     try {
       if (disk.isPresent()) {
-        position.save(disk.get());
+        (first == null ? position : position.before(first)).save(disk.get());
       }
     } catch (IOException e) {
       log.debug("cannot save the scrub position: {}", e.toString());

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class DeviceScrubTest {
 
-  private static final int BYTES = (2 << 20) + 123;
+  private static final int BYTES = 4 << 20;
 
   private final Host host = JvmHost.create(2);
   @TempDir Path directory;
@@ -63,13 +63,20 @@ class DeviceScrubTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void intactCacheDoesNotPreventTheRepairOfABadSector(boolean segments) throws IOException {
+  void onlyReplicaWithABadSectorIsRewrittenFromTheCache(boolean segments) throws Exception {
     BlockStore store = storeWithBlock(segments, faulty(Disk.class, new FileDisk(directory), false));
     badSector = true;
     assertThat(store.verify(1)).isTrue();
     assertThat(store.scrub(1)).isFalse();
     assertThat(store.verify(1)).isFalse();
-    put(store);
+    LocalMember alone = new SyntheticMember(1).local;
+    LocalMember local =
+        new LocalMember(
+            host, alone.cluster, alone.id, alone.catalog, store, alone.placement, alone.budget);
+    BlockFetcher fetcher = new BlockFetcher(local, false, _ -> {});
+    CorruptBlocks corrupt = new CorruptBlocks(local, fetcher, new PresenceCheck(local, fetcher));
+    corrupt.replace(1);
+    assertThat(corrupt.repaired).hasValue(1);
     assertThat(store.scrub(1)).isTrue();
   }
 

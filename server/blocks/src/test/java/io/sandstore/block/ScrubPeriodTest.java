@@ -66,6 +66,45 @@ class ScrubPeriodTest {
   }
 
   @Test
+  void overduePassCatchesUpAtABoundedRate() throws IOException {
+    SyntheticMember member = new SyntheticMember(BLOCKS);
+    Scrubber scrubber = start(member);
+    member.run(scrubber::run, Duration.ofSeconds(1));
+    member.slept = member.slept.plus(PERIOD);
+    member.run(scrubber::run, Duration.ofSeconds(100));
+    assertThat(member.scrubs).isBetween(790L, 810L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 5})
+  void unrepairedBlockIsFoundAgainAfterACrash(int block) throws IOException {
+    SyntheticMember member = new SyntheticMember(10);
+    member.corrupt.set(block);
+    member.run(start(member)::run, Duration.ofHours(1));
+    member.scrubbed.clear();
+    Scrubber restarted = start(member);
+    member.run(restarted::run, Duration.ofHours(1));
+    assertThat(member.scrubbed.nextSetBit(0)).isEqualTo(block);
+    member.corrupt.clear();
+    member.run(restarted::run, Duration.ofHours(1));
+    member.scrubs = 0;
+    member.run(start(member)::run, Duration.ofHours(1));
+    assertThat(member.scrubs).isZero();
+  }
+
+  @Test
+  void clockThatIsEarlyAtBootStartsNoPass() throws IOException {
+    SyntheticMember member = new SyntheticMember(10);
+    member.run(start(member)::run, Duration.ofHours(1));
+    member.slept = member.slept.minusDays(365);
+    Scrubber scrubber = start(member);
+    member.run(scrubber::run, Duration.ofMinutes(5));
+    member.slept = member.slept.plusDays(365);
+    member.run(scrubber::run, Duration.ofHours(1));
+    assertThat(member.scrubs).isEqualTo(10);
+  }
+
+  @Test
   void clockSetBackAYearDelaysAPassByOnePeriodAtMost() throws IOException {
     SyntheticMember member = new SyntheticMember(10);
     Scrubber scrubber = start(member);

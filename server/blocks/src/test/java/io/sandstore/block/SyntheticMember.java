@@ -29,6 +29,7 @@ final class SyntheticMember implements Catalog, Clock {
   final LocalMember local;
   final BitSet stored = new BitSet();
   final BitSet scrubbed = new BitSet();
+  final BitSet corrupt = new BitSet();
   long scrubs;
   long lookups;
   long floor;
@@ -70,12 +71,13 @@ final class SyntheticMember implements Catalog, Clock {
     int id = arguments == null ? 0 : Math.toIntExact((long) arguments[0]);
     return switch (method) {
       case "has" -> stored.get(id);
+      case "verify" -> !corrupt.get(id);
       case "count" -> (long) stored.cardinality();
       case "owesBlocks", "tidy" -> false;
       case "scrub" -> {
         scrubs++;
         scrubbed.set(id);
-        yield true;
+        yield !corrupt.get(id);
       }
       case "delete" -> {
         stored.clear(id);
@@ -139,7 +141,7 @@ final class SyntheticMember implements Catalog, Clock {
 
   @Override
   public List<Long> blocksAfter(long block, int atMost) {
-    return LongStream.rangeClosed(block + 1, blocks).limit(atMost).boxed().toList();
+    return LongStream.rangeClosed(Math.max(1, block + 1), blocks).limit(atMost).boxed().toList();
   }
 
   @Override

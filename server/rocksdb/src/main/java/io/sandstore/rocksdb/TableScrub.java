@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import org.rocksdb.Options;
 import org.rocksdb.RocksDBException;
-import org.rocksdb.Status;
+import org.rocksdb.SstFileReader;
 
 /**
  * Verifies table files on the device. A table never changes, so its modification time records when
@@ -18,31 +18,45 @@ final class TableScrub {
 
   private TableScrub() {}
 
-  /** Verifies the first table that is due, and returns false if none is. */
+  /**
+   * Verifies the first table that is due, and returns false if none is. A table that cannot be
+   * checked is reported after the others, unless it is corrupt.
+   */
   static boolean verifyNext(List<Path> tables, long nowMs, Duration period)
       throws IOException, RocksDBException {
+    IOException failure = null;
     for (Path table : tables) {
-      // A time in the future comes from a clock that was set back.
-      if (Math.abs(nowMs - Files.getLastModifiedTime(table).toMillis()) >= period.toMillis()) {
-        verify(table);
-        Files.setLastModifiedTime(table, FileTime.fromMillis(nowMs));
-        return true;
+      try {
+        // A time in the future comes from a clock that was set back.
+        if (Math.abs(nowMs - Files.getLastModifiedTime(table).toMillis()) >= period.toMillis()) {
+          try (Options options = new Options()) {
+            boolean direct = tables.stream().anyMatch(TableScrub::opensDirectly);
+            Database.verify(options.setUseDirectReads(direct), table);
+          }
+          Files.setLastModifiedTime(table, FileTime.fromMillis(nowMs));
+          return true;
+        }
+      } catch (IOException | RocksDBException e) {
+        if (Failure.isDamage(e)) {
+          throw e;
+        }
+        failure = new IOException("cannot verify " + table + ": " + e.getMessage(), e);
       }
+    }
+    if (failure != null) {
+      throw failure;
     }
     return false;
   }
 
-  private static void verify(Path table) throws RocksDBException {
-    try (Options options = new Options()) {
-      try {
-        Database.verify(options.setUseDirectReads(true), table);
-      } catch (RocksDBException e) {
-        if (e.getStatus() != null && e.getStatus().getCode() == Status.Code.Corruption) {
-          throw e;
-        }
-        // The file system may not support direct I/O.
-        Database.verify(options.setUseDirectReads(false), table);
-      }
+  /** Fails for every table on a file system without direct I/O. */
+  private static boolean opensDirectly(Path table) {
+    try (Options options = new Options();
+        SstFileReader reader = new SstFileReader(options.setUseDirectReads(true))) {
+      reader.open(table.toString());
+      return true;
+    } catch (RocksDBException e) {
+      return false;
     }
   }
 }

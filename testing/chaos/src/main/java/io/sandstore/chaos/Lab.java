@@ -57,7 +57,7 @@ final class Lab implements AutoCloseable {
           "SANDSTORE_ORPHAN_GRACE_S", "30",
           "SANDSTORE_BLOCK_GRACE_S", "120",
           "SANDSTORE_COLLECT_S", "5",
-          "SANDSTORE_SCRUB_MS", "50");
+          "SANDSTORE_SCRUB_PERIOD_S", "10");
 
   /** One of the machines. */
   final class LabNode {

@@ -49,6 +49,11 @@ final class HaltingDisk implements Disk {
   }
 
   @Override
+  public DiskFile openUncached(String path) throws IOException {
+    return disk.openUncached(path);
+  }
+
+  @Override
   public DiskFile openDirect(String path, boolean create) throws IOException {
     if (create) {
       beforeChange(path);

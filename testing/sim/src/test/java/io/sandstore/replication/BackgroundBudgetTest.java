@@ -70,6 +70,12 @@ class BackgroundBudgetTest {
   }
 
   @Test
+  void workYieldsToARequestThatDoesNotEnd() throws Exception {
+    assertThat(turns((_, budget) -> budget.beginClientRequest(), Work.MOVE).get(Work.MOVE))
+        .isBetween(240, 260);
+  }
+
+  @Test
   void scrubbingYieldsToRepairOnAnIdleNode() throws Exception {
     Map<Work, Integer> both = turns(IDLE, Work.REPAIR, Work.SCRUB);
     assertThat(both.get(Work.REPAIR)).isGreaterThan(980);

@@ -109,8 +109,8 @@ public final class ExtentRewriter extends PeriodicJob {
 
   /** Copies, stores and commits one block. Gives up when this node stops being the primary. */
   Rewrite.Result rewrite(Rewrite plan) throws IOException, InterruptedException {
-    boolean urgent = plan.kind() == Rewrite.Kind.COMPACT && isNearlyFull();
-    try (var _ = budget.begin(urgent ? Work.RECLAIM : Work.COMPACT)) {
+    // Merges and packs are urgent too, because compaction waits for them on this thread.
+    try (var _ = budget.begin(isNearlyFull() ? Work.RECLAIM : Work.COMPACT)) {
       return switch (plan.kind()) {
         case MERGE -> merge(plan);
         case COMPACT, PACK -> compact(plan);

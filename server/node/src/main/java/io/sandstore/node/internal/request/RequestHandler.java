@@ -123,10 +123,7 @@ public final class RequestHandler implements RpcServer.Handler {
         if (!(caller instanceof Caller.Node) && request.getMutate().getCommand().hasOpenSession()) {
           sessions.take();
         }
-        if (isClientWork(request)) {
-          background.recordClientActivity();
-        }
-        Reply answer = dispatcher.dispatch(principal, request, payload, deadline);
+        Reply answer = dispatch(principal, request, payload, deadline);
         outcome = RequestLabels.outcome(answer.header());
         applied = answer.header().getOutcome();
         answered = answer.header().getAnswer();
@@ -149,11 +146,26 @@ public final class RequestHandler implements RpcServer.Handler {
       }
     }
 
-    /** Includes what another node forwards. The commands of background work have no session. */
-    private boolean isClientWork(Header request) {
-      return RequestLabels.isFromClient(caller, request)
-          || request.hasAsk()
-          || request.getMutate().getCommand().getSession() != 0;
+    /** Makes background work yield to a client's request, also if another node forwards it. */
+    private Reply dispatch(
+        Principal principal, Header request, ByteBuffer payload, Deadline deadline)
+        throws IOException, InterruptedException {
+      // A watch only waits, and the commands of background work have no session.
+      boolean clientWork =
+          request.hasAsk()
+              ? !request.getAsk().getQuery().hasWatch()
+              : RequestLabels.isFromClient(caller, request)
+                  || request.getMutate().getCommand().getSession() != 0;
+      if (clientWork) {
+        background.beginClientRequest();
+      }
+      try {
+        return dispatcher.dispatch(principal, request, payload, deadline);
+      } finally {
+        if (clientWork) {
+          background.endClientRequest();
+        }
+      }
     }
 
     /** Ends the connection if the account was revoked. The caller may retry with a new token. */

@@ -96,8 +96,8 @@ class ExtentRewriterTest {
 
   /** Each rewrite takes 20 ms. */
   @ParameterizedTest
-  @CsvSource({"MERGE,0,140", "COMPACT,10,140", "COMPACT,9,20"})
-  void onlyCompactionOfANearlyFullDiskIsUrgent(Kind kind, int percent, int pauseMillis)
+  @CsvSource({"MERGE,0,20", "COMPACT,10,140", "COMPACT,9,20"})
+  void rewritesAreUrgentOnlyOnANearlyFullDisk(Kind kind, int percent, int pauseMillis)
       throws Exception {
     availablePercent = percent;
     rewrite(kind, 2, 2);
