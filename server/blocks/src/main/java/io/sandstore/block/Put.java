@@ -7,6 +7,7 @@ import io.sandstore.host.NoRoomException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +21,9 @@ final class Put {
   /** Fills a buffer with the block's data. */
   final Consumer<ByteBuffer> source;
 
+  /** The data, if it is in native memory, from where it can be written without a copy. */
+  final Optional<ByteBuffer> nativeData;
+
   private final Consumer<Place> index;
   private boolean done;
   private @Nullable IOException failure;
@@ -30,6 +34,7 @@ final class Put {
     this.length = data.remaining();
     this.crcs = sums.crcs();
     this.source = into -> into.put(data.duplicate());
+    this.nativeData = Optional.of(data).filter(ByteBuffer::isDirect).map(ByteBuffer::slice);
     this.index = place -> space.put(id, place);
   }
 
@@ -39,6 +44,7 @@ final class Put {
     this.length = entry.length();
     this.crcs = entry.crcs();
     this.source = into -> Segment.readInto(from.segment().file, entry.data(), into);
+    this.nativeData = Optional.empty();
     this.index = place -> space.move(entry.id(), from.place(), place);
   }
 

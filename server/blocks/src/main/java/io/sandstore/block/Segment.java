@@ -44,6 +44,9 @@ final class Segment {
   /** Bytes of blocks that are found here. */
   long living;
 
+  /** The number of those blocks. */
+  int indexed;
+
   /** Who is reading and must not see it used again. */
   int readers;
 

@@ -36,6 +36,12 @@ public final class SegmentBlockStore extends DiskBlockStore {
   /** Small blocks wait for each other until they are so many, or have to be durable. */
   private static final int STAGED_TOGETHER_BYTES = 256 << 10;
 
+  /** The same as a number of blocks, since tiny ones take far more heap than their data. */
+  private static final int STAGED_TOGETHER_BLOCKS = 2048;
+
+  /** Small blocks may reach this multiple of both limits while another thread writes or syncs. */
+  private static final int STAGED_BUSY_MULTIPLE = 16;
+
   /** A disk has this many segments at least, or they are smaller than they could be. */
   private static final int SEGMENTS_OF_A_DISK = 16;
 
@@ -114,9 +120,11 @@ public final class SegmentBlockStore extends DiskBlockStore {
   @Override
   public boolean hasRoom(long bytes) throws IOException {
     int block = SegmentFormat.blockBytes(Math.toIntExact(bytes));
+    if (writer.fits(block)) {
+      return true; // Saves two passes over all segments.
+    }
     long room = Math.max(0, reserve.beyond()) + space.freeBytes() + space.movableBytes();
-    return writer.fits(block)
-        || room - 2L * segmentBytes >= Math.max(segmentBytes, SegmentFormat.segmentBytes(block));
+    return room - 2L * segmentBytes >= Math.max(segmentBytes, SegmentFormat.segmentBytes(block));
   }
 
   /** Also counts the last free space, of which {@link #hasRoom} makes no promise. */
@@ -283,13 +291,19 @@ public final class SegmentBlockStore extends DiskBlockStore {
   /** Not before it is worth a write: they are read from memory, and the log has them. */
   @Override
   public void writeStaged() throws IOException {
-    if (staged.bytes() >= STAGED_TOGETHER_BYTES || staged.waitsForRoom()) {
+    // The caller applies the log, so every command would wait with it.
+    long multiple = writing.isLocked() ? STAGED_BUSY_MULTIPLE : 1;
+    if (staged.bytes() >= multiple * STAGED_TOGETHER_BYTES
+        || staged.count() >= multiple * STAGED_TOGETHER_BLOCKS
+        || staged.waitsForRoom()) {
       writeAllStaged();
     }
   }
 
   private void writeAllStaged() throws IOException {
-    staged.write(STAGED_TOGETHER_BYTES, this::writeSmall);
+    // One write waits for another thread only once, but smaller ones use the last free space.
+    int multiple = staged.waitsForRoom() ? 1 : 2 * STAGED_BUSY_MULTIPLE;
+    staged.write(multiple * STAGED_TOGETHER_BYTES, this::writeSmall);
   }
 
   /** A replayed log gives again what mostly is there; after a lost log, other bytes may be. */

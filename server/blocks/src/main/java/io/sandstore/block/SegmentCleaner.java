@@ -5,6 +5,7 @@ import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.block.SegmentWriter.Kind;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -42,7 +43,7 @@ final class SegmentCleaner {
     }
     List<Put> blocks = new ArrayList<>();
     long bytes = 0;
-    for (Found found : space.in(emptiest.get())) {
+    for (Found found : nextBlocks(emptiest.get())) {
       if (bytes >= STEP_BYTES) {
         break;
       }
@@ -57,5 +58,15 @@ final class SegmentCleaner {
     }
     int moved = writer.write(Kind.COLD, blocks, true);
     return blocks.subList(0, moved).stream().mapToLong(put -> put.length).sum();
+  }
+
+  /** Returns a bounded number of a segment's blocks, in their order on the disk. */
+  private List<Found> nextBlocks(Segment segment) {
+    List<Found> blocks = space.in(segment, segment.lowestId);
+    if (!blocks.isEmpty()) {
+      segment.lowestId = blocks.getFirst().id();
+    }
+    blocks.sort(Comparator.comparingInt(block -> block.place().entry()));
+    return blocks;
   }
 }

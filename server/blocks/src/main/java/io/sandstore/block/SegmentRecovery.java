@@ -59,7 +59,7 @@ final class SegmentRecovery {
   /** Reads a segment; it is returned if there may be more written to it. */
   private Optional<Segment> open(int number) throws IOException {
     String path = SegmentWriter.path(number);
-    DiskFile file = disk.openDirect(path, false);
+    DiskFile file = disk.open(path, false);
     long size = file.size() / PAGE * PAGE;
     if (number >= Place.SEGMENTS_MAX || size > Place.SEGMENT_BYTES_MAX) {
       throw new IOException(path + " is not a block segment");

@@ -6,9 +6,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Which block is where, and what that leaves of each segment. Nothing here waits: a block is found
+ * Which block is where, and what that leaves of each segment. Only removals wait: a block is found
  * and its segment kept from being used again in one step. Thread-safe.
  */
 final class SegmentSpace {
@@ -24,6 +25,12 @@ final class SegmentSpace {
    * #WORTH_SHARE}.
    */
   private static final int TOLERATED_SHARE = 12;
+
+  /** {@link #in} returns at most this many blocks, and one slice more. */
+  static final int LISTED_BLOCKS = 8192;
+
+  /** Held while a footer is written, so that its number of blocks stays valid. */
+  final ReentrantLock removals = new ReentrantLock();
 
   private final BlockIndex index = new BlockIndex();
   private final TreeMap<Integer, Segment> segments = new TreeMap<>();
@@ -65,6 +72,7 @@ final class SegmentSpace {
     long before = index.put(id, place.packed());
     Segment segment = segmentOf(place);
     segment.living += SegmentFormat.blockBytes(place.length());
+    segment.indexed++;
     segment.lowestId = Math.min(segment.lowestId, id);
     segment.highestId = Math.max(segment.highestId, id);
     if (before != BlockIndex.NONE) {
@@ -79,7 +87,16 @@ final class SegmentSpace {
     }
   }
 
-  synchronized void remove(long id) {
+  void remove(long id) {
+    removals.lock();
+    try {
+      removeFromIndex(id);
+    } finally {
+      removals.unlock();
+    }
+  }
+
+  private synchronized void removeFromIndex(long id) {
     long before = index.remove(id);
     if (before != BlockIndex.NONE) {
       vacate(Place.of(before));
@@ -87,7 +104,9 @@ final class SegmentSpace {
   }
 
   private void vacate(Place place) {
-    segmentOf(place).living -= SegmentFormat.blockBytes(place.length());
+    Segment segment = segmentOf(place);
+    segment.indexed--;
+    segment.living -= SegmentFormat.blockBytes(place.length());
   }
 
   private Segment segmentOf(Place place) {
@@ -131,8 +150,8 @@ final class SegmentSpace {
     return index.visit(first, last, BlockStore.SLICE_BLOCKS, each);
   }
 
-  /** What is found in a segment, in the order in which it lies there. */
-  List<Found> in(Segment segment) {
+  /** Returns a segment's next blocks from an id on, in the order of their ids. */
+  List<Found> in(Segment segment, long firstId) {
     List<Found> found = new ArrayList<>();
     BlockIndex.Each collect =
         (id, packed) -> {
@@ -141,10 +160,10 @@ final class SegmentSpace {
             found.add(new Found(id, segment, place));
           }
         };
-    for (OptionalLong at = OptionalLong.of(segment.lowestId); at.isPresent(); ) {
+    for (OptionalLong at = OptionalLong.of(firstId);
+        at.isPresent() && found.size() < LISTED_BLOCKS; ) {
       at = visit(at.getAsLong(), segment.highestId, collect);
     }
-    found.sort(Comparator.comparingInt(block -> block.place.entry()));
     return found;
   }
 

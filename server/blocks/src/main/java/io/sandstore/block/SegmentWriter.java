@@ -4,14 +4,12 @@ import io.sandstore.block.SegmentFormat.Batch;
 import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentFormat.Label;
 import io.sandstore.block.SegmentSpace.Found;
-import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
-import io.sandstore.host.Telemetry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -19,14 +17,15 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes blocks one behind the other into segments: many at once, whole pages, past the system's
- * cache. A block is found in its new place when it is there, and a segment is full only when all of
- * it is durable. Used by one thread at a time. A failed force halts the process.
+ * Appends batches of blocks to segments, in whole pages and through the page cache. The index gets
+ * a block's new place after the write, and a segment is full only when all of it is durable. Used
+ * by one thread at a time. A failed fsync halts the process.
  */
 final class SegmentWriter {
 
@@ -46,6 +45,9 @@ final class SegmentWriter {
 
   /** A footer, or what is written again, in pieces that need little memory. */
   private static final int PIECE_BYTES = 1 << 20;
+
+  /** From this size on, copying a block costs more than two further system calls. */
+  private static final int UNCOPIED_BYTES_MIN = 256 << 10;
 
   /** Where little room is left, no smaller share of a segment is begun. */
   private static final int CRUMB_SHARE = 16;
@@ -170,9 +172,10 @@ final class SegmentWriter {
     long sequence = nextSequence++;
     int entry = SegmentFormat.BATCH_HEADER_BYTES;
     int data = entry + entries;
+    List<Pages> uncopied = new ArrayList<>();
     for (Put block : blocks) {
       int length = block.length;
-      block.source.accept(batch.slice(data, length));
+      fill(batch, data, block).ifPresent(uncopied::add);
       new Entry(block.id, sequence, length, segment.end + data, block.crcs)
           .encode(batch, entry, segment.salt, segment.end + entry);
       Place place = new Place(segment.number, segment.end + entry, length);
@@ -182,13 +185,38 @@ final class SegmentWriter {
     }
     batch.position(data).put(ZEROS, 0, all - data);
     new Batch(entries, all, sequence).encode(batch, segment.salt, segment.end);
-    segment.file.write(batch.rewind(), segment.end);
+    int at = 0;
+    for (Pages pages : uncopied) {
+      segment.file.write(batch.slice(at, pages.offset - at), (long) segment.end + at);
+      at = pages.offset + pages.data.remaining();
+      segment.file.write(pages.data, (long) segment.end + pages.offset);
+    }
+    segment.file.write(batch.slice(at, all - at), (long) segment.end + at);
     segment.end += all;
     segment.blocks += blocks.size();
     segment.unforced += all;
     if (segment.unforced > UNFORCED_BYTES_MAX) {
       force(segment);
     }
+  }
+
+  /** Whole pages of a batch that are written from a block's own buffer. */
+  private record Pages(int offset, ByteBuffer data) {}
+
+  /**
+   * Copies a block into a batch, except for the pages that it returns. Partial pages are always
+   * copied, because the kernel would read them from the disk before it writes to them.
+   */
+  private static Optional<Pages> fill(ByteBuffer batch, int offset, Put block) {
+    if (block.length < UNCOPIED_BYTES_MIN || block.nativeData.isEmpty()) {
+      block.source.accept(batch.slice(offset, block.length));
+      return Optional.empty();
+    }
+    ByteBuffer data = block.nativeData.get();
+    int from = SegmentFormat.toPages(offset) - offset;
+    int to = block.length - (offset + block.length) % PAGE;
+    batch.put(offset, data, 0, from).put(offset + to, data, to, block.length - to);
+    return Optional.of(new Pages(offset + from, data.slice(from, to - from)));
   }
 
   /** What was written is found there from now on. */
@@ -289,7 +317,7 @@ final class SegmentWriter {
       return Optional.empty();
     }
     forceNames();
-    DiskFile file = disk.openDirect(path(number), false);
+    DiskFile file = disk.open(path(number), false);
     try {
       return Optional.of(label(number, file, size));
     } catch (IOException e) {
@@ -332,28 +360,44 @@ final class SegmentWriter {
    * not take it, a start reads those.
    */
   private void finish(Segment segment) {
+    space.removals.lock();
     try {
       writeFooter(segment);
     } catch (IOException e) {
       log.warn("cannot write the footer of {}: {}", path(segment.number), Failures.describe(e));
+    } finally {
+      space.removals.unlock();
     }
     force(segment);
     space.full(segment);
   }
 
+  /**
+   * Writes in pieces, because a segment can hold millions of small blocks. The label comes last.
+   */
   private void writeFooter(Segment segment) throws IOException {
-    List<Found> living = space.in(segment);
-    int entries = living.size() * SegmentFormat.FOOTER_ENTRY_BYTES;
-    ByteBuffer footer = ByteBuffer.allocate(SegmentFormat.footerBytes(living.size()));
-    int begin = footer.capacity() - SegmentFormat.LABEL_BYTES - entries;
-    footer.position(begin);
-    for (Found block : living) {
-      footer.putLong(block.id()).putInt(block.place().entry()).putInt(block.place().length());
+    int blocks = segment.indexed;
+    int bytes = SegmentFormat.footerBytes(blocks);
+    int position = segment.size - bytes;
+    ByteBuffer piece = ByteBuffer.allocate(Math.min(bytes, PIECE_BYTES));
+    piece.position(bytes - SegmentFormat.LABEL_BYTES - blocks * SegmentFormat.FOOTER_ENTRY_BYTES);
+    CRC32C crc = new CRC32C();
+    for (List<Found> some = space.in(segment, segment.lowestId);
+        !some.isEmpty();
+        some = space.in(segment, some.getLast().id() + 1)) {
+      for (Found block : some) {
+        int at = piece.position();
+        piece.putLong(block.id()).putInt(block.place().entry()).putInt(block.place().length());
+        crc.update(piece.slice(at, SegmentFormat.FOOTER_ENTRY_BYTES));
+        if (!piece.hasRemaining()) {
+          rewrite(segment, position, piece.flip());
+          position += piece.clear().capacity();
+        }
+      }
     }
-    int crc = Crc32c.of(footer.slice(begin, entries), Telemetry.NONE);
-    Label label = new Label(nextSequence++, segment.salt, segment.end, living.size(), crc);
-    footer.put(label.encoded());
-    rewrite(segment, segment.size - footer.capacity(), footer.rewind());
+    Label label =
+        new Label(nextSequence++, segment.salt, segment.end, blocks, (int) crc.getValue());
+    rewrite(segment, position, piece.put(label.encoded()).flip());
   }
 
   /** Writes whole pages, piece by piece. */
@@ -394,6 +438,9 @@ final class SegmentWriter {
    * @param shrinks delete them in any case
    */
   void tidy(boolean shrinks) throws IOException {
+    if (open.values().stream().anyMatch(segment -> segment.unforced > UNFORCED_BYTES_MAX / 4)) {
+      force(); // Otherwise the thread that applies the log would soon have to.
+    }
     for (Segment free : space.free()) {
       if (shrinks || reserve.beyond() < 0) {
         delete(free);

@@ -79,6 +79,10 @@ final class StagedBlocks {
     return ids;
   }
 
+  int count() {
+    return staged.size();
+  }
+
   /** Bytes of all of them. */
   long bytes() {
     return bytes.get();

@@ -13,6 +13,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
@@ -29,7 +31,11 @@ class SegmentFileTest {
   @TempDir Path directory;
 
   private SegmentBlockStore open() throws IOException {
-    return new SegmentBlockStore(JvmHost.create(2), new FileDisk(directory), 0, SEGMENT);
+    return open(SEGMENT);
+  }
+
+  private SegmentBlockStore open(int segmentBytes) throws IOException {
+    return new SegmentBlockStore(JvmHost.create(2), new FileDisk(directory), 0, segmentBytes);
   }
 
   private Path file() {
@@ -77,6 +83,61 @@ class SegmentFileTest {
       damaged[at] ^= (byte) (1 << random.nextInt(8));
       Files.write(file(), damaged);
       requireAll(open());
+    }
+  }
+
+  @Test
+  void largeBlocksInNativeMemoryAreIntactAtEveryAlignment() throws IOException {
+    List<SegmentBlockStore.Adopted> blocks = new ArrayList<>();
+    for (int extra : new int[] {-80, 0, 1, 4016, 4095, 70_000, -200_000, 4096}) {
+      byte[] bytes = new byte[(260 << 10) + extra];
+      new Random(extra).nextBytes(bytes);
+      ByteBuffer data = ByteBuffer.allocateDirect(bytes.length + 7).put(7, bytes).position(7);
+      blocks.add(
+          new SegmentBlockStore.Adopted(
+              blocks.size() + 1, data, ChunkSums.of(data, Telemetry.NONE)));
+    }
+    SegmentBlockStore store = open(8 << 20);
+    store.adopt(blocks.subList(0, 1)); // It ends with a page.
+    store.adopt(blocks);
+
+    BlockStore restarted = open();
+    for (SegmentBlockStore.Adopted block : blocks) {
+      try (BufferPool.Lease lease = restarted.read(block.id(), 0, block.data().remaining())) {
+        assertThat(lease.buffer()).isEqualTo(block.data());
+      }
+    }
+  }
+
+  @Test
+  void tinyBlocksAreStagedListedAndCleanedInBoundedSteps() throws IOException {
+    int blocks = 90_000; // The footer of the first segment takes two pieces.
+    SegmentBlockStore store = open(4 << 20);
+    for (long id = 1; id <= blocks; id++) {
+      store.stage(id, new byte[] {(byte) id});
+      store.writeStaged();
+      if (id == 5000) {
+        assertThat(store.count()).isEqualTo(4096);
+        store.delete(1);
+      }
+    }
+    store.force();
+
+    store = open(4 << 20);
+    // Without a valid footer, recovery would also find the deleted block.
+    assertThat(store.count()).isEqualTo(blocks - 1);
+    for (long id = 2; id <= 60_000; id++) {
+      store.delete(id);
+    }
+    int steps = 0;
+    for (long moved; (moved = store.clean()) > 0; steps++) {
+      assertThat(moved).isLessThan(SegmentSpace.LISTED_BLOCKS + BlockStore.SLICE_BLOCKS);
+    }
+    assertThat(steps).isEqualTo(3);
+    for (long id = 60_001; id <= blocks; id += 7) {
+      try (BufferPool.Lease lease = store.read(id, 0, 1)) {
+        assertThat(lease.buffer().get()).isEqualTo((byte) id);
+      }
     }
   }
 

@@ -254,7 +254,7 @@ class SegmentRoomTest {
         Disk.class,
         whole,
         (method, arguments, call) ->
-            method.equals("openDirect") && opened.getAndIncrement() == 0
+            method.equals("open") && opened.getAndIncrement() == 0
                 ? around(DiskFile.class, call.run(), file)
                 : call.run());
   }
@@ -275,9 +275,7 @@ class SegmentRoomTest {
             Disk.class,
             disk,
             (method, arguments, call) ->
-                method.equals("openDirect")
-                    ? around(DiskFile.class, call.run(), broken)
-                    : call.run());
+                method.equals("open") ? around(DiskFile.class, call.run(), broken) : call.run());
     store = new SegmentBlockStore(host, withBrokenFiles, 0, SEGMENT);
     assertThatThrownBy(() -> put(1)).hasMessageContaining("Input/output error");
     assertThat(disk.files()).isZero();
