@@ -372,14 +372,21 @@ final class Applier {
         || unwritten < limit / NEGLIGIBLE_DIVISOR) {
       return false;
     }
-    List<Command> commands = parse(entry).getCommandsList();
-    if (commands.stream().noneMatch(machine::isSlow)
-        && unwritten + commands.stream().mapToLong(machine::growth).sum()
-            < limit / UNWRITTEN_DIVISOR) {
+    if (fits(entry, limit / UNWRITTEN_DIVISOR - unwritten)) {
       return false;
     }
     snapshotWanted = true;
     return true;
+  }
+
+  private boolean fits(Entry entry, long freeBytes) {
+    Pending proposed = pending.get(entry.index());
+    if (proposed != null && proposed.term() == entry.term()) {
+      return freeBytes > 0; // This member admitted it, on top of its unwritten changes.
+    }
+    List<Command> commands = parse(entry).getCommandsList();
+    return commands.stream().noneMatch(machine::isSlow)
+        && commands.stream().mapToLong(machine::growth).sum() < freeBytes;
   }
 
   private void applyQueued(List<Entry> entries, long bytes) throws InterruptedException {
@@ -534,13 +541,16 @@ final class Applier {
     int featureLevel = machine.featureLevel();
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     written = done;
-    host.threads()
-        .start(
-            "snapshot",
-            () -> {
-              write(meta, frozen, featureLevel);
-              done.complete(true);
-            });
+    Runnable writing =
+        () -> {
+          write(meta, frozen, featureLevel);
+          done.complete(true);
+        };
+    if (machine.isOnDisk()) { // Its native calls would pin a carrier for a whole flush.
+      host.threads().startDedicated("snapshot", writing);
+    } else {
+      host.threads().start("snapshot", writing);
+    }
   }
 
   private boolean mayTakeSnapshot() {

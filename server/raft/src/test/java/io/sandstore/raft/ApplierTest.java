@@ -18,7 +18,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -36,6 +38,7 @@ class ApplierTest {
   private final Host host = JvmHost.create(2);
   private final Counter counter = new Counter();
   private final BlockingQueue<Long> discardable = new LinkedBlockingQueue<>();
+  private final Map<Long, Pending> pending = new ConcurrentHashMap<>();
   private SnapshotStore snapshots;
   private Applier applier;
 
@@ -57,7 +60,7 @@ class ApplierTest {
         snapshotBytes,
         () -> false,
         base,
-        new ConcurrentHashMap<>(),
+        pending,
         discardable::add,
         () -> {});
   }
@@ -204,6 +207,38 @@ class ApplierTest {
     applier.await(3, host.clock().deadline(Duration.ofSeconds(20)));
     applier.close();
     assertThat(applier.snapshotsTaken()).isGreaterThanOrEqualTo(2);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, 0", "false, 1"})
+  void slowCommandWaitsForASnapshotOnlyIfAnotherMemberAdmittedIt(boolean own, int snapshots)
+      throws Exception {
+    applier =
+        applier(
+            new Counter() {
+              @Override
+              public boolean isOnDisk() {
+                return true;
+              }
+
+              @Override
+              public boolean isSlow(Command command) {
+                return true;
+              }
+
+              @Override
+              public long unwrittenBytes() {
+                return applier.snapshotsTaken() == 0 ? host.memory().stateBytesMax() / 8 : 0;
+              }
+            });
+    if (own) {
+      pending.put(1L, new Pending(entry(1).term(), List.of(new CompletableFuture<>()), 0, 0));
+    }
+    applier.start();
+    applier.apply(List.of(entry(1)));
+    applier.await(1, host.clock().deadline(Duration.ofSeconds(20)));
+    applier.close();
+    assertThat(Math.min(1, applier.snapshotsTaken())).isEqualTo(snapshots);
   }
 
   /** There may be nobody who gives turns, such as a leader of the release before. */
