@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Benchmarks three nodes of the profile large with ten million files (FILES=10000000).
+# Benchmarks three nodes of the profile large with ten million packed files (FILES=10000000), or three million single ones (PHASES=single).
 # Needs:
 . testing/suites/lib.sh
 
@@ -10,7 +10,8 @@ jdk=$(bin/find-jdk)
 # Compiled first: in source mode, the compiler's JIT backlog would compete with the restarting nodes.
 "$jdk/bin/javac" -proc:none -d "$work/classes" -cp 'tools/cli/target/lib/*:tools/experiment/target/classes' \
   testing/compare/src/main/java/io/sandstore/compare/ClusterScale.java
-for phase in fill compare; do
+for phase in ${PHASES:-fill compare}; do
+  if [ "$phase" = single ]; then files=3000000; else files=10000000; fi
   bin/tool-java -Xmx512m -cp "tools/cli/target/lib/*:tools/experiment/target/classes:$work/classes" \
-    io.sandstore.compare.ClusterScale "$work" "${FILES:-10000000}" "$phase"
+    io.sandstore.compare.ClusterScale "$work" "${FILES:-$files}" "$phase"
 done

@@ -10,9 +10,12 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p $results
 
 run() { # CLASS ARGUMENT...
-  bin/tool-java -Xmn512m \
+  bin/tool-java "${heap[@]}" \
     -cp 'tools/cli/target/lib/*:tools/experiment/target/classes' "testing/compare/src/main/java/io/sandstore/compare/$1.java" "${@:2}"
 }
+heap=(-Xmx364m -Xmn32m) # A node's default.
+run StateMachineScale large "$work/single" 3000000 single
+heap=(-Xmn512m)
 run StateMachineScale large "$work/large" "${FILES:-100000000}"
 run StateMachineScale flash "$work/flash" 1000000
 run ScalePlots $results large flash

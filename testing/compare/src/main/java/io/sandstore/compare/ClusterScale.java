@@ -5,6 +5,7 @@ import io.sandstore.client.NewFile;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Schedules;
 import io.sandstore.experiment.internal.runner.Range;
 import io.sandstore.experiment.internal.runner.ResidentMemory;
 import io.sandstore.experiment.internal.runner.Run;
@@ -16,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
@@ -33,7 +35,7 @@ import org.jspecify.annotations.NullMarked;
 /**
  * Fills a cluster of the profile {@code large} with packed files and restarts it. Then compares it,
  * in alternating rounds, with nearly empty clusters of {@code large} and of {@code flash}, which
- * differs only in its heap engine. All use TLS.
+ * differs only in its heap engine. Another phase writes files one by one. All use TLS.
  */
 @NullMarked
 final class ClusterScale implements AutoCloseable {
@@ -47,6 +49,9 @@ final class ClusterScale implements AutoCloseable {
   private static final Duration ROUND = Duration.ofSeconds(8);
   private static final Duration START_LIMIT = Duration.ofMinutes(3);
 
+  /** The memory limit of a pod with the default settings. */
+  private static final int POD_MIB = 832;
+
   private interface Step {
     boolean run(RandomGenerator random) throws IOException;
   }
@@ -57,16 +62,28 @@ final class ClusterScale implements AutoCloseable {
   private final SandstoreClient client;
 
   private ClusterScale(Path root, int port, String profile, int files) throws IOException {
+    this(root, port, profile, files, Map.of("SANDSTORE_PROFILE", profile));
+  }
+
+  private ClusterScale(Path root, int port, String profile, int files, Map<String, String> settings)
+      throws IOException {
     this.label = profile + "-" + files;
     this.directories = files / FILES_PER_DIRECTORY;
-    this.nodes = new LocalCluster(root.resolve(label), port, Map.of("SANDSTORE_PROFILE", profile));
+    this.nodes = new LocalCluster(root.resolve(label), port, settings);
     nodes.secure();
     this.client = nodes.client();
   }
 
-  /** Takes a directory, the number of files, and {@code fill} or, afterwards, {@code compare}. */
+  /**
+   * Takes a directory, the number of files, and {@code single}, {@code fill} or, after that, {@code
+   * compare}.
+   */
   public static void main(String[] args) throws Exception {
     Path root = Path.of(args[0]);
+    if (args[2].equals("single")) {
+      single(root, Integer.parseInt(args[1]));
+      return;
+    }
     Runner runner =
         new Runner("cluster-scale-" + args[2], root, "large-" + FEW_FILES, "flash-" + FEW_FILES);
     try (ClusterScale full = new ClusterScale(root, 9171, "large", Integer.parseInt(args[1]))) {
@@ -79,6 +96,78 @@ final class ClusterScale implements AutoCloseable {
       }
     }
     System.out.print(runner.tables());
+  }
+
+  /**
+   * Within the grace period no block is packed, so each file keeps its own, as one of 110 kB does.
+   */
+  private static void single(Path root, int files) throws Exception {
+    Runner runner = new Runner("cluster-scale-single", root);
+    Map<String, String> settings =
+        Map.of("SANDSTORE_PROFILE", "large", "SANDSTORE_BLOCK_GRACE_S", "86400");
+    try (ClusterScale full =
+        new ClusterScale(root.resolve("single"), 9171, "large", files, settings)) {
+      runner.run(
+          Rounds.ONE,
+          full.label,
+          (_, run) -> {
+            full.fillOneByOne(run);
+            full.restart("restart", run);
+            full.verifySample();
+          });
+    }
+    System.out.print(runner.tables());
+  }
+
+  private void fillOneByOne(Run run) throws Exception {
+    nodes.startAll();
+    nodes.awaitPrimary(3, START_LIMIT);
+    for (int directory = 0; directory < directories; directory++) {
+      client.mkdir("/" + directory, 0755);
+    }
+    // The snapshots have the directories, so each new name saves a row.
+    new Schedules(client).set("/", Duration.ofSeconds(10), Duration.ofMinutes(5));
+    report("empty", run);
+    AtomicInteger next = new AtomicInteger();
+    run.record("fill", "files/s", repeat(CREATORS, _ -> addFile(next.getAndIncrement())));
+    double resident = report("filled", run);
+    var status = client.status().getNodesList().getFirst().getStatus();
+    run.record(
+        "filled: metadata and block index on the heap",
+        "kB",
+        (double) status.getHeapUsedBytes() / 1e3);
+    run.record("filled: limit of those", "kB", (double) status.getHeapLimitBytes() / 1e3);
+    if (resident > POD_MIB) {
+      throw new IOException(
+          "a node took %.0f MiB, but its pod has %d".formatted(resident, POD_MIB));
+    }
+  }
+
+  private boolean addFile(int number) throws IOException {
+    int directory = number / FILES_PER_DIRECTORY;
+    if (directory >= directories) {
+      return false;
+    }
+    try (SandFile file =
+        client.open(
+            path(directory, number), EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
+      file.write(ByteBuffer.wrap(content(number)));
+    }
+    return true;
+  }
+
+  /** Most files are tiny, so that the test needs little disk space. */
+  private static byte[] content(int file) {
+    return ByteBuffer.allocate(file % 2000 == 0 ? 110_000 : 16).putInt(file).array();
+  }
+
+  private void verifySample() throws IOException {
+    for (int file = 0; file < directories * FILES_PER_DIRECTORY; file += 125) {
+      String path = path(file / FILES_PER_DIRECTORY, file);
+      if (!Arrays.equals(client.readAll(path), content(file))) {
+        throw new IOException(path + " has the wrong contents");
+      }
+    }
   }
 
   private static void compare(Runner runner, Path root, ClusterScale full) throws Exception {
@@ -190,8 +279,10 @@ final class ClusterScale implements AutoCloseable {
     return 1e9 * (double) steps / (double) (System.nanoTime() - start);
   }
 
-  /** A term that has risen between two reports means an election. */
-  private void report(String stage, Run run) throws IOException {
+  /**
+   * A term that has risen between two reports means an election. Returns the peak memory in MiB.
+   */
+  private double report(String stage, Run run) throws IOException {
     double resident = 0;
     for (String name : nodes.names()) {
       resident =
@@ -205,6 +296,7 @@ final class ClusterScale implements AutoCloseable {
     run.record(stage + ": size", "files", (double) client.statfs().getFiles());
     run.record(stage + ": term", "number", (double) term);
     run.record(stage + ": peak resident memory of a node", "MiB", resident);
+    return resident;
   }
 
   private void kill() throws IOException {

@@ -32,6 +32,8 @@ import io.sandstore.wire.Publish;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.RaiseBlockFloor;
 import io.sandstore.wire.ReadDirectory;
+import io.sandstore.wire.RunSchedule;
+import io.sandstore.wire.SetSchedule;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -48,12 +50,18 @@ import org.jspecify.annotations.NullMarked;
 
 /**
  * Fills the state machine of one profile with packed one-byte files, without a log or a network.
- * Snapshots follow a node's rule. Measures at 1 and 3 times each power of ten.
+ * Snapshots follow a node's rule. Measures at 1 and 3 times each power of ten. In the mode {@code
+ * single}, each file has its own block, and a snapshot schedule covers them.
  */
 @NullMarked
 final class StateMachineScale {
   private static final int FILES_PER_DIRECTORY = 1000;
   private static final long SNAPSHOT_BYTES = 64 << 20;
+  private static final long EVERY_MS = 10_000;
+  private static final int HEAP_BYTES_PER_FILE_MAX = 12;
+
+  /** Blocks of this size fill one segment shortly before there are three million. */
+  private static final int SINGLE_BYTES = 48;
 
   private final Profile profile;
   private final Site site;
@@ -63,6 +71,7 @@ final class StateMachineScale {
   private Optional<SortedStore> store = Optional.empty();
   private Namespace namespace;
   private Future<?> writing = CompletableFuture.completedFuture(true);
+  private boolean single;
   private long files;
   private long index;
   private long effort;
@@ -82,12 +91,16 @@ final class StateMachineScale {
     this.namespace = open();
   }
 
-  /** Takes a profile, an empty directory and the number of files. */
+  /** Takes a profile, an empty directory, the number of files, and optionally {@code single}. */
   public static void main(String[] args) throws Exception {
     Path directory = Files.createDirectories(Path.of(args[1]));
-    Runner runner = new Runner("state-machine-scale-" + args[0], directory);
+    boolean single = args.length > 3;
+    Runner runner = new Runner("state-machine-scale-" + (single ? args[3] : args[0]), directory);
     StateMachineScale scale = new StateMachineScale(Profile.named(args[0]), directory);
     long total = Long.parseLong(args[2]);
+    if (single) {
+      scale.prepareSingle(total);
+    }
     for (long mark = 100_000; mark <= total; mark = mark % 3 == 0 ? mark / 3 * 10 : mark * 3) {
       long goal = mark;
       runner.run(
@@ -120,12 +133,86 @@ final class StateMachineScale {
     long before = files;
     long start = System.nanoTime();
     for (; files < goal; files += FILES_PER_DIRECTORY) {
-      addDirectory("/" + files / FILES_PER_DIRECTORY);
+      String path = "/" + files / FILES_PER_DIRECTORY;
+      if (single) {
+        addOneByOne(path);
+      } else {
+        addDirectory(path);
+      }
+      if (effort >= (writing.isDone() ? 1 : 2) * SNAPSHOT_BYTES) {
+        startSnapshot();
+      }
     }
     run.record(
         "add", "files/s", 1e9 * (double) (files - before) / (double) (System.nanoTime() - start));
     run.record("reopen", "ms", (double) reopen());
     run.record("peak memory", "MiB", ResidentMemory.peakMebibytes(ProcessHandle.current()));
+    if (single) {
+      measureHeap(run);
+    }
+  }
+
+  private void measureHeap(Run run) throws IOException {
+    double perFile = (double) (namespace.bytes() + blocks.indexBytes()) / (double) files;
+    run.record("counted heap per file", "bytes", perFile);
+    System.gc();
+    Runtime runtime = Runtime.getRuntime();
+    run.record("live heap", "MB", (double) (runtime.totalMemory() - runtime.freeMemory()) / 1e6);
+    if (perFile > HEAP_BYTES_PER_FILE_MAX) {
+      throw new IOException(
+          "a file takes %.1f bytes of heap, not %d at most"
+              .formatted(perFile, HEAP_BYTES_PER_FILE_MAX));
+    }
+  }
+
+  /** The snapshots have the directories, so each new name saves a row. */
+  private void prepareSingle(long total) throws IOException {
+    single = true;
+    for (long i = 0; i < total / FILES_PER_DIRECTORY; i++) {
+      apply(
+          Command.newBuilder().setMkdir(Mkdir.newBuilder().setLocation(at("/" + i)).setMode(0755)));
+    }
+    apply(
+        Command.newBuilder()
+            .setHeapBytesMax(1 << 20)
+            .setSetSchedule(
+                SetSchedule.newBuilder()
+                    .setDirectory(at("/"))
+                    .setEveryMs(EVERY_MS)
+                    .setKeepMs(500 * EVERY_MS)));
+  }
+
+  /** The block floor never rises, as if all files were written within the grace period. */
+  private void addOneByOne(String path) throws IOException {
+    apply(
+        Command.newBuilder()
+            .setHeapBytesMax(1 << 20)
+            .setRunSchedule(RunSchedule.newBuilder().setDirectory(1).setEveryMs(EVERY_MS)));
+    long first =
+        apply(
+                Command.newBuilder()
+                    .setAllocateBlocks(AllocateBlocks.newBuilder().setCount(FILES_PER_DIRECTORY)))
+            .getValue();
+    long where = blocks.whereabouts().everywhere(namespace.configuration());
+    for (long block = first; block < first + FILES_PER_DIRECTORY; block++) {
+      blocks.sink().stage(block, new byte[SINGLE_BYTES]);
+      blocks.sink().writeStaged();
+      Location to = at(path + "/" + Long.toHexString(random.nextLong()) + ".jpg");
+      apply(
+          Command.newBuilder()
+              .setCompound(
+                  Compound.newBuilder()
+                      .setAtomic(true)
+                      .setBlock(
+                          NewExtent.newBuilder()
+                              .setBlock(block)
+                              .setLength(SINGLE_BYTES)
+                              .setWhere(where))
+                      .addSteps(
+                          Compound.Step.newBuilder()
+                              .setPublish(Publish.newBuilder().setTo(to).setMode(0644))
+                              .setBlockLength(SINGLE_BYTES))));
+    }
   }
 
   private long reopen() throws Exception {
@@ -171,9 +258,6 @@ final class StateMachineScale {
               .setBlockLength(1));
     }
     apply(Command.newBuilder().setCompound(pack));
-    if (effort >= (writing.isDone() ? 1 : 2) * SNAPSHOT_BYTES) {
-      startSnapshot();
-    }
   }
 
   private Outcome apply(Command.Builder command) throws IOException {
