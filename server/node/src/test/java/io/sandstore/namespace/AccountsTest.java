@@ -230,7 +230,7 @@ class AccountsTest {
     Namespace other = TestNamespace.empty();
     other.restore(new ByteArrayInputStream(bytes.toByteArray()));
     assertThat(other.state.accounts.all.live).isEqualTo(store.namespace.state.accounts.all.live);
-    assertThat(other.state.blocks.spent.live).containsOnlyKeys(5L);
+    assertThat(other.state.blocks.spent.contains(5)).isTrue();
     assertThat(other.state.linked.names.live).containsEntry(new LinkedFiles.In(own, home), 2);
     assertThat(other.state.accounts.chosen).isEqualTo(Accounts.ACCOUNTS_MAX + 1);
     assertThat(other.state.sessions.sessions.live)
@@ -308,7 +308,7 @@ class AccountsTest {
     eve("set_attributes { inode: %d size: 0 }", own);
     assertThat(eve(write, own)).isEqualTo(Errno.EINVAL);
     admin("raise_block_floor { floor: 6 }");
-    assertThat(store.namespace.state.blocks.spent.live).isEmpty();
+    assertThat(store.namespace.state.blocks.spent.bitmaps.live).isEmpty();
   }
 
   @Test

@@ -6,7 +6,9 @@ import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Watchers;
 import io.sandstore.replication.SortedStore;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -35,7 +37,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
           10,
           13);
 
-  private final StoredPages store;
+  private final StoredPages<K, V> store;
   private final RowFormat<K, V> format;
   private final Weight<K, V> weight;
   private final Comparator<? super K> order;
@@ -61,7 +63,10 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   private Observer<V> observer = (_, _) -> {};
 
   DiskTable(
-      StoredPages store, RowFormat<K, V> format, Weight<K, V> weight, Comparator<? super K> order) {
+      StoredPages<K, V> store,
+      RowFormat<K, V> format,
+      Weight<K, V> weight,
+      Comparator<? super K> order) {
     this.store = store;
     this.format = format;
     this.weight = weight;
@@ -104,8 +109,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     if (changed != null) {
       return changed.orElse(null);
     }
-    byte[] stored = store.get(format.encodeKey(key));
-    return stored == null ? null : format.decodeValue(key, stored);
+    return store.get(key);
   }
 
   private boolean isNew(K key) {
@@ -170,24 +174,38 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
 
   @Override
   public Map.@Nullable Entry<K, V> first(K from, K to) {
-    return rows(from, to, false, SEARCH_ROWS).peek();
+    return firstOf(rows(from, to, false, SEARCH_ROWS));
   }
 
   @Override
   public Map.@Nullable Entry<K, V> last(K from, K to) {
-    return rows(from, to, true, SEARCH_ROWS).peek();
+    return firstOf(rows(from, to, true, SEARCH_ROWS));
   }
 
-  private MergedRows<K, V> rows(K from, K to, boolean backward, int firstRows) {
-    List<MergedRows.Layer<K, V>> layers = new ArrayList<>(3);
-    if (order.compare(from, to) < 0) {
-      layers.add(layer(recent, from, to, backward));
-      if (size > 0 && !isNew(from)) {
-        layers.add(layer(frozen, from, to, backward));
-        layers.add(new StoredRows<>(store, format, from, to, backward, firstRows));
-      }
+  private static <T> @Nullable T firstOf(Iterator<T> rows) {
+    return rows.hasNext() ? rows.next() : null;
+  }
+
+  /** Most ranges have no changes on the heap, and need no merge. */
+  private Iterator<Map.Entry<K, V>> rows(K from, K to, boolean backward, int firstRows) {
+    if (size == 0 || order.compare(from, to) >= 0) {
+      return Collections.emptyIterator();
     }
+    Iterator<Map.Entry<K, V>> stored =
+        isNew(from) ? Collections.emptyIterator() : store.scan(from, to, backward, firstRows);
+    if (!hasAny(recent, from, to) && !hasAny(frozen, from, to)) {
+      return stored;
+    }
+    List<MergedRows.Layer<K, V>> layers = new ArrayList<>(3);
+    layers.add(layer(recent, from, to, backward));
+    layers.add(layer(frozen, from, to, backward));
+    layers.add(new MergedRows.Stored<>(stored));
     return new MergedRows<>(layers, backward ? order.reversed() : order);
+  }
+
+  private boolean hasAny(TreeMap<K, Optional<V>> changes, K from, K to) {
+    K first = changes.ceilingKey(from);
+    return first != null && order.compare(first, to) < 0;
   }
 
   /** Looks up each row separately, because callers replace values while they iterate. */
@@ -247,8 +265,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   void attach(long rows) {
     clear();
     size = rows;
-    var last =
-        new StoredRows<>(store, format, format.lowest(), format.highest(), true, 1).after(null);
+    var last = firstOf(store.scan(format.lowest(), format.highest(), true, 1));
     oldKeysEnd = last == null ? oldKeysEnd : last.getKey();
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.checkpoint;
 
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Saved;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Tables;
 import io.sandstore.namespace.internal.table.Weights;
@@ -9,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
 /** The namespace's large tables in one {@link SortedStore}. The namespace's lock guards them. */
@@ -32,20 +34,28 @@ public final class DiskTables {
     this.store = store;
     this.tables =
         new Tables(
-            add(RowFormat.INODES, Weights::inode, Comparator.naturalOrder()),
-            add(RowFormat.DENTRIES, Weights::dentry, Keys.Dentry.BY_BYTES),
-            add(RowFormat.EXTENTS, Weights::extent, Comparator.naturalOrder()),
-            add(RowFormat.BLOCKS, Weights::block, Comparator.naturalOrder()),
-            add(RowFormat.XATTRS, Weights::xattr, Comparator.naturalOrder()),
-            add(SavedFormat.ROWS, Weights::saved, Comparator.naturalOrder()),
-            add(SavedFormat.INDEX, (_, _) -> Weights.INDEXED, Comparator.naturalOrder()));
+            add(RowFormat.INODES, Weights::inode, Comparator.naturalOrder(), id -> id),
+            add(RowFormat.DENTRIES, Weights::dentry, Keys.Dentry.BY_BYTES, Keys.Dentry::parent),
+            add(RowFormat.EXTENTS, Weights::extent, Comparator.naturalOrder(), Keys.Offset::inode),
+            add(RowFormat.BLOCKS, Weights::block, Comparator.naturalOrder(), id -> id),
+            add(RowFormat.XATTRS, Weights::xattr, Comparator.naturalOrder(), Keys.Xattr::inode),
+            add(SavedFormat.ROWS, Weights::saved, Comparator.naturalOrder(), Saved.Key::inode),
+            add(
+                SavedFormat.INDEX,
+                (_, _) -> Weights.INDEXED,
+                Comparator.naturalOrder(),
+                row -> row.key().snapshot()));
   }
 
   private <K extends Comparable<K>, V> Table<K, V> add(
-      RowFormat<K, V> format, Table.Weight<K, V> weight, Comparator<K> order) {
+      RowFormat<K, V> format,
+      Table.Weight<K, V> weight,
+      Comparator<K> order,
+      ToLongFunction<K> number) {
     int pageBits = format.equals(RowFormat.DENTRIES) ? 0 : PAGE_BITS;
-    DiskTable<K, V> table =
-        new DiskTable<>(new StoredPages(store, format, pageBits), format, weight, order);
+    var pages =
+        new StoredPages<>(store, format, weight, order, new StoredPages.Paging<>(number, pageBits));
+    DiskTable<K, V> table = new DiskTable<>(pages, format, weight, order);
     all.add(table);
     return table;
   }

@@ -20,6 +20,25 @@ final class MergedRows<K, V> implements Iterator<Map.Entry<K, V>> {
     Map.@Nullable Entry<K, Optional<V>> after(@Nullable K previous);
   }
 
+  /** The lowest layer, which has no deleted rows and does not change. */
+  static final class Stored<K, V> implements Layer<K, V> {
+    private final Iterator<Map.Entry<K, V>> rows;
+    private Map.@Nullable Entry<K, Optional<V>> current;
+
+    Stored(Iterator<Map.Entry<K, V>> rows) {
+      this.rows = rows;
+    }
+
+    @Override
+    public Map.@Nullable Entry<K, Optional<V>> after(@Nullable K previous) {
+      if (current == null || current.getKey().equals(previous)) {
+        Map.Entry<K, V> row = rows.hasNext() ? rows.next() : null;
+        current = row == null ? null : Map.entry(row.getKey(), Optional.of(row.getValue()));
+      }
+      return current;
+    }
+  }
+
   private final List<Layer<K, V>> layers;
   private final Comparator<? super K> order;
   private @Nullable K position;
@@ -31,7 +50,7 @@ final class MergedRows<K, V> implements Iterator<Map.Entry<K, V>> {
     this.order = order;
   }
 
-  Map.@Nullable Entry<K, V> peek() {
+  private Map.@Nullable Entry<K, V> peek() {
     while (next == null && !layers.isEmpty()) {
       step();
     }

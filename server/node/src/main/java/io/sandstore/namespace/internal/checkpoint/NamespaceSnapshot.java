@@ -25,6 +25,7 @@ import io.sandstore.wire.OrphanRecord;
 import io.sandstore.wire.OutcomeRecord;
 import io.sandstore.wire.SessionRecord;
 import io.sandstore.wire.SnapshotRecord;
+import io.sandstore.wire.SpentBitmap;
 import io.sandstore.wire.XattrRecord;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -176,8 +177,14 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
             namespace.journals.rows,
             (_, row) -> SnapshotRecord.newBuilder().setJournal(row).build()),
         records(
-            namespace.blocks.spent,
+            namespace.blocks.spent.ids,
             (block, spent) -> SnapshotRecord.newBuilder().setSpentBlock(block).build()),
+        records(
+            namespace.blocks.spent.bitmaps,
+            (first, bits) ->
+                SnapshotRecord.newBuilder()
+                    .setSpentBitmap(SpentBitmap.newBuilder().setFirst(first).setBits(bits))
+                    .build()),
         records(
             namespace.accounts.all,
             (key, account) -> SnapshotRecord.newBuilder().setAccount(account).build()),

@@ -19,6 +19,9 @@ final class RowCache<K, V> {
   private final int ways;
   private final AtomicReferenceArray<@Nullable Row<K, V>> slots;
 
+  /** Lets a search skip other rows without loading them. A stale value only causes a miss. */
+  private final int[] hashes;
+
   /** Chooses the victim in a full set. A lost update is harmless. */
   private int evictions;
 
@@ -27,13 +30,14 @@ final class RowCache<K, V> {
     this.setBits = setBits;
     this.ways = ways;
     this.slots = new AtomicReferenceArray<>(ways << setBits);
+    this.hashes = new int[ways << setBits];
   }
 
   @Nullable Row<K, V> find(K key) {
     int hash = key.hashCode();
     for (int slot = first(hash), end = slot + ways; slot < end; slot++) {
-      Row<K, V> row = slots.getAcquire(slot);
-      if (row != null && row.hash == hash && row.key.equals(key)) {
+      Row<K, V> row = hashes[slot] == hash ? slots.getAcquire(slot) : null;
+      if (row != null && row.key.equals(key)) {
         return row;
       }
     }
@@ -43,7 +47,9 @@ final class RowCache<K, V> {
   /** With more than one way, the key must be absent or cached with the same value. */
   void add(K key, @Nullable V value) {
     int hash = key.hashCode();
-    slots.setRelease(victim(first(hash)), row(hash, key, value));
+    int slot = victim(first(hash));
+    hashes[slot] = hash;
+    slots.setRelease(slot, row(hash, key, value));
   }
 
   private int victim(int first) {

@@ -6,10 +6,12 @@ import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Packed;
+import io.sandstore.replication.SortedStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -117,8 +119,9 @@ public record RowFormat<K, V>(
     return flip(ByteBuffer.wrap(key).getLong(1));
   }
 
-  static boolean hasSuffix(byte[] key) {
-    return key.length > SUFFIX_AT;
+  Map.Entry<K, V> decode(SortedStore.Row row) {
+    K key = decodeKey(row.key());
+    return Map.entry(key, decodeValue(key, row.value()));
   }
 
   K decodeKey(byte[] bytes) {

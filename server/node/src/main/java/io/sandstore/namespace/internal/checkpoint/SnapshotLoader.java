@@ -362,7 +362,10 @@ public final class SnapshotLoader {
               (long) record.getQuotaMove().getProject(), record.getQuotaMove());
       case QUOTA_VISIT ->
           namespace.quotas.visits.put(record.getQuotaVisit().getPosition(), record.getQuotaVisit());
-      case SPENT_BLOCK -> namespace.blocks.spent.put(record.getSpentBlock(), true);
+      case SPENT_BLOCK -> namespace.blocks.spent.ids.put(record.getSpentBlock(), true);
+      case SPENT_BITMAP ->
+          namespace.blocks.spent.bitmaps.put(
+              record.getSpentBitmap().getFirst(), record.getSpentBitmap().getBits());
       case RECORD_NOT_SET ->
           throw new IOException(
               "the snapshot has a record type that this release does not support");

@@ -1,23 +1,37 @@
 package io.sandstore.namespace.internal.checkpoint;
 
+import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.replication.SortedStore;
 import io.sandstore.replication.SortedStore.Row;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads one table from a store, and caches whole pages of neighboring inodes where reads cluster. A
- * walk over a tree searches several tables for each file, and mostly finds nothing; a page answers
- * those searches without the store. Scattered reads load only sparse pages.
+ * Reads one table from a store, and caches decoded pages of neighboring inodes where reads cluster.
+ * A walk over a tree searches several tables for each file, and mostly finds nothing; a page
+ * answers those searches without the store. Scattered reads load only sparse pages.
  *
  * <p>Readers may call it concurrently. {@link #clear} needs exclusive access.
  */
-final class StoredPages {
+final class StoredPages<K extends Comparable<K>, V> {
   private static final int ROWS_MAX = 192;
-  private static final int BYTES_MAX = 12 << 10;
-  private static final int SLOT_BITS = 6;
+  private static final int PAGE_BYTES_MAX = 48 << 10;
+
+  /** The heap for one table's pages, which no budget counts. */
+  private static final long BYTES_MAX = Math.min(Runtime.getRuntime().maxMemory() / 128, 16 << 20);
+
+  private static final int SLOT_BITS =
+      Long.numberOfTrailingZeros(Long.highestOneBit(BYTES_MAX >> 9));
 
   // Costs, in rows that a scan returns. A page is loaded once its reads cost as much as that.
   private static final int GET_COST = 16;
@@ -27,92 +41,148 @@ final class StoredPages {
   private static final int FREE_ROWS = 24;
 
   /**
+   * Divides a table into pages.
+   *
+   * @param number returns the number that a key's encoding starts with
+   * @param bits a page has the keys whose numbers differ only in so many low bits
+   */
+  record Paging<K>(ToLongFunction<K> number, int bits) {
+    long pageOf(K key) {
+      return number.applyAsLong(key) >> bits;
+    }
+  }
+
+  /**
    * @param spent the cost of the reads from the store; negative if the page is too large to keep
    * @param rows null unless loaded
    */
-  private record Page(long number, int spent, @Nullable List<Row> rows) {}
+  private record Page<K, V>(
+      long number, int spent, @Nullable List<Map.Entry<K, V>> rows, long bytes) {}
 
   private final SortedStore store;
-  private final RowFormat<?, ?> format;
-  private final int pageBits;
-  private final AtomicReferenceArray<@Nullable Page> slots =
+  private final RowFormat<K, V> format;
+  private final Table.Weight<K, V> weight;
+  private final Comparator<? super K> order;
+  private final Paging<K> paging;
+  private final AtomicReferenceArray<@Nullable Page<K, V>> slots =
       new AtomicReferenceArray<>(1 << SLOT_BITS);
+  private final AtomicLong bytes = new AtomicLong();
+  private final AtomicInteger nextVictim = new AtomicInteger();
 
   /** A moving average of the rows per page. A lost update is harmless. */
   private int usualRows;
 
-  /**
-   * @param pageBits a page has the keys whose numbers differ only in so many low bits
-   */
-  StoredPages(SortedStore store, RowFormat<?, ?> format, int pageBits) {
+  StoredPages(
+      SortedStore store,
+      RowFormat<K, V> format,
+      Table.Weight<K, V> weight,
+      Comparator<? super K> order,
+      Paging<K> paging) {
     this.store = store;
     this.format = format;
-    this.pageBits = pageBits;
+    this.weight = weight;
+    this.order = order;
+    this.paging = paging;
   }
 
-  byte @Nullable [] get(byte[] key) {
-    List<Row> rows = page(RowFormat.number(key) >> pageBits, GET_COST);
+  @Nullable V get(K key) {
+    List<Map.Entry<K, V>> rows = page(paging.pageOf(key), GET_COST);
     if (rows == null) {
-      return store.get(key);
+      byte[] stored = store.get(format.encodeKey(key));
+      return stored == null ? null : format.decodeValue(key, stored);
     }
     int at = position(rows, key);
-    return at < rows.size() && Arrays.equals(rows.get(at).key(), key) ? rows.get(at).value() : null;
+    return at < rows.size() && order.compare(rows.get(at).getKey(), key) == 0
+        ? rows.get(at).getValue()
+        : null;
   }
 
-  /** As {@link SortedStore#scan} and {@link SortedStore#scanBackward}. */
-  List<Row> scan(byte[] from, byte[] to, int limit, boolean backward) {
-    long number = RowFormat.number(from) >> pageBits;
-    List<Row> rows = endsIn(number, to) ? page(number, SCAN_COST) : null;
+  /**
+   * Returns the rows of a range that is not empty.
+   *
+   * @param firstRows how many to read from the store at first, if no page has the range
+   */
+  Iterator<Map.Entry<K, V>> scan(K from, K to, boolean backward, int firstRows) {
+    long number = paging.pageOf(from);
+    // A listing would read the page of its directory anyway.
+    int cost = SCAN_COST + (paging.bits == 0 && firstRows > FREE_ROWS ? ROWS_MAX : 0);
+    List<Map.Entry<K, V>> rows = endsIn(number, to) ? page(number, cost) : null;
     if (rows == null) {
-      return backward ? store.scanBackward(from, to, limit) : store.scan(from, to, limit);
+      return new StoredRows<>(store, format, from, to, backward, firstRows);
     }
-    List<Row> range = rows.subList(position(rows, from), position(rows, to));
-    return (backward ? range.reversed() : range).subList(0, Math.min(limit, range.size()));
+    int start = position(rows, from);
+    if (start == rows.size() || order.compare(rows.get(start).getKey(), to) >= 0) {
+      return Collections.emptyIterator();
+    }
+    List<Map.Entry<K, V>> range = rows.subList(start, position(rows, to));
+    return (backward ? range.reversed() : range).iterator();
   }
 
-  /** The end of a range is exclusive, and often the start of the next number. */
-  private boolean endsIn(long page, byte[] to) {
-    long last = RowFormat.number(to) - (RowFormat.hasSuffix(to) ? 0 : 1);
-    return last >> pageBits == page;
+  /** The end of a range is exclusive, and often the start of the next page. */
+  private boolean endsIn(long page, K to) {
+    return paging.pageOf(to) == page || Arrays.equals(format.encodeKey(to), start(page + 1));
   }
 
-  private @Nullable List<Row> page(long number, int cost) {
+  private byte[] start(long page) {
+    return format.start(page << paging.bits);
+  }
+
+  private @Nullable List<Map.Entry<K, V>> page(long number, int cost) {
     int slot = (int) ((number * 0x9E3779B97F4A7C15L) >>> (Long.SIZE - SLOT_BITS));
-    Page page = slots.getAcquire(slot);
-    if (page == null || page.number != number) {
-      page = new Page(number, 0, null);
-    } else if (page.rows != null || page.spent < 0) {
-      return page.rows;
+    Page<K, V> page = slots.getAcquire(slot);
+    int spent = cost;
+    if (page != null && page.number == number) {
+      if (page.rows != null || page.spent < 0) {
+        return page.rows;
+      }
+      spent += page.spent;
     }
-    int spent = page.spent + cost;
-    page = spent + FREE_ROWS < SCAN_COST + usualRows ? new Page(number, spent, null) : load(number);
-    slots.setRelease(slot, page);
+    page =
+        spent + FREE_ROWS < SCAN_COST + usualRows
+            ? new Page<>(number, spent, null, 0)
+            : load(number);
+    for (int i = 0; i < slots.length() && bytes.get() + page.bytes > BYTES_MAX; i++) {
+      replace(nextVictim.getAndIncrement() & (slots.length() - 1), null);
+    }
+    replace(slot, page);
     return page.rows;
   }
 
-  private Page load(long number) {
-    if (number == Long.MAX_VALUE >> pageBits) {
-      return new Page(number, -1, null); // No key follows it.
+  private void replace(int slot, @Nullable Page<K, V> page) {
+    Page<K, V> old = slots.getAndSet(slot, page);
+    bytes.addAndGet((page == null ? 0 : page.bytes) - (old == null ? 0 : old.bytes));
+  }
+
+  private Page<K, V> load(long number) {
+    Page<K, V> uncached = new Page<>(number, -1, null, 0);
+    if (number == Long.MAX_VALUE >> paging.bits) {
+      return uncached; // No key follows it.
     }
-    List<Row> rows =
-        store.scan(
-            format.start(number << pageBits), format.start((number + 1) << pageBits), ROWS_MAX + 1);
-    usualRows += (rows.size() - usualRows) / 4;
-    long bytes = 0;
-    for (Row row : rows) {
-      bytes += row.key().length + row.value().length;
+    List<Row> stored = store.scan(start(number), start(number + 1), ROWS_MAX + 1);
+    usualRows += (stored.size() - usualRows) / 4;
+    if (stored.size() > ROWS_MAX) {
+      return uncached;
     }
-    boolean fits = rows.size() <= ROWS_MAX && bytes <= BYTES_MAX;
-    return fits ? new Page(number, 0, rows) : new Page(number, -1, null);
+    List<Map.Entry<K, V>> rows = new ArrayList<>(stored.size());
+    long size = 0;
+    for (Row row : stored) {
+      Map.Entry<K, V> decoded = format.decode(row);
+      rows.add(decoded);
+      size += weight.of(decoded.getKey(), decoded.getValue());
+      if (size > PAGE_BYTES_MAX) {
+        return uncached;
+      }
+    }
+    return new Page<>(number, 0, rows, size);
   }
 
   /** Returns the index of the first row that is not before a key. */
-  private static int position(List<Row> rows, byte[] key) {
+  private int position(List<Map.Entry<K, V>> rows, K key) {
     int low = 0;
     int high = rows.size();
     while (low < high) {
       int middle = (low + high) >>> 1;
-      if (Arrays.compareUnsigned(rows.get(middle).key(), key) < 0) {
+      if (order.compare(rows.get(middle).getKey(), key) < 0) {
         low = middle + 1;
       } else {
         high = middle;
@@ -124,7 +194,8 @@ final class StoredPages {
   /** Forgets all pages, because the store has changed. */
   void clear() {
     for (int slot = 0; slot < slots.length(); slot++) {
-      slots.setRelease(slot, null);
+      slots.setPlain(slot, null);
     }
+    bytes.set(0);
   }
 }

@@ -6,14 +6,13 @@ import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import org.jspecify.annotations.Nullable;
+import java.util.NoSuchElementException;
 
 /** Reads a range of a store in pages of growing size, since most callers want only a few rows. */
-final class StoredRows<K, V> implements MergedRows.Layer<K, V> {
+final class StoredRows<K, V> implements Iterator<Map.Entry<K, V>> {
   private static final int PAGE_MAX = 512;
 
-  private final StoredPages store;
+  private final SortedStore store;
   private final RowFormat<K, V> format;
   private final boolean backward;
   private byte[] from;
@@ -21,10 +20,9 @@ final class StoredRows<K, V> implements MergedRows.Layer<K, V> {
   private Iterator<SortedStore.Row> page = Collections.emptyIterator();
   private int pageRows;
   private boolean more = true;
-  private Map.@Nullable Entry<K, Optional<V>> current;
 
   StoredRows(
-      StoredPages store, RowFormat<K, V> format, K from, K to, boolean backward, int firstRows) {
+      SortedStore store, RowFormat<K, V> format, K from, K to, boolean backward, int firstRows) {
     this.pageRows = firstRows;
     this.store = store;
     this.format = format;
@@ -34,24 +32,24 @@ final class StoredRows<K, V> implements MergedRows.Layer<K, V> {
   }
 
   @Override
-  public Map.@Nullable Entry<K, Optional<V>> after(@Nullable K previous) {
-    if (current != null && !current.getKey().equals(previous)) {
-      return current;
-    }
+  public boolean hasNext() {
     if (!page.hasNext() && more) {
       readPage();
     }
-    if (!page.hasNext()) {
-      return null;
+    return page.hasNext();
+  }
+
+  @Override
+  public Map.Entry<K, V> next() {
+    if (!hasNext()) {
+      throw new NoSuchElementException();
     }
-    SortedStore.Row row = page.next();
-    K key = format.decodeKey(row.key());
-    current = Map.entry(key, Optional.of(format.decodeValue(key, row.value())));
-    return current;
+    return format.decode(page.next());
   }
 
   private void readPage() {
-    List<SortedStore.Row> rows = store.scan(from, to, pageRows, backward);
+    List<SortedStore.Row> rows =
+        backward ? store.scanBackward(from, to, pageRows) : store.scan(from, to, pageRows);
     page = rows.iterator();
     more = rows.size() == pageRows;
     pageRows = Math.min(PAGE_MAX, 16 * pageRows);

@@ -111,7 +111,7 @@ public final class AffectedRows {
     boolean detaches = state.semantics().handlesLargeTrees();
     Inode inode = find(top);
     boolean large =
-        detaches && (TreeWalk.isLargeClone(state, inode) || TreeWalk.isLarge(tree, inode));
+        detaches && (TreeWalk.isReapedClone(state, inode) || TreeWalk.isLarge(tree, inode));
     return large ? 0 : ofDeletedTree(top);
   }
 

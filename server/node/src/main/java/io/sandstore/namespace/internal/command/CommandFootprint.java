@@ -14,6 +14,7 @@ import io.sandstore.wire.Compound;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.UnnamedTree;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -77,23 +78,22 @@ final class CommandFootprint {
     try {
       Inode top = tree.find(location, true, Access.unchecked());
       wholeDirectory(top);
-      if (state.semantics().handlesLargeTrees()
-          && (everything || TreeWalk.isLargeClone(state, top) || TreeWalk.isLarge(tree, top))) {
-        everything();
+      List<Long> entries = new ArrayList<>();
+      List<Inode> directories = new ArrayList<>();
+      if (everything
+          || TreeWalk.isLargeClone(state, top)
+          || TreeWalk.count(tree, top, tree.walkLimit, entries::add, directories::add)
+              > tree.walkLimit) {
+        everything |= state.semantics().handlesLargeTrees(); // Otherwise the command is refused.
         return;
       }
-      new TreeWalk(tree, Access.unchecked())
-          .forEach(
-              top,
-              (_, entry) -> {
-                inode(entry.inode().id());
-                if (entry.inode().isDirectory()) {
-                  wholeDirectory(entry.inode());
-                  changed.add(new Name(entry.inode().id(), ".."));
-                }
-              });
+      inodes.addAll(entries);
+      for (Inode directory : directories) {
+        wholeDirectory(directory);
+        changed.add(new Name(directory.id(), ".."));
+      }
     } catch (Refused refused) {
-      // The tree is missing, or too large for this feature level, so the command is refused too.
+      // The tree is missing, so the command is refused too.
     }
   }
 

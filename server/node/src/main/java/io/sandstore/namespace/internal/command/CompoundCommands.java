@@ -145,7 +145,7 @@ public record CompoundCommands(
     NewExtent block = op.getBlock();
     state.blocks.checkNew(block.getBlock(), block.getWhere());
     state.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
-    state.blocks.spent.put(block.getBlock(), true); // It may be deleted right away.
+    state.blocks.spent.add(block.getBlock()); // It may be deleted right away.
     return block.getBlock();
   }
 

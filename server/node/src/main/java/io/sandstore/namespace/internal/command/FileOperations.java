@@ -68,8 +68,11 @@ final class FileOperations {
     /** Extents that one {@code Write} may create, not counting unscattered inline data. */
     private static final int EXTENTS_MAX = 8192;
 
-    /** An extent, its block, and the remainder of an extent that it splits. */
-    private static final int WRITTEN_BYTES = 256;
+    /**
+     * An extent, its block, a bitmap of spent blocks, and the remainder of an extent that it
+     * splits.
+     */
+    private static final int WRITTEN_BYTES = 296;
 
     WriteOp(Command command, Write op) {
       super(command, op, level(op), op.getInode(), grows((long) WRITTEN_BYTES * extents(op)));

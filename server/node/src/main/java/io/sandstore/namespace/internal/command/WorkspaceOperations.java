@@ -210,7 +210,7 @@ final class WorkspaceOperations {
       Inode live = rows.find(op.getWorkspace());
       Tree tree = rows.state.tree;
       TreeRecord clone = Objects.requireNonNull(rows.state.copies.get(live.id()));
-      return Promotions.visitsChangesOnly(tree, op, clone)
+      return Promotions.visitsChangesOnly(rows.state, op, clone)
           ? rows.ofDiscardedTree(op.getWorkspace())
               + rows.ofChanges(tree.inode(clone.getStart()), live, rows.find(op.getSource()))
           : super.deletedRows(rows);

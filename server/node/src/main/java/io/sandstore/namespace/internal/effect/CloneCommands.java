@@ -18,7 +18,7 @@ import io.sandstore.wire.TreeRecord;
 /** Creates and discards writable clones of directories (decision 59). */
 public final class CloneCommands {
   // The largest tree that one command copies, if its client can continue a clone in steps.
-  private static final int AT_ONCE_ENTRIES_MAX = 1000;
+  static final int AT_ONCE_ENTRIES_MAX = 1000;
   private static final long AT_ONCE_BYTES_MAX = 1 << 20;
 
   private final NamespaceState state;

@@ -259,7 +259,7 @@ public final class Contents {
       namespace.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
       insertBlock(inode.id(), base, block.getBlock(), WriteRanges.ofBlock(block));
       if (namespace.caller instanceof Confined) {
-        namespace.blocks.spent.put(block.getBlock(), true);
+        namespace.blocks.spent.add(block.getBlock());
       }
     }
     if (!op.getInlineData().isEmpty()) {
@@ -403,7 +403,7 @@ public final class Contents {
       blocks.checkNew(op.getBlock(), op.getWhere());
       blocks.add(op.getBlock(), op.getLength(), op.getWhere());
       // A late duplicate of this command must not refer to the block after it has been deleted.
-      blocks.spent.put(op.getBlock(), true);
+      blocks.spent.add(op.getBlock());
     } else if (known.length() == op.getLength()) {
       blocks.reference(op.getBlock());
     } else {

@@ -87,7 +87,7 @@ public final class Promotions {
       sync.reserve(saved.heapBytes());
       sync.expectSnapshot();
     }
-    if (visitsChangesOnly(tree, op, clone)) {
+    if (visitsChangesOnly(state, op, clone)) {
       TreeMerge merge = new TreeMerge(state, sync, clone, !merges);
       sync.planChanges(
           clone, () -> merge.plan(source, Math.clamp(heapBytesMax / 4, 0, CONFLICT_CHARS_MAX)));
@@ -128,9 +128,10 @@ public final class Promotions {
   }
 
   /** Returns true if a promotion visits what the clone has changed, instead of both trees. */
-  public static boolean visitsChangesOnly(Tree tree, PromoteClone op, TreeRecord clone) {
-    return clone.getStart() != 0
-        && (op.getMerge() || (!op.getForce() && clone.getFiles() > tree.walkLimit / 2));
+  public static boolean visitsChangesOnly(NamespaceState state, PromoteClone op, TreeRecord clone) {
+    boolean large =
+        clone.getFiles() > state.tree.walkLimit / 2 || TreeWalk.isSlowToWalk(state, clone);
+    return clone.getStart() != 0 && (op.getMerge() || (!op.getForce() && large));
   }
 
   private void deleteOldestSaved(Inode source, int creator) {

@@ -5,7 +5,6 @@ import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.DirectoryPaths;
 import io.sandstore.namespace.internal.state.NamespaceState;
-import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.tree.internal.SnapshotPurposes;
@@ -14,9 +13,7 @@ import io.sandstore.wire.DeleteTree;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 
 /** Checks and applies one {@code DeleteTree} (decision 97). */
 public final class RecursiveDelete {
@@ -87,24 +84,9 @@ public final class RecursiveDelete {
     var _ = check();
     TreeDeletion deletion = TreeDeletion.unchecked(state, names);
     deletion.add(place.directory(), top);
-    if (deletion.isDeferred() && mayCountTowardOuterQuota()) {
+    if (deletion.isDeferred() && TreeDeletion.mayCountTowardOuterQuota(state, top.inode())) {
       throw new Refused(Errno.E2BIG, Reason.DELETE_UNDER_QUOTA, place.name());
     }
     deletion.apply();
-    if (deletion.isDeferred()) {
-      state.schedules.records.live.values().stream()
-          .filter(schedule -> state.isInUnnamedTree(schedule.getDirectory()))
-          .toList()
-          .forEach(state.schedules::remove);
-    }
-  }
-
-  /** A detached tree counts until it is reaped, but users delete in order to write again. */
-  private boolean mayCountTowardOuterQuota() {
-    Set<Long> ancestors =
-        new HashSet<>(state.tree.scopes(place.directory().id(), Integer.MAX_VALUE));
-    return state.quotas.records.live.values().stream()
-        .filter(QuotaTable::isLimited)
-        .anyMatch(quota -> quota.getDirectory() == 0 || ancestors.contains(quota.getDirectory()));
   }
 }

@@ -98,6 +98,14 @@ final class TreeDeletion {
     return !detached.isEmpty();
   }
 
+  /** A detached tree counts until it is reaped, but users delete in order to write again. */
+  static boolean mayCountTowardOuterQuota(NamespaceState state, Inode top) {
+    Set<Long> ancestors = new HashSet<>(state.tree.scopes(top.parent(), Integer.MAX_VALUE));
+    return state.quotas.records.live.values().stream()
+        .filter(QuotaTable::isLimited)
+        .anyMatch(quota -> quota.getDirectory() == 0 || ancestors.contains(quota.getDirectory()));
+  }
+
   void add(Inode directory, TreeWalk.Entry top) {
     boolean isDirectory = top.inode().isDirectory();
     saving.ignoreSnapshotsOf(top.inode().id());
@@ -121,7 +129,7 @@ final class TreeDeletion {
 
   /** A tree that does not fit halves the budget, which bounds the work of counting many. */
   private boolean takeFromBudget(Inode top) {
-    if (TreeWalk.isLargeClone(state, top)) {
+    if (TreeWalk.isReapedClone(state, top)) {
       return false;
     }
     int weight = saving.isSaved(top.id()) ? SAVED_WEIGHT : 1;
@@ -207,6 +215,12 @@ final class TreeDeletion {
     for (TreeWalk.Entry top : detached) {
       detach(top);
       report(top);
+    }
+    if (isDeferred() && state.semantics().endsSchedulesOfDetachedTrees()) {
+      state.schedules.records.live.values().stream()
+          .filter(schedule -> state.isInUnnamedTree(schedule.getDirectory()))
+          .toList()
+          .forEach(state.schedules::remove);
     }
   }
 

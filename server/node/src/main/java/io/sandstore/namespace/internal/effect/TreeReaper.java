@@ -81,14 +81,14 @@ public final class TreeReaper {
   public List<UnnamedTree> due(long unusedSinceMs) {
     return tree.unnamed.records.live.values().stream()
         .filter(each -> Objects.requireNonNull(state.orphans.get(each.getRoot())) < unusedSinceMs)
-        .limit(OrphanReaper.WORK_MAX)
+        .limit(state.semantics().reapedMax())
         .toList();
   }
 
   /** Returns the files whose link count the next step may lower while they keep a name. */
   public List<Long> linkedFiles(List<UnnamedTree> due) {
     List<Long> files = new ArrayList<>();
-    int budget = OrphanReaper.WORK_MAX;
+    int budget = state.semantics().reapedMax();
     for (UnnamedTree deleted : due) {
       if (budget > 0 && deleted.getUsedAgeMs() != 0) {
         Page page = page(deleted, budget);
@@ -106,7 +106,7 @@ public final class TreeReaper {
   public long savedBytes(long unusedSinceMs) {
     SavedWeights saving = new SavedWeights(state);
     long bytes = 0;
-    int budget = OrphanReaper.WORK_MAX;
+    int budget = state.semantics().reapedMax();
     for (UnnamedTree deleted : due(unusedSinceMs)) {
       if (budget > 0) {
         Page page = page(deleted, budget);
@@ -124,7 +124,7 @@ public final class TreeReaper {
 
   /** Does up to {@code work} units of work, and returns the number of trees that are gone. */
   long reap(Names names, long unusedSinceMs, int work) {
-    int budget = work;
+    int budget = Math.min(work, state.semantics().reapedMax());
     long reaped = 0;
     for (UnnamedTree deleted : due(unusedSinceMs)) {
       long root = deleted.getRoot();

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.stream.StreamSupport;
 
@@ -61,6 +62,14 @@ public final class TreeWalk {
    * Counts the entries below a directory, without its snapshots. Stops at one more than the limit.
    */
   public static int count(Tree tree, Inode top, int limit) {
+    return count(tree, top, limit, _ -> {}, _ -> {});
+  }
+
+  /**
+   * Also passes on the inode number of each entry within the limit, and each directory among them.
+   */
+  public static int count(
+      Tree tree, Inode top, int limit, Consumer<Long> inodes, Consumer<Inode> directories) {
     ArrayDeque<Inode> pending = new ArrayDeque<>(List.of(top));
     int count = 0;
     while (!pending.isEmpty()) {
@@ -74,9 +83,11 @@ public final class TreeWalk {
         if (++count > limit) {
           return count;
         }
+        inodes.accept(entry.getValue());
         Inode inode = subdirectories > 0 ? tree.inode(entry.getValue()) : null;
         if (inode != null && inode.isDirectory()) {
           subdirectories--;
+          directories.accept(inode);
           pending.add(inode);
         }
       }
@@ -93,6 +104,25 @@ public final class TreeWalk {
   public static boolean isLargeClone(NamespaceState state, Inode top) {
     TreeRecord clone = state.copies.get(top.id());
     return clone != null && clone.getStart() != 0 && clone.getFiles() - 1 > state.tree.walkLimit;
+  }
+
+  /** Returns true if a clone had so many entries that a walk would delay other clients. */
+  static boolean isSlowToWalk(NamespaceState state, TreeRecord clone) {
+    return state.semantics().skipsUnchangedParts()
+        && clone.getStart() != 0
+        && clone.getFiles() - 1 > CloneCommands.AT_ONCE_ENTRIES_MAX;
+  }
+
+  /**
+   * Returns true if a tree is a clone whose removal is left to the reaper, whatever its present
+   * size. Under a quota, any clone that one command can walk must free its usage immediately.
+   */
+  public static boolean isReapedClone(NamespaceState state, Inode top) {
+    TreeRecord clone = state.copies.get(top.id());
+    return isLargeClone(state, top)
+        || (clone != null
+            && isSlowToWalk(state, clone)
+            && !TreeDeletion.mayCountTowardOuterQuota(state, top));
   }
 
   /** An owner needs no permission bits, because it could set them. */

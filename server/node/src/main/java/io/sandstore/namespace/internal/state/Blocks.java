@@ -7,7 +7,6 @@ import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Tables;
-import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockUsage;
 import io.sandstore.replication.Catalog;
@@ -31,11 +30,7 @@ public final class Blocks {
 
   public final Table<Long, Keys.Block> blocks;
 
-  /**
-   * Those that users put into files, until the floor has passed them. One could else be named again
-   * when it has been collected: a block that nobody has, for which repair would wait for ever.
-   */
-  public final FrozenMap<Long, Boolean> spent = new FrozenMap<>(Weights::spent);
+  public final SpentBlocks spent = new SpentBlocks();
 
   /** The blocks summed by their stored {@code where}. Derived from {@link #blocks}. */
   public final FrozenMap<Long, BlockUsage> masks = new FrozenMap<>((_, _) -> MASK_BYTES);
@@ -198,7 +193,7 @@ public final class Blocks {
 
   public void raiseFloor(long to) {
     floor = Math.max(floor, Math.min(to, next));
-    List.copyOf(spent.live.headMap(floor).keySet()).forEach(spent::remove);
+    spent.removeBelow(floor);
   }
 
   /** Refuses a block that may have been collected, that is somebody else's, or that is lost. */
@@ -209,7 +204,7 @@ public final class Blocks {
     if (id < floor) {
       throw new Refused(Errno.ESTALE, Reason.BLOCK_EXPIRED, id);
     }
-    if (blocks.get(id) != null || spent.get(id) != null) {
+    if (blocks.get(id) != null || spent.contains(id)) {
       throw new Refused(Errno.EINVAL, Reason.BLOCK_IN_USE, id);
     }
     if (whereabouts.among(where, configuration) == 0) {
@@ -223,7 +218,7 @@ public final class Blocks {
 
   /** Releases an uploaded block that passed {@link #checkNew}, and rules out its later use. */
   public void discard(NewExtent uploaded) {
-    spent.put(uploaded.getBlock(), true);
+    spent.add(uploaded.getBlock());
     released.add(uploaded.getBlock());
   }
 

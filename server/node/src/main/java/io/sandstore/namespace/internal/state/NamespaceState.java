@@ -73,6 +73,7 @@ public final class NamespaceState {
     this.known = known;
     this.level = founded;
     tree.inodes.observe(this::inodeChanged);
+    blocks.spent.setLevel(founded);
     tree.format();
     tree.setPosix(isPosix());
   }
@@ -103,6 +104,7 @@ public final class NamespaceState {
 
   public void setLevel(FeatureLevel newLevel) {
     level = newLevel;
+    blocks.spent.setLevel(newLevel);
     tree.setPosix(isPosix());
   }
 
@@ -225,7 +227,8 @@ public final class NamespaceState {
         + size.applyAsLong(journals.rows)
         + size.applyAsLong(accounts.all)
         + size.applyAsLong(linked.names)
-        + size.applyAsLong(blocks.spent)
+        + size.applyAsLong(blocks.spent.ids)
+        + size.applyAsLong(blocks.spent.bitmaps)
         + size.applyAsLong(xattrs.values)
         + extraOfEarlierReleases();
   }

@@ -101,6 +101,21 @@ public enum TreeSemantics {
     return since(RECORDED_OWNERS);
   }
 
+  /** The promotion or removal of a clone with many entries does not walk all of it. */
+  public boolean skipsUnchangedParts() {
+    return since(RECORDED_OWNERS);
+  }
+
+  /** The schedules in a tree end when it loses its name, and not only when it is reaped. */
+  public boolean endsSchedulesOfDetachedTrees() {
+    return since(RECORDED_OWNERS);
+  }
+
+  /** Returns the names and attributes that one command may remove from deleted trees. */
+  public int reapedMax() {
+    return since(RECORDED_OWNERS) ? 1024 : 4096;
+  }
+
   /** A snapshot records why it was taken. */
   public boolean recordsPurposes() {
     return since(RECORDED_OWNERS);

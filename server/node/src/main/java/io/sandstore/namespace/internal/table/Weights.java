@@ -27,6 +27,9 @@ public final class Weights {
   /** An entry of the set of inodes that have a cache mark. */
   public static final long MARK = ENTRY + LONG;
 
+  /** A bitmap of 64 spent blocks. */
+  public static final long SPENT_BITMAP = ENTRY + LONG + LONG;
+
   /** A lock delegation, and the locks that its return may add: a full node must accept those. */
   public static final long DELEGATION = 168L * (1 + FileLocks.Delegation.LOCKS_MAX);
 
