@@ -12,6 +12,7 @@ source "$flows/preflight.sh"
 source "$flows/gateway.sh"
 source "$flows/rollout.sh"
 source "$flows/scaling.sh"
+source "$flows/space.sh"
 names_its_end=yes
 : "${DEPLOY_TIMEOUT:=180}"
 
@@ -75,12 +76,15 @@ require_docker
 read_profile
 size_given=${REPLICAS:-}
 choose_environment
+choose_limits
 node_count=$REPLICAS
 [ -z "$S3" ] || require_gateway
 find_pushed_image
 require_context
 require_architecture
 require_storage_class
+refuse_disk_pressure
+learn_thresholds
 provide_namespace restricted
 lock k8s-deploy
 find_kept_size
@@ -122,6 +126,7 @@ doing="running the smoke test"
 find_endpoint "$DEPLOY_TIMEOUT"
 fetch_client
 if has_load_balancer; then await_load_balancer; fi
+require_writable
 if [ -n "$kept_size" ]; then
   see_set
   scale_to "$kept_size"

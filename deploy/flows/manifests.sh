@@ -5,6 +5,7 @@ source "$flows/cluster.sh"
 source "$flows/environment.sh"
 source "$flows/config.sh"
 source "$flows/gateway.sh"
+source "$flows/space.sh"
 image=$1
 INSTANCE=applied
 OUTPUT=manifests
@@ -62,6 +63,7 @@ YAML
   die "$OUTPUT/ contains files that 'make k8s-build' did not write: move them away"
 read_profile_of_image
 choose_environment
+choose_limits
 node_count=$REPLICAS
 [ -z "${NODES:-}" ] || require_number NODES 3 32 "the size of a cluster that was scaled"
 [ "${NODES:-0}" -le "$prepared_nodes" ] || prepared_nodes=$NODES
@@ -71,4 +73,6 @@ adapt_nodes
 render_setup_job
 lay_over $INSTANCE
 cp -R "$rendered" $OUTPUT
+is_configured SANDSTORE_EVICTION || [ -z "$(setting SANDSTORE_RESERVE_MB)" ] ||
+  say "$OUTPUT/ assumes that the kubelet evicts at 15% free disk space, and writes stop above that; EVICTION=5% sets your threshold"
 say "to run it: $kube_words apply -f $OUTPUT/"

@@ -24,7 +24,7 @@ try_pull() {
     pulled=0
     while IFS='|' read -r name id code reason words; do
       if [ -n "$id" ] && [ "$name:$code" != node: ]; then pulled=$((pulled + 1)); fi
-      case $name:$code in node:2 | node:64) refuse_old_image ;; esac # a usage error in release 0.1.0 or 0.2.0
+      case $name:$code in node:2 | node:64) refuse_old_image ;; esac # a usage error in an earlier release
       case $reason in ImagePullBackOff | ErrImagePull | InvalidImageName | ErrImageNeverPull) refuse_image "$reason: $words" ;; esac
     done <<<"$seen"
     [ $pulled -lt 2 ] || break
@@ -76,6 +76,7 @@ metadata:
   labels: {app: sandstore, component: pull, $MARK: "$instance"}
 spec:
   restartPolicy: Never
+  enableServiceLinks: false
   automountServiceAccountToken: false
   terminationGracePeriodSeconds: 0
   securityContext: {runAsNonRoot: true, runAsUser: 10001, seccompProfile: {type: RuntimeDefault}}
@@ -85,7 +86,10 @@ spec:
   volumes: [$([ -z "$probe_claim" ] || say "{name: data, persistentVolumeClaim: {claimName: $probe_claim}}")]
   containers:
 YAML
-  probe_container node "$image" 'args: [certs, check-secrets, --nodes=1, /none]'
+  probe_container node "$image" 'args: [node, --settings]'
+  # An image of an earlier release rejects the last one, as it would in the nodes' ConfigMap.
+  say '      env:'
+  printf '        - {name: SANDSTORE_%s, value: "%s"}\n' NAME probe MEMBERS probe=127.0.0.1:9070 DATA_DIR /none EVICTION none
   probe_container etcd "$etcd_image" 'command: [etcd, --version]'
 }
 

@@ -3,6 +3,7 @@
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/rollout.sh"
+source "$flows/space.sh"
 
 # Pods can be Ready while their Service selects none of them.
 report_services() {
@@ -18,7 +19,7 @@ report_services() {
 
 require_context
 see_set
-code=69
+code=69 unready=''
 if [ -n "$set_name" ]; then
   find_endpoint
   fetch_client
@@ -42,6 +43,7 @@ if [ -n "$set_name" ]; then
   see_pods
   for pod in $(all_pods); do
     look "$pod"
+    pod_is_ready || unready=yes
     say "$pod  ${pod_revision:-missing}  ready: ${pod_ready:-no}  restarts: ${pod_restarts:-0}${pod_waiting:+  $pod_waiting}  $pod_image"
   done
   report_services
@@ -52,6 +54,11 @@ if [ -n "$set_name" ]; then
   fi
 else
   say "there is no StatefulSet sandstore in namespace $NAMESPACE"
+fi
+recall ENVIRONMENT
+# Elsewhere, the machine may have nothing to do with a healthy deployment.
+if [ "$recalled" = laptop ] || [ "$code" != 0 ] || [ -n "$unready" ]; then
+  ENVIRONMENT=$recalled report_disk_pressure || [ "$code" != 0 ] || code=3
 fi
 find_elsewhere
 [ -z "$elsewhere" ] || say "$elsewhere"

@@ -9,6 +9,7 @@ source "$flows/explain.sh"
 pod_timeout_given=${POD_TIMEOUT:-}
 source "$flows/rollout.sh"
 source "$flows/gateway.sh"
+source "$flows/space.sh"
 names_its_end=yes
 
 # why_fixed KEY: why it cannot change while the cluster runs; nothing if it can. A profile's settings can: they are no
@@ -179,6 +180,8 @@ require_running
 find_profile_change
 require_certificates
 recall_environment
+refuse_disk_pressure
+recall_limits
 require_spare_node
 require_same_manifests
 compare_configuration
@@ -186,6 +189,8 @@ require_steady_unless_converting 20
 find_endpoint
 fetch_client
 require_primary
+require_space_for_reserve
+announce_headroom
 
 doing="building"
 ARCH=$ARCH "$flows/build.sh" "$scratch/image" || { state=refused && exit 1; }
@@ -233,5 +238,6 @@ see_set
 remove_old_configuration
 update_gateway "$new"
 update_renewal "$new"
+disk_conditions
 say "all pods run $new"
 state=updated

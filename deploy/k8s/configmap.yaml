@@ -40,6 +40,8 @@ data:
   SANDSTORE_BUFFERS: "6"
   SANDSTORE_ZONE: ""
   SANDSTORE_HOST: ""
+  SANDSTORE_CAPACITY_MB: "0"
+  SANDSTORE_EVICTION: ""
   SANDSTORE_WEIGHT_MB: "0"
   SANDSTORE_OUT_AFTER_S: "600"
   # Of the profile: another one has keys of its own here.

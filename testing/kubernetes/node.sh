@@ -47,7 +47,8 @@ cgroupDriver: cgroupfs
 clusterDNS: [$DNS_IP]
 clusterDomain: cluster.local
 containerRuntimeEndpoint: unix://$SOCKET
-evictionHard: {nodefs.available: 1%, imagefs.available: 1%, memory.available: 200Mi}
+evictionHard: {nodefs.available: "$THRESHOLD", imagefs.available: 1%, memory.available: 200Mi}
+evictionPressureTransitionPeriod: 5s
 failCgroupV1: false
 failSwapOn: false
 imageGCHighThresholdPercent: 100

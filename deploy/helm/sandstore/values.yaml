@@ -28,6 +28,11 @@ cacheMb: null
 cpus: null
 # Volume size per node in GiB: 20, 4 or 100. It cannot change later.
 claimGb: null
+# Disk space per node in GiB at which writes stop, since local-path ignores claimGb. Default: no limit.
+capacityGb: null
+# The kubelet's disk eviction thresholds, such as 5%, 20Gi or none. Nodes on its file system stop writes above them.
+# Default: those of Kubernetes, up to 15%. See docs/operations/space.md.
+eviction: null
 # Default: the chart's own class, sandstore-local-ssd, which needs the local-path provisioner. Required for cloud.
 storageClass: null
 # Restricts the nodes to machines with these labels, such as sandstore.io/storage: ssd.

@@ -20,6 +20,11 @@
     {{- fail (printf "settings.%s cannot be set: it comes from the pod's machine" .) }}
   {{- end }}
 {{- end }}
+{{- range $setting, $value := dict "SANDSTORE_CAPACITY_MB" "capacityGb" "SANDSTORE_EVICTION" "eviction" }}
+  {{- if and (get $.Values $value) (hasKey (default dict $.Values.settings) $setting) }}
+    {{- fail (printf "settings.%s and %s cannot both be set" $setting $value) }}
+  {{- end }}
+{{- end }}
 {{- if and $cloud (not (and .Values.storageClass .Values.clients)) }}
   {{- fail "environment cloud needs storageClass, and clients with the address ranges that may reach the load balancer" }}
 {{- end }}

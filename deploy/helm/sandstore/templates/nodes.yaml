@@ -123,6 +123,12 @@ spec:
         {{- with int $sizes.cacheMb }}
         - {name: SANDSTORE_MEMORY_MB, value: {{ quote . }}}
         {{- end }}
+        {{- with .Values.capacityGb }}
+        - {name: SANDSTORE_CAPACITY_MB, value: {{ mul . 1024 | quote }}}
+        {{- end }}
+        {{- with .Values.eviction }}
+        - {name: SANDSTORE_EVICTION, value: {{ quote . }}}
+        {{- end }}
         {{- range $name, $value := .Values.settings }}
         - {name: {{ $name }}, value: {{ kindIs "string" $value | ternary $value (int64 $value) | quote }}}
         {{- end }}

@@ -71,6 +71,7 @@ class ChartTest {
         "PROFILE=large NODES=5 | profile=large replicas=5",
         "PROFILE=large ENVIRONMENT=edge NODE_MB=512 | profile=large environment=edge nodeMb=512",
         "PROFILE=large-r1 NODES=4 | profile=large-r1 replicas=4",
+        "EVICTION=5% CAPACITY_GB=2000 | eviction=5% capacityGb=2000",
         "NODES=32 | replicas=32",
         "PROFILE=flash S3=1 S3_PORT=31000 PULL_SECRET=login | profile=flash s3.enabled=true s3.nodePort=31000 imagePullSecrets={login}",
         "PROFILE=read REPLICAS=1 NODE_MB=1024 NODE_PORT=any | profile=read replicas=1 nodeMb=1024 nodePort=any",
@@ -118,7 +119,7 @@ class ChartTest {
         (List<Map<String, Object>>)
             JsonPath.find(container + ".env", byName.get("StatefulSet/sandstore")).getFirst();
     for (Map<String, Object> variable : List.copyOf(nodes)) {
-      if (text(".name", variable).matches("SANDSTORE_(BUFFERS|MEMORY_MB)")) {
+      if (text(".name", variable).matches("SANDSTORE_(BUFFERS|MEMORY_MB|CAPACITY_MB|EVICTION)")) {
         settings.put(text(".name", variable), text(".value", variable));
         nodes.remove(variable);
       }

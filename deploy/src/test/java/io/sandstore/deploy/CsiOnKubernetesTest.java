@@ -106,7 +106,7 @@ class CsiOnKubernetesTest {
             "install",
             "store",
             ChartTest.CHART,
-            "--set=image=" + image,
+            "--set=eviction=" + Shell.EVICTION + ",image=" + image,
             "--set=csi.enabled=true,csi.controller=false,csi.kubeletDir=" + kubeletDirectory(),
             "--set=socketVolume.hostPath.path=" + sockets,
             "--wait",

@@ -34,7 +34,10 @@ class GitOpsTest {
 
   private Path render(String values) throws Exception {
     String image = Files.readString(ManifestsTest.ROOT.resolve("target/k8s/raft.image")).strip();
-    String output = ChartTest.template("image=" + image + " " + values).succeeds().output();
+    String output =
+        ChartTest.template("eviction=" + Shell.EVICTION + " image=" + image + " " + values)
+            .succeeds()
+            .output();
     return Files.writeString(directory.resolve("all.yaml"), output);
   }
 

@@ -79,7 +79,7 @@ class HelmTest {
   @Test
   @Order(1)
   void installPassesItsTest() throws Exception {
-    String image = "--set=image=" + build(here);
+    String image = "--set=eviction=" + Shell.EVICTION + ",image=" + build(here);
     helm("install", "store", ChartTest.CHART, image, "--set=tls.mode=existing")
         .fails("the Secret sandstore-client-tls does not exist");
     helm("install", "store", ChartTest.CHART, image, "--set=storageClass=none")
@@ -218,7 +218,11 @@ class HelmTest {
   @Test
   @Order(6)
   void uninstallKeepsTheDataForAnInstallWithExistingSecrets() throws Exception {
-    String image = "--set=image=" + ofPod("sandstore-0", "{.spec.containers[0].image}");
+    String image =
+        "--set=eviction="
+            + Shell.EVICTION
+            + ",image="
+            + ofPod("sandstore-0", "{.spec.containers[0].image}");
     helm("uninstall", "store", "--wait", "--cascade=foreground", WAIT).succeeds();
     assertThat(
             here.kubectl(

@@ -31,7 +31,7 @@ class PlainApplyTest {
   private static final String KINDS =
       "statefulsets,services,configmaps,secrets,jobs,cronjobs,roles,rolebindings,networkpolicies";
 
-  private final Shell here = new Shell(ManifestsTest.ROOT, Map.of());
+  private final Shell here = new Shell(ManifestsTest.ROOT, Map.of("EVICTION", Shell.EVICTION));
   @TempDir static Path temporary;
 
   @AfterAll

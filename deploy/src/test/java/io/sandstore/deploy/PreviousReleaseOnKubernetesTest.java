@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +37,10 @@ class PreviousReleaseOnKubernetesTest {
     here.make("k8s-build").succeeds();
     String unpack = "git archive $1 deploy profiles | tar -x -C \"$2\"";
     here.run(LIMIT, List.of("sh", "-c", unpack, "sh", RELEASE, older.toString())).succeeds();
+    Files.writeString(
+        older.resolve("deploy/environments/laptop/defaults"),
+        "SANDSTORE_EVICTION=" + Shell.EVICTION + "\n",
+        StandardOpenOption.APPEND);
     Path launcher = Files.createDirectory(older.resolve("bin")).resolve("sandstore");
     Files.createSymbolicLink(launcher, ManifestsTest.ROOT.resolve("bin/sandstore"));
   }
@@ -59,8 +64,10 @@ class PreviousReleaseOnKubernetesTest {
     String image = Files.readString(ManifestsTest.ROOT.resolve("target/k8s/raft.image")).strip();
     helm(
         "install store %s --wait-for-jobs --set=image=%s,csi.enabled=true,csi.kubeletDir=%s"
-            .formatted(
-                older.resolve(ChartTest.CHART), image, CsiOnKubernetesTest.kubeletDirectory()));
+                .formatted(
+                    older.resolve(ChartTest.CHART), image, CsiOnKubernetesTest.kubeletDirectory())
+            + ",settings.SANDSTORE_EVICTION="
+            + Shell.EVICTION);
     try (Load load = load()) {
       for (String values : List.of("--reuse-values", "--reset-then-reuse-values")) {
         helm("upgrade store " + ChartTest.CHART + " " + values);

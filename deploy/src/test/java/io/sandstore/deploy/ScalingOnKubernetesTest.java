@@ -158,8 +158,8 @@ class ScalingOnKubernetesTest {
   @Test
   void helmDrainsBeforeAnUpgradeStopsPods() throws Exception {
     String image = Files.readString(ManifestsTest.ROOT.resolve("target/k8s/raft.image")).strip();
-    helm("install store %s --wait --wait-for-jobs --set=environment=edge,image=%s"
-            .formatted(ChartTest.CHART, image))
+    helm("install store %s --wait --wait-for-jobs --set=environment=edge,image=%s,eviction=%s"
+            .formatted(ChartTest.CHART, image, Shell.EVICTION))
         .succeeds();
     String pods = firstPods();
     try (Load load = new Load(endpoint(), "/helm", PAUSE)) {
@@ -181,7 +181,14 @@ class ScalingOnKubernetesTest {
     String upgrade = "upgrade" + chart + " --reuse-values --set=";
     String failingGrowth = upgrade + "replicas=4 --timeout=2s";
     String unrelated = upgrade + "csi.inline.maxVolumes=64";
-    helm(program, "install" + chart + " --wait-for-jobs --set=environment=edge,image=" + image)
+    helm(
+            program,
+            "install"
+                + chart
+                + " --wait-for-jobs --set=environment=edge,image="
+                + image
+                + ",eviction="
+                + Shell.EVICTION)
         .succeeds();
     String pods = firstPods();
     try (Load load = new Load(endpoint(), "/helm", PAUSE)) {

@@ -26,6 +26,9 @@ record Shell(Path checkout, Map<String, String> environment) {
   static final String CONTEXT =
       System.getenv().getOrDefault("KUBE_CONTEXT", "").replaceFirst("^$", "minikube-laptop");
 
+  /** The test kubelet's threshold. The default would stop writes on a disk with under 16% free. */
+  static final String EVICTION = "1%";
+
   record Result(int code, String output) {
     Result succeeds() {
       assertThat(code).as(output).isZero();

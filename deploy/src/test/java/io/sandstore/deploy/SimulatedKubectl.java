@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -86,6 +87,9 @@ final class SimulatedKubectl {
 
   /** The kinds that every API group reports, in lower case. */
   final List<String> customKinds = new ArrayList<>();
+
+  /** The configuration of each machine's kubelet. Reading any other is forbidden. */
+  final Map<String, String> kubelets = new HashMap<>();
 
   SimulatedKubectl(SimulatedCluster cluster) {
     this.cluster = cluster;
@@ -189,6 +193,12 @@ final class SimulatedKubectl {
       return kinds.isEmpty()
           ? Answer.refused("NotFound", "the server could not find the requested resource")
           : Answer.of(text(".resources", object("resources", kinds)));
+    }
+    if (path.endsWith("/proxy/configz")) {
+      String config = kubelets.get(path.split("/", -1)[4]);
+      return config == null
+          ? Answer.refused("Forbidden", "cannot get resource nodes/proxy")
+          : Answer.of("{\"kubeletconfig\":{" + config + "}}");
     }
     if (!path.endsWith("/proxy/readyz")) {
       return Answer.of("{}");

@@ -90,6 +90,9 @@ final class StandIns implements AutoCloseable {
   /** A node cannot store its replicas. */
   boolean degraded;
 
+  /** Further output of {@code sandstore status}. */
+  String status = "";
+
   /** Every call of a program, but sleep's and date's. */
   final List<String> calls = Collections.synchronizedList(new ArrayList<>());
 
@@ -204,6 +207,8 @@ final class StandIns implements AutoCloseable {
                 "ENVIRONMENT",
                 "NAMESPACE",
                 "ARCH",
+                "EVICTION",
+                "CAPACITY_GB",
                 "ETCD_IMAGE",
                 "SANDSTORECONFIG")); // bin/sandstore is a stand-in, which has no context file
     env.put("PATH", repository.resolve("programs") + ":" + env.get("PATH"));
@@ -254,6 +259,14 @@ final class StandIns implements AutoCloseable {
                     || e.getKey().name().startsWith("pvc-"))
         .map(Map.Entry::getKey)
         .toList();
+  }
+
+  /** Returns a setting of the first node, named without {@code SANDSTORE_}. */
+  String setting(String name) {
+    Map<String, Object> pod = cluster.get("pod", "sandstore-0").orElseThrow();
+    String config = SimulatedCluster.text(".spec.containers[0].envFrom[0].configMapRef.name", pod);
+    return SimulatedCluster.text(
+        ".data.SANDSTORE_" + name, cluster.get("configmap", config).orElseThrow());
   }
 
   /** What the nodes' pods run, each once. */
@@ -419,7 +432,7 @@ final class StandIns implements AutoCloseable {
     }
     boolean leads = cluster.quorum() && !broken.contains("sandstore " + verb);
     int healthy = degraded && verb.equals("status") ? 3 : 0;
-    return new Answer(leads ? healthy : 69, "NODE ADDRESS ROLE READY\n", "");
+    return new Answer(leads ? healthy : 69, "NODE ADDRESS ROLE READY\n" + status, "");
   }
 
   /** Of {@code certs create DIR --node A,B --client C}, files that say whose they are. */

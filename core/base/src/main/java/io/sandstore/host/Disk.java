@@ -85,6 +85,26 @@ public interface Disk {
     return Optional.empty();
   }
 
+  /** Returns the free bytes of the file system that a limit hides from {@link #freeBytes}. */
+  default long withheldBytes() throws IOException {
+    return 0;
+  }
+
+  /** Returns the space that a file or a directory tree takes; 0 if it does not exist. */
+  default long usedBytes(String path) throws IOException {
+    throw new IOException("this disk cannot measure the size of " + path);
+  }
+
+  /** Returns false if an absolute path of this machine is known to be on another file system. */
+  default boolean sharesSpaceWith(String absolutePath) {
+    return true;
+  }
+
+  /** Returns the inodes of the file system; {@link Long#MAX_VALUE} if it has no fixed number. */
+  default long totalFiles() throws IOException {
+    return Long.MAX_VALUE;
+  }
+
   /** How many files more there may be; {@link Long#MAX_VALUE} where nobody counts. */
   default long freeFiles() throws IOException {
     return Long.MAX_VALUE;

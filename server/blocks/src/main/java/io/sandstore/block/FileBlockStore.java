@@ -97,9 +97,9 @@ public final class FileBlockStore extends DiskBlockStore {
   @Override
   void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
     // Only a quarter of the reserve: at half of it, the node rejects new files.
-    long borrowedBytes = purpose == Purpose.COMPACTED ? reserve.bytes() / 4 : 0;
-    boolean hasFiles = borrowedBytes > 0 ? reserve.hasFilesToLend() : reserve.hasFiles();
-    if (reserve.beyond() + borrowedBytes < data.remaining() || !hasFiles) {
+    boolean moves = purpose == Purpose.COMPACTED;
+    boolean hasFiles = moves ? reserve.hasFilesToLend() : reserve.hasFiles();
+    if ((moves ? reserve.forMoves(4) : reserve.beyond()) < data.remaining() || !hasFiles) {
       throw new NoRoomException("no space left");
     }
     drop(id);

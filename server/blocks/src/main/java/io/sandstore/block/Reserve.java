@@ -24,13 +24,17 @@ final class Reserve {
     this.bytes = bytes;
   }
 
-  long bytes() {
-    return bytes;
-  }
-
   /** Free bytes beyond it; fewer than none if it is not all there. */
   long beyond() throws IOException {
     return disk.freeBytes() - bytes;
+  }
+
+  /**
+   * Returns the bytes that compaction may write: also a part of the reserve, and the space that the
+   * node's limits withhold. Without that, deletes would free nothing once a limit is exceeded.
+   */
+  long forMoves(int reserveDivisor) throws IOException {
+    return beyond() + bytes / reserveDivisor + disk.withheldBytes();
   }
 
   /** True if there may be more files. */
@@ -38,9 +42,16 @@ final class Reserve {
     return disk.freeFiles() > BlockStore.RESERVE_FILES;
   }
 
-  /** Returns true if less than a quarter of the reserved inodes is in use. */
+  /**
+   * Returns true if less than a quarter of the reserved inodes is in use, or limits may hide more.
+   */
   boolean hasFilesToLend() throws IOException {
-    return disk.freeFiles() > BlockStore.RESERVE_FILES / 4 * 3;
+    return disk.freeFiles() > BlockStore.RESERVE_FILES / 4 * 3 || disk.withheldBytes() > 0;
+  }
+
+  /** Returns true if the node's limits leave no space at all. */
+  boolean isBeyondLimits() throws IOException {
+    return disk.withheldBytes() > 0 && disk.freeBytes() == 0;
   }
 
   /** As {@link BlockStore#lacks}: half of it is for commands that were taken already. */

@@ -110,7 +110,9 @@ public final class SegmentBlockStore extends DiskBlockStore {
   /** Without what is kept free so that blocks can be moved. */
   @Override
   public long availableBytes() throws IOException {
-    return Math.max(0, reserve.beyond() + space.reusableBytes() - segmentBytes);
+    return reserve.isBeyondLimits()
+        ? 0
+        : Math.max(0, reserve.beyond() + space.reusableBytes() - segmentBytes);
   }
 
   /**
@@ -321,6 +323,10 @@ public final class SegmentBlockStore extends DiskBlockStore {
       int written = writer.write(Kind.FRESH, puts, false);
       while (written < puts.size() && cleaner.step() > 0) {
         written += writer.write(Kind.FRESH, puts.subList(written, puts.size()), false);
+      }
+      if (written < puts.size() && disk.withheldBytes() >= 2L * segmentBytes) {
+        // They are committed: while they wait, the log cannot be truncated and grows instead.
+        written += writer.write(Kind.COLD, puts.subList(written, puts.size()), false);
       }
       if (written < puts.size()) {
         throw new NoRoomException("all segments are full");

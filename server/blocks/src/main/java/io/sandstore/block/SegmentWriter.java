@@ -145,7 +145,7 @@ final class SegmentWriter {
   long roomToMove() throws IOException {
     Segment cold = open.get(Kind.COLD);
     long unused = cold == null ? 0 : cold.size - cold.end;
-    return unused + space.freeBytes() + Math.max(0, reserve.beyond() + reserve.bytes() / 2);
+    return unused + space.freeBytes() + Math.max(0, reserve.forMoves(2));
   }
 
   /** Writes the first blocks, of which one has room, and as many as go with it; how many. */
@@ -280,7 +280,7 @@ final class SegmentWriter {
     boolean moves = kind == Kind.COLD;
     List<Segment> free = space.free();
     long held = free.stream().mapToLong(segment -> segment.size).sum();
-    long room = reserve.beyond() + (moves ? reserve.bytes() / 2 : 0);
+    long room = moves ? reserve.forMoves(2) : reserve.beyond();
     long spare = moves ? 0 : segmentBytes;
     for (Segment used : free) {
       if (used.size >= needed && (moves || Math.max(0, room) + held - used.size >= spare)) {
@@ -294,7 +294,8 @@ final class SegmentWriter {
       }
     }
     long most = room - Math.max(0, spare - held);
-    if (most >= Math.max(needed, segmentBytes / CRUMB_SHARE) && reserve.hasFiles()) {
+    if (most >= Math.max(needed, segmentBytes / CRUMB_SHARE)
+        && (moves ? reserve.hasFilesToLend() : reserve.hasFiles())) {
       return create((int) Math.max(needed, Math.min(segmentBytes, most) / PAGE * PAGE));
     }
     if (free.isEmpty()) {

@@ -2,6 +2,7 @@ package io.sandstore.control;
 
 import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
+import io.sandstore.config.SpaceLimits;
 import io.sandstore.kubernetes.ApiServer;
 import io.sandstore.node.Discovery;
 import io.sandstore.node.Node;
@@ -94,6 +95,11 @@ public final class NodeServices implements Closeable {
       @Override
       public MemberSettings settings() {
         return member;
+      }
+
+      @Override
+      public SpaceLimits spaceLimits() {
+        return SpaceLimits.of(settings);
       }
     };
   }

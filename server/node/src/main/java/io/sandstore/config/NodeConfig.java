@@ -245,6 +245,7 @@ public record NodeConfig(
     Profile profile = profile(environment);
     var _ = TlsFiles.of(environment);
     var _ = MemberSettings.of(environment);
+    var _ = SpaceLimits.of(values(profile, environment));
     return of(profile, new EnvironmentReader(values(profile, environment)));
   }
 

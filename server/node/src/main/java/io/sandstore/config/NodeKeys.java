@@ -64,6 +64,15 @@ final class NodeKeys {
               "",
               "this node's machine; within a zone, replicas and voters are spread over machines"),
           new Key(
+              "SANDSTORE_CAPACITY_MB",
+              "0",
+              "size of the data directory at which writes stop (at least 1024); 0 sets no limit"),
+          new Key(
+              "SANDSTORE_EVICTION",
+              "",
+              "the kubelet's disk eviction thresholds, above which writes stop: 5%, 20Gi, "
+                  + "nodefs.available=10% or none; with SANDSTORE_POD_LABEL, empty assumes 15%"),
+          new Key(
               "SANDSTORE_WEIGHT_MB",
               "0",
               "capacity that determines this node's share of the blocks; 0 uses the size of its disk"),

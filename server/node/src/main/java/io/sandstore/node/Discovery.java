@@ -1,6 +1,7 @@
 package io.sandstore.node;
 
 import io.sandstore.config.MemberSettings;
+import io.sandstore.config.SpaceLimits;
 import java.util.Map;
 
 /**
@@ -24,5 +25,10 @@ public interface Discovery {
   /** Returns this node's zone, host and other membership settings. */
   default MemberSettings settings() {
     return MemberSettings.STANDARD;
+  }
+
+  /** Returns the limits that this node's surroundings put on its disk usage. */
+  default SpaceLimits spaceLimits() {
+    return SpaceLimits.NONE;
   }
 }

@@ -2,6 +2,7 @@ package io.sandstore.node;
 
 import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
+import io.sandstore.config.SpaceLimits;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
@@ -10,6 +11,8 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.admission.Admission;
 import io.sandstore.node.internal.admission.Budget;
+import io.sandstore.node.internal.admission.HeapMembers;
+import io.sandstore.node.internal.admission.LimitedDisk;
 import io.sandstore.node.internal.auth.Login;
 import io.sandstore.node.internal.eviction.CacheUses;
 import io.sandstore.node.internal.eviction.Evictor;
@@ -17,6 +20,7 @@ import io.sandstore.node.internal.extent.ExtentRewriter;
 import io.sandstore.node.internal.extent.ExtentView;
 import io.sandstore.node.internal.lease.Leases;
 import io.sandstore.node.internal.maintenance.BlockHolds;
+import io.sandstore.node.internal.maintenance.FullMembers;
 import io.sandstore.node.internal.maintenance.HeapMemberPoll;
 import io.sandstore.node.internal.maintenance.Housekeeping;
 import io.sandstore.node.internal.maintenance.LevelRaise;
@@ -93,6 +97,7 @@ public final class Node implements Closeable {
 
   private final Host host;
   private final Disk disk;
+  private final LimitedDisk blockDisk;
   private final NodeConfig config;
   private final Profile profile;
   private final Discovery discovery;
@@ -169,13 +174,21 @@ public final class Node implements Closeable {
     this.book = new AddressBook(discovery, state::members);
     this.peers = new Peers(host, book, this::hello);
     this.traffic = new QueuedTraffic(host, peers);
+    this.blockDisk =
+        new LimitedDisk(
+            host.clock(),
+            disk,
+            profile.survivesRestart() ? discovery.spaceLimits() : SpaceLimits.NONE,
+            config.settings().values().getOrDefault("SANDSTORE_RESERVE_MB", 0L),
+            IdentityFile.read(disk).map(Identity::getRelease));
     Identity identity =
         IdentityFile.loadOrCreate(disk, config.name(), profile, VERSION, host.random());
     this.founding =
         new Founding(
             host, disk, discovery, views, peers, profile, identity, build.known(), description());
     Doors doors = new Doors(host.clock());
-    this.status = new StatusReport(this, host, config, build, peers, founding, doors, state);
+    this.status =
+        new StatusReport(this, host, config, build, peers, founding, doors, state, blockDisk);
     Handshake handshake =
         new Handshake(host, config, discovery, book, peers, founding, state, this::login);
     RequestDispatcher dispatcher =
@@ -195,7 +208,9 @@ public final class Node implements Closeable {
     }
     MemberSettings settings = discovery.settings();
     String address = config.addressing().address();
-    long weight = settings.weight() > 0 ? settings.weight() : disk.totalBytes() >> 20;
+    long capacity = discovery.spaceLimits().capacityBytes();
+    long size = capacity > 0 ? Math.min(capacity, disk.totalBytes()) : disk.totalBytes();
+    long weight = settings.weight() > 0 ? settings.weight() : size >> 20;
     return Member.newBuilder()
         .setAddress(address.isEmpty() ? book.address(config.name()) : address)
         .setZone(settings.zone())
@@ -237,7 +252,16 @@ public final class Node implements Closeable {
     BlockHolds holds = new BlockHolds(clock());
     CacheUses uses = new CacheUses(clock());
     Leases leases = new Leases(host, commands, namespace, LEASES_FROM);
-    Budget budget = new Budget(config.name(), host.memory(), peers, namespace, blocks);
+    FullMembers full = new FullMembers(clock(), commands::coordinates, status::ofOthers);
+    Budget budget =
+        new Budget(
+            config.name(),
+            host.memory(),
+            peers,
+            namespace,
+            blocks,
+            new HeapMembers(),
+            full::shortage);
     HeapMemberPoll heapPoll =
         new HeapMemberPoll(clock(), commands, peers, budget.heapMembers(), status::ofOthers);
     UpgradeOutlook outlook = new UpgradeOutlook(clock(), build.grace());
@@ -293,6 +317,7 @@ public final class Node implements Closeable {
                 host,
                 id,
                 budget,
+                blockDisk,
                 status::ofOthers,
                 members::isResizable,
                 !profile.survivesRestart());
@@ -303,7 +328,9 @@ public final class Node implements Closeable {
             clock(), config.squash(), router, namespace, blocks, evictor, writeBack, space.get());
     Optional<MetadataScrub> scrub =
         metadata.map(store -> new MetadataScrub(clock(), store, blocks.scrubPeriod(), background));
-    jobs = Stream.concat(Stream.of(heapPoll, rewriter, evictor, chores), scrub.stream()).toList();
+    jobs =
+        Stream.concat(Stream.of(heapPoll, full, rewriter, evictor, chores), scrub.stream())
+            .toList();
     state.publish(
         new Parts(
             commands, namespace, blocks, router, files, members, level, evictor, chores, rewriter,
@@ -326,6 +353,9 @@ public final class Node implements Closeable {
     blocks.start();
     if (namespace.isOnDisk()) {
       host.threads().start("heap members", heapPoll::run);
+    }
+    if (profile.survivesRestart() && !discovery.spaceLimits().equals(SpaceLimits.NONE)) {
+      host.threads().start("full members", full::run);
     }
     scrub.ifPresent(job -> host.threads().start("scrub metadata", job::run));
     host.threads().start("chores", chores::run);
@@ -387,7 +417,8 @@ public final class Node implements Closeable {
   private Planes construct() throws IOException {
     Traffic link = traffic.of(QueuedTraffic.LOG);
     Site site = new Site(host, disk, founding.identity(), config.settings(), link, views);
-    BlockPlane blocks = profile.blocks(site);
+    BlockPlane blocks =
+        profile.blocks(new Site(host, blockDisk, site.identity(), site.settings(), link, views));
     Optional<Executor> other =
         host.threads().runAtOnce()
             ? Optional.of(task -> host.threads().startDedicated("snapshot ahead", task))

@@ -6,6 +6,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.internal.admission.LimitedDisk;
 import io.sandstore.node.internal.membership.DrainCheck;
 import io.sandstore.node.internal.membership.Founding;
 import io.sandstore.node.internal.membership.MembershipLoop;
@@ -52,6 +53,7 @@ public final class StatusReport {
   private final Founding founding;
   private final Doors doors;
   private final ServingState state;
+  private final LimitedDisk blockDisk;
   private volatile Supplier<List<NodeSetting>> settings = List::of;
 
   StatusReport(
@@ -62,7 +64,8 @@ public final class StatusReport {
       Peers peers,
       Founding founding,
       Doors doors,
-      ServingState state) {
+      ServingState state,
+      LimitedDisk blockDisk) {
     this.node = node;
     this.host = host;
     this.config = config;
@@ -71,6 +74,7 @@ public final class StatusReport {
     this.founding = founding;
     this.doors = doors;
     this.state = state;
+    this.blockDisk = blockDisk;
   }
 
   /** Sets the source of the settings that admins and operators can request from this node. */
@@ -132,11 +136,12 @@ public final class StatusReport {
     Parts parts = state.parts().get();
     BlockPlane.Capacity capacity = parts.blocks().capacity();
     BlockPlane.Health health = parts.blocks().health();
-    List<String> notReady = notReady(parts, health);
     parts.log().describe(status);
     describeMembers(parts, status);
     describeConversion(parts, status.getConversionBuilder());
     describeHealth(parts, status);
+    blockDisk.describe(status, capacity);
+    List<String> notReady = notReady(parts, health, status);
     return status
         .setBlocks(health.blocks())
         .setFeatureLevel(parts.namespace().level().number())
@@ -216,7 +221,7 @@ public final class StatusReport {
         .toList();
   }
 
-  private List<String> notReady(Parts parts, BlockPlane.Health health) {
+  private List<String> notReady(Parts parts, BlockPlane.Health health, NodeStatus.Builder status) {
     List<String> reasons = new ArrayList<>();
     if (node.draining()) {
       reasons.add("stopping");
@@ -225,7 +230,10 @@ public final class StatusReport {
     if (!node.trouble().isEmpty()) {
       reasons.add(node.trouble());
     }
-    if (!health.complete()) {
+    // Deleting files needs a ready primary, and the update that raises a limit needs ready nodes.
+    boolean needed = status.getPrimary().equals(config.name()) || !status.getDiskLimits().isEmpty();
+    boolean lacksSpace = config.profile().survivesRestart() && !parts.blocks().degraded().isEmpty();
+    if (!health.complete() && !(needed && lacksSpace)) {
       reasons.add("blocks are missing on this disk");
     }
     return reasons;

@@ -111,6 +111,11 @@ final class HaltingDisk implements Disk {
   }
 
   @Override
+  public long usedBytes(String path) throws IOException {
+    return disk.usedBytes(path);
+  }
+
+  @Override
   public long freeFiles() throws IOException {
     return disk.freeFiles();
   }

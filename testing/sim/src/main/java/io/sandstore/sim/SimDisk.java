@@ -239,6 +239,17 @@ final class SimDisk implements Disk {
   }
 
   @Override
+  public long usedBytes(String path) {
+    Data file = names.get(path);
+    return file == null ? used(path + "/") : file.size;
+  }
+
+  @Override
+  public long totalFiles() {
+    return capacityFiles;
+  }
+
+  @Override
   public long freeFiles() {
     return capacityFiles == Long.MAX_VALUE
         ? Long.MAX_VALUE

@@ -6,6 +6,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
+import io.sandstore.config.SpaceLimits;
 import io.sandstore.config.Squash;
 import io.sandstore.host.Deadline;
 import io.sandstore.node.Build;
@@ -50,6 +51,9 @@ final class SimCluster {
 
   /** The settings with which a node starts, by name. */
   Function<String, MemberSettings> settings = _ -> MemberSettings.STANDARD;
+
+  /** The disk limits with which a node starts. */
+  SpaceLimits space = SpaceLimits.NONE;
 
   Build build = Build.THIS;
 
@@ -147,7 +151,7 @@ final class SimCluster {
               process.host,
               disks.get(name),
               config(name),
-              new ListedNodes(members(), settings.apply(name)),
+              new ListedNodes(members(), settings.apply(name), space),
               views(name),
               build);
       nodes.put(name, node);

@@ -24,6 +24,9 @@ record SpaceChecks(Reports reports, List<Condition> found) {
     reports.responding().stream()
         .filter(node -> !node.getDegraded().isEmpty())
         .forEach(this::addDegraded);
+    reports.responding().stream()
+        .filter(node -> !node.getDiskLimitsDeferred().isEmpty())
+        .forEach(this::addDeferred);
     if (reports.source().getEvictsForWriters()) {
       return; // A cache is full by design.
     }
@@ -32,12 +35,29 @@ record SpaceChecks(Reports reports, List<Condition> found) {
         .max(Comparator.comparingDouble(node -> heap(node).fraction()))
         .ifPresent(this::checkHeap);
     checkWritable();
-    reports.responding().forEach(this::checkDisk);
+    reports.responding().stream()
+        .filter(node -> node.getDiskLimitsDeferred().isEmpty())
+        .forEach(this::checkDisk);
   }
 
   private void addDegraded(NodeStatus node) {
     String summary = "%s is degraded: %s.".formatted(node.getName(), node.getDegraded());
-    found.add(new Condition(Code.NODE_DEGRADED, node.getName(), summary, FREE_DISK));
+    found.add(new Condition(Code.NODE_DEGRADED, node.getName(), summary, help(node)));
+  }
+
+  private void addDeferred(NodeStatus node) {
+    String summary =
+        "%s does not enforce %s yet, because writes would stop."
+            .formatted(node.getName(), node.getDiskLimitsDeferred());
+    String help = FREE_DISK + ", and the limit takes effect; or correct the setting";
+    found.add(new Condition(Code.DISK_FILLING, node.getName(), summary, help));
+  }
+
+  /** Explains why df(1) on the machine shows more free space. */
+  private static String help(NodeStatus node) {
+    return node.getDiskLimits().isEmpty()
+        ? FREE_DISK
+        : FREE_DISK + "; the limit is " + node.getDiskLimits();
   }
 
   private static HeapUsage heap(NodeStatus node) {
@@ -67,7 +87,9 @@ record SpaceChecks(Reports reports, List<Condition> found) {
     found.add(new Condition(heap.isFull() ? full : filling, "", summary, help));
   }
 
-  /** One full node among others stops no write, unless it is the primary. */
+  /**
+   * One full node among others stops no write, unless it is the primary or a voter at its limits.
+   */
   private void checkWritable() {
     NodeStatus source = reports.source();
     List<NodeStatus> active =
@@ -87,12 +109,18 @@ record SpaceChecks(Reports reports, List<Condition> found) {
     } else if (source.getName().equals(source.getPrimary())
         && !source.getDiskShortage().isEmpty()) {
       addFull("The primary, %s, reports %s".formatted(source.getName(), source.getDiskShortage()));
+    } else {
+      active.stream()
+          .filter(Health::stopsGrowth)
+          .findFirst()
+          .ifPresent(node -> addFull(node.getName() + " has reached its disk limit"));
     }
   }
 
   private void addFull(String cause) {
     found.add(
-        new Condition(Code.DISK_FULL, "", cause + ", so writes fail with ENOSPC.", FREE_DISK));
+        new Condition(
+            Code.DISK_FULL, "", cause + ", so writes fail with ENOSPC.", help(reports.source())));
   }
 
   private boolean takesBlocks(NodeStatus node) {
@@ -112,7 +140,7 @@ record SpaceChecks(Reports reports, List<Condition> found) {
     if (node.getDiskTotalBytes() > 0 && percent >= WARNING_PERCENT) {
       String store = Reports.isInMemory(node) ? "block memory" : "disk";
       String summary = "The %s of %s is %s%% full.".formatted(store, name, percent);
-      found.add(new Condition(Code.DISK_FILLING, name, summary, FREE_DISK));
+      found.add(new Condition(Code.DISK_FILLING, name, summary, help(node)));
     }
   }
 }

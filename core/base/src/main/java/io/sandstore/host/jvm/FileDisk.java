@@ -6,6 +6,7 @@ import io.sandstore.host.Failures;
 import io.sandstore.host.Logs;
 import io.sandstore.host.NoRoomException;
 import io.sandstore.host.internal.SystemError;
+import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -250,6 +251,21 @@ public final class FileDisk implements Disk {
   @Override
   public long freeFiles() throws IOException {
     return Native.freeFiles(root);
+  }
+
+  @Override
+  public long totalFiles() throws IOException {
+    return Native.totalFiles(root);
+  }
+
+  @Override
+  public long usedBytes(String path) throws IOException {
+    return TreeSize.of(root.resolve(path));
+  }
+
+  @Override
+  public boolean sharesSpaceWith(String absolutePath) {
+    return FileSystemId.shareSpace(root.toFile(), new File(absolutePath));
   }
 
   /**

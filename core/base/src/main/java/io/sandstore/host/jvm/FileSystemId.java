@@ -1,6 +1,7 @@
 package io.sandstore.host.jvm;
 
 import io.sandstore.host.internal.Platform;
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -13,7 +14,20 @@ final class FileSystemId {
   /** Linux chooses it at random when it boots. All containers of a machine see the same value. */
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
 
+  /** How much the free space may change between two calls. */
+  private static final long DRIFT_BYTES = 64 << 20;
+
   private FileSystemId() {}
+
+  /**
+   * Returns true if two paths draw on the same free space, or if the second does not exist. Device
+   * numbers cannot tell: an overlay, a subvolume and a ZFS dataset each have their own.
+   */
+  static boolean shareSpace(File one, File other) {
+    return !other.exists()
+        || one.getTotalSpace() == other.getTotalSpace()
+        || Math.abs(one.getUsableSpace() - other.getUsableSpace()) < DRIFT_BYTES;
+  }
 
   /** Returns an opaque id that lasts until the machine reboots; empty if it cannot be found. */
   static String of(Path directory) {

@@ -109,6 +109,15 @@ final class Native {
    * on demand, or if this is not 64-bit Linux.
    */
   static long freeFiles(Path directory) throws IOException {
+    return inodes(directory, F_FAVAIL);
+  }
+
+  /** As {@link #freeFiles}, but includes the inodes in use. */
+  static long totalFiles(Path directory) throws IOException {
+    return inodes(directory, F_FILES);
+  }
+
+  private static long inodes(Path directory, int field) throws IOException {
     if (!isAvailableOnLinux(STATVFS) || ValueLayout.ADDRESS.byteSize() != 8) {
       return Long.MAX_VALUE;
     }
@@ -119,7 +128,7 @@ final class Native {
         throw new IOException("statvfs failed on " + directory);
       }
       boolean counted = result.get(JAVA_LONG, F_FILES) > 0;
-      return counted ? result.get(JAVA_LONG, F_FAVAIL) : Long.MAX_VALUE;
+      return counted ? result.get(JAVA_LONG, field) : Long.MAX_VALUE;
     } catch (IOException | RuntimeException | Error e) {
       throw e;
     } catch (Throwable e) {

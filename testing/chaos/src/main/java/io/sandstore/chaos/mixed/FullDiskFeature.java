@@ -6,7 +6,9 @@ import io.sandstore.replication.Profile;
 import io.sandstore.testkit.faults.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 
 /** Shrinks the disks of one or all nodes until only a part of the reserve is free. */
 final class FullDiskFeature implements Shortage {
@@ -19,6 +21,12 @@ final class FullDiskFeature implements Shortage {
   @Override
   public boolean supports(String profile) {
     return Profile.named(profile).survivesRestart();
+  }
+
+  /** No smaller than the disk, so it stops writes only if the nodes miscount their usage. */
+  @Override
+  public Map<String, String> nodeEnvironment(Path directory) {
+    return Map.of("SANDSTORE_CAPACITY_MB", "" + Math.max(1024, Deployment.DISK_BYTES >> 20));
   }
 
   @Override

@@ -8,6 +8,7 @@ import io.sandstore.node.internal.peer.Peers;
 import io.sandstore.replication.BlockPlane;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Decides whether more state fits into the smallest heap of the cluster and onto this node's disk.
@@ -23,12 +24,13 @@ public record Budget(
     Peers peers,
     Namespace namespace,
     BlockPlane blocks,
-    HeapMembers heapMembers) {
+    HeapMembers heapMembers,
+    Supplier<Optional<String>> othersDiskShortage) {
 
   private static final int RESERVE_DIVISOR = 30;
 
   public Budget(String self, Memory memory, Peers peers, Namespace namespace, BlockPlane blocks) {
-    this(self, memory, peers, namespace, blocks, new HeapMembers());
+    this(self, memory, peers, namespace, blocks, new HeapMembers(), Optional::empty);
   }
 
   /** Returns the reason why a cost does not fit on top of the applied state, or empty. */
@@ -76,7 +78,8 @@ public record Budget(
   private Optional<String> ownShortage(Cost cost) {
     long total = usedBytes() + cost.heapBytes();
     return switch (cost.kind()) {
-      case GROWS -> heapShortage(total).or(() -> diskShortage(cost.diskBytes()));
+      case GROWS ->
+          heapShortage(total).or(() -> diskShortage(cost.diskBytes())).or(othersDiskShortage);
       case ADJUSTS -> heapShortage(withoutReserves(total, 1));
       // The second term keeps removal possible when the state is far above the limit, as after a
       // restart with a smaller heap. With metadata on disk, removal itself takes heap for a while.

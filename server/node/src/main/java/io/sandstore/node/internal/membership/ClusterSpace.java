@@ -5,6 +5,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.admission.Budget;
+import io.sandstore.node.internal.admission.LimitedDisk;
 import io.sandstore.node.internal.peer.StatusPoll;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockPlane;
@@ -20,7 +21,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
-import java.util.function.ToLongFunction;
+import java.util.function.ToLongBiFunction;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
@@ -43,13 +44,12 @@ public final class ClusterSpace {
   /** With metadata on disk, only its entry in the block index is on the heap. */
   private static final int INDEX_ENTRY_BYTES = 9;
 
-  private record Space(long member, String diskId, long totalBytes, long availableBytes) {}
-
   private final Host host;
   private final long memberId;
   private final Namespace namespace;
   private final BlockPlane blocks;
   private final Budget budget;
+  private final LimitedDisk disk;
   private final StatusPoll<List<NodeStatus>> otherNodes;
   private final BooleanSupplier resizable;
   private final boolean inMemory;
@@ -61,6 +61,7 @@ public final class ClusterSpace {
       Host host,
       long memberId,
       Budget budget,
+      LimitedDisk disk,
       StatusPoll<List<NodeStatus>> otherNodes,
       BooleanSupplier resizable,
       boolean inMemory) {
@@ -69,6 +70,7 @@ public final class ClusterSpace {
     this.namespace = budget.namespace();
     this.blocks = budget.blocks();
     this.budget = budget;
+    this.disk = disk;
     this.otherNodes = otherNodes;
     this.resizable = resizable;
     this.inMemory = inMemory;
@@ -79,8 +81,10 @@ public final class ClusterSpace {
   public void describe(FileSystemStats.Builder stats, Deadline deadline)
       throws IOException, InterruptedException {
     BlockPlane.Capacity own = blocks.capacity();
-    List<Space> spaces = new ArrayList<>();
-    spaces.add(new Space(memberId, blocks.diskId(), own.totalBytes(), own.availableBytes()));
+    List<NodeSpace> spaces = new ArrayList<>();
+    spaces.add(
+        new NodeSpace(
+            memberId, blocks.diskId(), own.totalBytes(), own.availableBytes(), disk.share(own)));
     boolean degraded = !blocks.degraded().isEmpty();
     for (NodeStatus other : others(deadline)) {
       degraded |= !other.getDegraded().isEmpty();
@@ -90,9 +94,7 @@ public final class ClusterSpace {
               ? other.getDiskAvailableBytes()
               : Math.max(0, other.getDiskFreeBytes() - (own.freeBytes() - own.availableBytes()));
       if (other.getDiskTotalBytes() > 0) { // 0 while it joins
-        spaces.add(
-            new Space(
-                other.getMemberId(), other.getDiskId(), other.getDiskTotalBytes(), available));
+        spaces.add(NodeSpace.of(other, available));
       }
     }
     int members = Math.max(1, namespace.configuration().getMembersCount());
@@ -100,9 +102,9 @@ public final class ClusterSpace {
     if (resizable.getAsBoolean() && members > replicas) {
       describeLarge(stats, spaces, replicas);
     } else {
-      stats.setCapacityBytes(smallestShare(spaces, Space::totalBytes) * members / replicas);
+      stats.setCapacityBytes(smallestShare(spaces, NodeSpace::totalAmong) * members / replicas);
       // What a degraded node has left is not even enough for the existing data.
-      long share = degraded ? 0 : smallestShare(spaces, Space::availableBytes);
+      long share = degraded ? 0 : smallestShare(spaces, NodeSpace::availableAmong);
       stats.setAvailableBytes(share * members / replicas);
     }
     describeLimits(stats);
@@ -127,13 +129,13 @@ public final class ClusterSpace {
     }
   }
 
-  private void describeLarge(FileSystemStats.Builder stats, List<Space> spaces, int replicas) {
+  private void describeLarge(FileSystemStats.Builder stats, List<NodeSpace> spaces, int replicas) {
     Configuration members = namespace.configuration();
-    List<Space> active =
+    List<NodeSpace> active =
         spaces.stream()
             .filter(
                 space ->
-                    Configurations.byId(members, space.member)
+                    Configurations.byId(members, space.member())
                         .filter(Configurations::isActive)
                         .isPresent())
             .toList();
@@ -143,10 +145,11 @@ public final class ClusterSpace {
             .filter(Member::getDraining)
             .mapToLong(member -> census.heldBy(member).bytes())
             .sum();
-    stats.setCapacityBytes(storable(shares(active, Space::totalBytes), replicas));
+    stats.setCapacityBytes(storable(shares(active, NodeSpace::totalAmong), replicas));
     stats.setAvailableBytes(
         Math.max(
-            0, storable(shares(active, Space::availableBytes), replicas) - arriving / replicas));
+            0,
+            storable(shares(active, NodeSpace::availableAmong), replicas) - arriving / replicas));
   }
 
   /**
@@ -166,18 +169,20 @@ public final class ClusterSpace {
             .orElse(0);
   }
 
-  private static long smallestShare(List<Space> spaces, ToLongFunction<Space> bytes) {
+  private static long smallestShare(
+      List<NodeSpace> spaces, ToLongBiFunction<NodeSpace, Long> bytes) {
     return shares(spaces, bytes).min().orElseThrow();
   }
 
-  private static LongStream shares(List<Space> spaces, ToLongFunction<Space> bytes) {
-    return spaces.stream().mapToLong(space -> bytes.applyAsLong(space) / sharers(space, spaces));
+  private static LongStream shares(
+      List<NodeSpace> spaces, ToLongBiFunction<NodeSpace, Long> bytes) {
+    return spaces.stream().mapToLong(space -> bytes.applyAsLong(space, sharers(space, spaces)));
   }
 
-  private static long sharers(Space space, List<Space> spaces) {
-    return space.diskId.isEmpty()
+  private static long sharers(NodeSpace space, List<NodeSpace> spaces) {
+    return space.diskId().isEmpty()
         ? 1
-        : spaces.stream().filter(other -> other.diskId.equals(space.diskId)).count();
+        : spaces.stream().filter(other -> other.diskId().equals(space.diskId())).count();
   }
 
   private List<NodeStatus> others(Deadline deadline) throws IOException, InterruptedException {

@@ -71,7 +71,8 @@ public record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
 
   /** Returns what a node holds, plus its share of the free space of its file system. */
   private long space(NodeStatus node, List<NodeStatus> remaining, Configuration members) {
-    long free = node.getDiskAvailableBytes();
+    long beyondCapacity = node.getDiskShare().getBeyondCapacityBytes();
+    long free = node.getDiskAvailableBytes() + beyondCapacity;
     int sharers = 0;
     for (NodeStatus other : responses) {
       if (other.equals(node)
@@ -83,7 +84,8 @@ public record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
         }
       }
     }
-    return held(node, members) + free / sharers;
+    long limit = beyondCapacity > 0 ? node.getDiskAvailableBytes() : Long.MAX_VALUE;
+    return held(node, members) + Math.min(limit, free / sharers);
   }
 
   private long held(NodeStatus node, Configuration members) {

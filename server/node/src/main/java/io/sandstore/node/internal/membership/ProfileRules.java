@@ -156,7 +156,11 @@ public record ProfileRules(Profile running, FeatureLevel level, List<NodeStatus>
     }
     for (List<NodeStatus> sharing : byDisk.values()) {
       long needed = sharing.stream().mapToLong(this::spaceNeeded).sum();
-      long available = sharing.getFirst().getDiskAvailableBytes();
+      long available =
+          sharing.stream()
+              .mapToLong(node -> availableToAll(node, sharing.size()))
+              .min()
+              .orElseThrow();
       if (available < needed) {
         throw new PosixException(
             Errno.ENOSPC,
@@ -167,6 +171,12 @@ public record ProfileRules(Profile running, FeatureLevel level, List<NodeStatus>
                     Math.ceilDiv(needed, 1 << 20)));
       }
     }
+  }
+
+  /** Returns the space of so many nodes like this one, on its file system. */
+  private static long availableToAll(NodeStatus node, int nodes) {
+    long own = node.getDiskAvailableBytes();
+    return Math.min(own * nodes, own + node.getDiskShare().getBeyondCapacityBytes());
   }
 
   /** Rows take less space in RocksDB than on the heap. */

@@ -14,7 +14,7 @@ import java.util.List;
 public final class DataDirectory {
 
   /** What nodes store there. Anything else, such as lost+found, is left alone. */
-  private static final String ENTRIES = "{lock,identity*,scrub,blocks,raft*,audit.log*}";
+  private static final String ENTRIES = "{lock,identity*,limits*,scrub,blocks,raft*,audit.log*}";
 
   private static final int STICKY = 01000;
 

@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# Fills a deployment whose real kubelet evicts just below the free space, then recovers from disk pressure.
+# Needs: root git curl perl
+. testing/suites/lib.sh
+fail() {
+  echo "FAIL: $*" >&2
+  exit 1
+}
+[ -z "${EXISTING_CLUSTER:-}${KUBE:-}" ] || fail "this suite reconfigures the kubelet, so it needs the built-in test cluster"
+[ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster
+
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+export SANDSTORECONFIG=$scratch/contexts
+ROOM_MB=4096
+
+kube() { kubectl --context="$KUBE_CONTEXT" "$@"; }
+disk_mb() { df -BM --output="$1" "$KUBECONFIG" | tr -dc 0-9; }
+store() { bin/sandstore "$@" --context "$context"; }
+available_mb() { echo $(($(store df --json | sed -n 's/.*"available_bytes" *: *\([0-9]*\).*/\1/p') >> 20)); }
+has_space() { [ "$(available_mb)" -gt "$1" ]; }
+pods() { kube get pods -l app=sandstore -o 'jsonpath={.items[*].metadata.uid} {.items[*].status.containerStatuses[*].restartCount}'; }
+is_pending() { [[ $(kube get pods -l component=node -o 'jsonpath={.items[*].status.phase}') = *Pending* ]]; }
+is_ready() { [ "$(kube get statefulset sandstore -o 'jsonpath={.status.readyReplicas}')" = 3 ]; }
+
+await() { # COMMAND...
+  local deadline=$((SECONDS + 240))
+  until "$@"; do
+    [ $SECONDS -lt $deadline ] || fail "timed out: $*"
+    sleep 3
+  done
+}
+
+fails_with() { # PATTERN COMMAND...
+  ! "${@:2}" 2>&1 | tee "$scratch/output" || fail "succeeded: ${*:2}"
+  grep -qiE "$1" "$scratch/output" || fail "the output of '${*:2}' lacks '$1'"
+}
+
+upload_until_full() {
+  for ((uploads = 0; uploads < 40; uploads++)); do store put "$scratch/large" "/fill/$uploads" || return 0; done
+  fail "writes did not stop"
+}
+
+head -c 100M /dev/urandom >"$scratch/large"
+mkdir "$scratch/small"
+head -c 300M /dev/urandom | split -a 4 -b 30000 - "$scratch/small/"
+make k8s-build
+threshold_mb=$(($(disk_mb avail) - $(disk_mb size) / 100 - 1024 - ROOM_MB))
+[ $threshold_mb -gt $(($(disk_mb size) / 100)) ] || fail "this suite needs 5 GiB and 2% of the disk free"
+testing/kubernetes/cluster threshold ${threshold_mb}Mi
+make k8s-deploy
+context=$(sed -n 's/^current = //p' "$SANDSTORECONFIG")
+before=$(pods)
+
+echo "== writes stop above the threshold, where df predicts it"
+store put "$scratch/large" /kept
+store mkdir /fill
+predicted_mb=$(available_mb)
+upload_until_full
+echo "df predicted $predicted_mb MiB, and $uploads files of 100 MiB fit"
+# The nodes take the last space in segments of 256 MiB, and two replicas suffice for a write.
+error_mb=$((predicted_mb - 100 * uploads))
+[ "${error_mb#-}" -le 356 ] || fail "df was wrong by $error_mb MiB"
+upload_small_files() { for i in 1 2 3; do store put "$scratch/small" "/fill/small-$i" 2>&1 | tail -5 || return; done; }
+fails_with 'ENOSPC|no space' upload_small_files
+fails_with disk_full make k8s-status
+sleep 25 # two of the kubelet's checks
+echo "$(($(disk_mb avail) - threshold_mb)) MiB are free above the threshold"
+[ "$(pods)" = "$before" ] || fail "a pod was evicted or restarted"
+
+echo "== deletes work and free the space"
+store rm -r /fill
+await has_space $((predicted_mb / 2))
+store put "$scratch/large" /again
+
+echo "== an update with too high a threshold leaves the cluster writable, and warns"
+make k8s-update EVICTION=99% | tee "$scratch/output"
+grep -q 'does not enforce a headroom' "$scratch/output" || fail "the update did not warn"
+store put "$scratch/large" /updated
+
+echo "== k8s-status names disk pressure, and its advice works"
+testing/kubernetes/cluster threshold 99.9%
+await is_pending
+fails_with 'disk pressure on' make k8s-status
+testing/kubernetes/cluster threshold 1%
+await is_ready
+await store ls /
+store cat /kept | cmp - "$scratch/large"
+
+echo "== a deployment without space says so"
+fails_with 'no disk space for files' make k8s-deploy EVICTION=99%
+make k8s-destroy
