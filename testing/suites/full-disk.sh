@@ -6,6 +6,7 @@
 make --no-print-directory build
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+trap 'exit 130' INT TERM HUP # With a trap, the shell waits until Java has unmounted the file system.
 classes="tools/cli/target/lib/*:tools/experiment/target/classes:$work/classes"
 # Maven would also fetch the clients of the systems that the module compares.
 "$(bin/find-jdk)/bin/javac" -proc:none -d "$work/classes" -cp "$classes" \
