@@ -228,7 +228,7 @@ final class Scrubber {
       return;
     }
     nextRecheck = clock.deadline(SAVE_EVERY);
-    for (long block : unrepaired) {
+    for (long block : List.copyOf(unrepaired)) {
       if (local.store.has(block) && !local.isLost(block) && !local.store.verify(block)) {
         break;
       }

@@ -128,7 +128,7 @@ public final class FullDisk {
     SplittableRandom random = new SplittableRandom(file);
     if (file % 50 == 0) {
       return file % 1000 == 0
-          ? random.nextLong(64 << 20, 192 << 20)
+          ? random.nextLong(192 << 20, 448 << 20)
           : random.nextLong(1 << 20, 8 << 20);
     }
     return file % 10 < 3 ? random.nextLong(40_000, 180_000) : random.nextLong(1, 32 << 10);
