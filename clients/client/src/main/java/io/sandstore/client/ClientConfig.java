@@ -12,7 +12,7 @@ import java.util.List;
  * @param seedsOnly true: no other nodes are asked, whatever addresses the cluster names
  * @param timeout how long one operation may take, retries included
  * @param blockBytes write buffer of a file and size of its blocks, 64 KiB to 4 MiB
- * @param blocksInFlight blocks of one file on their way at a time
+ * @param blocksInFlight the most concurrent block uploads of one file; a slow link gets fewer
  * @param inlineBytes flushes up to this size travel in the log instead of as a block
  * @param writeBufferBytes memory for written data of all open files together that is not stored
  *     yet, two blocks at least; by default an eighth of the heap, 64 to 256 MiB. Files that share
@@ -65,7 +65,7 @@ public record ClientConfig(
       throw new IllegalArgumentException(
           "invalid node address '%s': expected host:port[,host:port...]".formatted(seeds));
     }
-    return new ClientConfig(list, false, Duration.ofSeconds(30), 4 << 20, 4, 32 << 10, budget());
+    return new ClientConfig(list, false, Duration.ofSeconds(30), 4 << 20, 16, 32 << 10, budget());
   }
 
   /** An eighth of the heap within bounds. */

@@ -287,6 +287,22 @@ public final class SandFile implements Closeable {
     }
   }
 
+  /**
+   * Makes the written bytes before an offset durable and visible. Unlike {@link #fsync}, it usually
+   * does not wait for later blocks, so a stream can release its source data without a pause.
+   */
+  public void fsyncBefore(long offset) throws IOException {
+    sharing.flushLender();
+    try (var _ = lock.hold()) {
+      guard.check("fsync", Required.ANY);
+      guard.checkOffset("fsync", offset);
+      if (writer.tryCommitBefore(offset)) {
+        return;
+      }
+    }
+    fsync();
+  }
+
   /** As {@link #fsync}, except that with {@link WriteBack} the data may become durable later. */
   public void flush() throws IOException {
     sharing.flushLender();
@@ -635,6 +651,7 @@ public final class SandFile implements Closeable {
 
   private void unlock(LockFile.Builder op) throws IOException {
     if (fence.hasFailed()) {
+      fence.awaitCommitsIfFailed();
       locks.unlock(op); // There is nothing left to flush, and others may wait.
     }
     guard.check("unlock", Required.ANY);
@@ -749,6 +766,7 @@ public final class SandFile implements Closeable {
       try {
         writer.close();
       } finally {
+        fence.awaitCommitsIfFailed();
         guard.close();
         reader.close();
         locks.close();

@@ -24,6 +24,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 
 /**
@@ -61,6 +62,10 @@ public final class BlockUploads {
       long sentNanos,
       CompletableFuture<NewExtent.Builder> reply) {
 
+    boolean isStored() {
+      return reply.state() == Future.State.SUCCESS;
+    }
+
     long end() {
       return endOf(ranges.getLast());
     }
@@ -89,6 +94,7 @@ public final class BlockUploads {
   private final WriteBuffers writeBuffers;
   private final BufferReclaimer reclaimer;
   private final long inode;
+  private final UploadWindow window;
 
   private final List<PendingBlock> pending = new ArrayList<>();
   private volatile boolean hasPending;
@@ -104,12 +110,14 @@ public final class BlockUploads {
       ClusterClient cluster,
       WriteBuffers writeBuffers,
       BufferReclaimer reclaimer,
+      int blocksInFlight,
       long inode) {
     this.host = host;
     this.cluster = cluster;
     this.writeBuffers = writeBuffers;
     this.reclaimer = reclaimer;
     this.inode = inode;
+    this.window = new UploadWindow(blocksInFlight, writeBuffers.blocksMax());
   }
 
   /**
@@ -215,6 +223,29 @@ public final class BlockUploads {
             .count();
   }
 
+  /** Returns how many of the oldest uploads have succeeded. */
+  int countStored() {
+    return (int) pending.stream().takeWhile(PendingBlock::isStored).count();
+  }
+
+  /** Returns the current limit of concurrent uploads. */
+  int window() {
+    return window.blocks();
+  }
+
+  /** Waits until the window has room. Throws the error of the oldest failed upload, if any. */
+  void awaitWindow() throws IOException {
+    while (true) {
+      List<PendingBlock> open = pending.stream().filter(block -> !block.isStored()).toList();
+      if (open.size() < window.blocks()
+          && open.stream().noneMatch(block -> block.reply.isCompletedExceptionally())) {
+        return;
+      }
+      await(open.getFirst().reply);
+      window.waited(host.clock().nanos() - open.getFirst().sentNanos);
+    }
+  }
+
   /** Waits for the oldest uploads, and returns how many of them form complete records. */
   int await(int count) throws IOException {
     int complete = 0;
@@ -249,13 +280,13 @@ public final class BlockUploads {
   }
 
   /**
-   * Moves the oldest records into an empty command, as far as they fit. Call {@link #forget} once
+   * Adds the oldest records to an empty command, as far as they fit. Call {@link #remove} once
    * the command has returned.
    *
    * @param count at most what {@link #await} has returned
    * @return the number of written bytes that the command commits
    */
-  long take(int count, Write.Builder write) {
+  long describe(int count, Write.Builder write) {
     long writtenBytes = 0;
     int ranges = 0;
     for (PendingBlock block : pending.subList(0, count)) {
@@ -273,13 +304,13 @@ public final class BlockUploads {
         break;
       }
     }
-    pending.subList(0, write.getExtentsCount()).clear();
-    hasPending = !pending.isEmpty();
     return writtenBytes;
   }
 
-  /** Stops retaining the blocks of a command. */
-  void forget(Write.Builder write) {
+  /** Removes the blocks of a command, and stops retaining them. */
+  void remove(Write write) {
+    pending.subList(0, write.getExtentsCount()).clear();
+    hasPending = !pending.isEmpty();
     write.getExtentsList().forEach(extent -> uncommitted.remove(extent.getBlock()));
   }
 

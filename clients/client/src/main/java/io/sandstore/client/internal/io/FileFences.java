@@ -7,8 +7,10 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +54,7 @@ public final class FileFences {
       if (!file.hasFailed()) {
         throw e;
       }
+      file.awaitCommitsIfFailed();
     }
   }
 
@@ -87,6 +90,9 @@ public final class FileFences {
 
     private volatile @Nullable Supplier<@Nullable IOException> writeBackLoss;
 
+    /** Has at most one unfinished commit per handle. */
+    private final Queue<BackgroundCommit> commits = new ConcurrentLinkedQueue<>();
+
     private File(long inode) {
       super(session);
       this.inode = inode;
@@ -117,6 +123,21 @@ public final class FileFences {
       }
     }
 
+    void track(BackgroundCommit commit) {
+      commits.removeIf(BackgroundCommit::isDone);
+      commits.add(commit);
+    }
+
+    /**
+     * Waits for the background commits of a failed file, which cannot be flushed. They have passed their fences, so they must
+     * end before a lock is released or a new handle replaces the failed ones.
+     */
+    public void awaitCommitsIfFailed() {
+      if (hasFailed()) {
+ commits.forEach(BackgroundCommit::awaitEnd);
+ }
+    }
+
     void inherit() {
       inherited = true;
     }
@@ -133,7 +154,7 @@ public final class FileFences {
 
     void dataLost(IOException cause) {
       if (sharesEveryLoss || isActive()) {
-        fail(HandleWriter.earlierLoss("use", inode, cause));
+        fail(WriteLoss.earlierLoss("use", inode, cause));
       }
     }
 

@@ -1,27 +1,16 @@
 package io.sandstore.client.internal.io;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Numbers;
 import io.sandstore.client.internal.transport.ClusterLevel;
-import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.FileRange;
-import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
-import io.sandstore.wire.Write;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
@@ -30,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The write path of one open file. Collects writes in {@link DirtyRanges} of up to one block, hands
  * full buffers to {@link BlockUploads} and commits them in write order through {@link
- * WriteCommitter}. A buffer is committed atomically, so other clients always see a prefix of the
+ * HandleFlusher} and {@link CommitPipeline}. A buffer is committed atomically, so other clients always see a prefix of the
  * written bytes. Once data is lost, every later write and flush fails.
  *
  * <p>The caller must hold the file's lock, except where a method states otherwise.
@@ -39,9 +28,6 @@ public final class HandleWriter {
 
   public static final long FILE_BYTES_MAX = 1L << 60;
 
-  private static final long NO_POSITION = -1;
-
-  private final Host host;
   private final ClientConfig config;
   private final ClusterLevel level;
   private final Numbers numbers;
@@ -53,29 +39,13 @@ public final class HandleWriter {
   private final boolean append;
   private final HandoverState.@Nullable Open handoverRecord;
 
-  /**
-   * Never empty between calls. With O_APPEND its offsets start at 0. Written under the file's lock;
-   * other threads read it to find idle buffers.
-   */
-  private volatile @Nullable DirtyRanges buffer;
-
-  private volatile @Nullable IOException failure;
-  private boolean uninterruptible;
-
-  /** See {@link #whenSettled}. At most one for each other handle of the file. */
-  private final List<Consumer<@Nullable IOException>> borrowers = new ArrayList<>();
+  private final CurrentBuffer buffer;
+  private final WriteLoss loss;
+  private final AppendPosition position = new AppendPosition();
+  private final HandleFlusher flusher;
 
   /** Caches a positive result of {@link #supportsRanges}. */
   private boolean supportsRanges;
-
-  // With O_APPEND only the commit reveals the file offset of a write. These count the bytes that
-  // were accepted, accepted up to the last write that moves the position, and committed.
-  private long acceptedBytes;
-  private long acceptedBytesAtPosition;
-  private long committedBytes;
-
-  /** The handle position that a commit revealed and the file has not taken yet. */
-  private long appendPosition = NO_POSITION;
 
   /**
    * @param handoverRecord tracks unflushed bytes for a successor process; null if there is none
@@ -91,7 +61,6 @@ public final class HandleWriter {
       long inode,
       boolean append,
       HandoverState.@Nullable Open handoverRecord) {
-    this.host = host;
     this.config = config;
     this.level = level;
     this.numbers = numbers;
@@ -101,11 +70,15 @@ public final class HandleWriter {
     this.inode = inode;
     this.append = append;
     this.handoverRecord = handoverRecord;
+    this.buffer = new CurrentBuffer(writeBuffers, uploads);
+    this.loss = new WriteLoss(committer, inode);
+    var pipeline = new CommitPipeline(host, uploads, committer, loss, position, inode, append);
+    this.flusher = new HandleFlusher(host, config.inlineBytes(), numbers, buffer, pipeline, committer, loss, append);
   }
 
   /** Defers interrupts until each wait has ended. Call this before the first write. */
   public void deferInterrupts() {
-    uninterruptible = true;
+    flusher.deferInterrupts();
   }
 
   /** Keeps small committed writes for later reads. Call this before the first write. */
@@ -128,23 +101,9 @@ public final class HandleWriter {
     committer.inherit();
   }
 
-  private <T> T runBlocking(Uninterrupted.Action<T> action) throws IOException {
-    return uninterruptible ? Uninterrupted.run(host, action) : action.run();
-  }
-
-  /** Runs a step whose failure loses accepted data. */
-  private <T> T runOrFail(Uninterrupted.Action<T> action) throws IOException {
-    try {
-      return runBlocking(action);
-    } catch (IOException e) {
-      fail(e);
-      throw e;
-    }
-  }
-
   /** Returns true if a write command may have several ranges per block, and a time. */
   private boolean supportsRanges() throws IOException {
-    supportsRanges = supportsRanges || runBlocking(() -> level.includes(ClusterLevel.RELEASE_0_4));
+    supportsRanges = supportsRanges || flusher.runBlocking(() -> level.includes(ClusterLevel.RELEASE_0_4));
     return supportsRanges;
   }
 
@@ -152,7 +111,7 @@ public final class HandleWriter {
 
   /** Accepts all remaining bytes of {@code from} and returns their number. */
   public int write(ByteBuffer from, long offset) throws IOException {
-    checkNotFailed("write");
+    flusher.checkCommits("write");
     int count = from.remaining();
     checkRange(offset, count);
     if (!numbers.writes(handoverRecord, count)) {
@@ -164,9 +123,8 @@ public final class HandleWriter {
       uploadBuffer(true);
     }
     while (from.hasRemaining()) {
-      DirtyRanges target = buffer;
-      target = target == null ? new DirtyRanges(allocate(from.remaining())) : target;
-      buffer = target;
+      DirtyRanges target = buffer.get();
+      target = target == null ? buffer.open(allocate(from.remaining())) : target;
       target.write(from, append ? target.bytes() : offset + count - from.remaining());
       int capacity = target.memory().capacity();
       if (capacity < config.blockBytes() && from.hasRemaining()) {
@@ -175,7 +133,7 @@ public final class HandleWriter {
         uploadBuffer(!append || !from.hasRemaining());
       }
     }
-    acceptedBytes += count;
+    position.accepted(count);
     if (handoverRecord != null) {
       handoverRecord.take(count);
     }
@@ -200,7 +158,7 @@ public final class HandleWriter {
   }
 
   private boolean needsNewBuffer(long offset, int count) throws IOException {
-    DirtyRanges current = buffer;
+    DirtyRanges current = buffer.get();
     if (current == null) {
       return false;
     }
@@ -214,23 +172,21 @@ public final class HandleWriter {
   private ByteBuffer allocate(long bytes) throws IOException {
     Optional<ByteBuffer> small = writeBuffers.small(bytes);
     try {
-      return small.isPresent() ? small.get() : runBlocking(uploads::awaitBuffer);
+      return small.isPresent() ? small.get() : flusher.runBlocking(uploads::awaitBuffer);
     } catch (PosixException timedOut) {
-      fail(timedOut);
+      flusher.fail(timedOut);
       throw timedOut;
     }
   }
 
   /** Records that, with O_APPEND, the handle position follows the bytes accepted so far. */
   public void markAppendPosition() {
-    acceptedBytesAtPosition = acceptedBytes;
+    position.mark();
   }
 
   /** Returns the position that appends reached since the last call, or else {@code current}. */
   public long takeAppendPosition(long current) {
-    long position = appendPosition == NO_POSITION ? current : appendPosition;
-    appendPosition = NO_POSITION;
-    return position;
+    return position.take(current);
   }
 
   /**
@@ -238,7 +194,7 @@ public final class HandleWriter {
    * lock, but the result may then be stale.
    */
   public int blockBufferBytes() {
-    DirtyRanges current = buffer;
+    DirtyRanges current = buffer.get();
     if (current == null || current.memory().capacity() < config.blockBytes()) {
       return 0;
     }
@@ -254,27 +210,21 @@ public final class HandleWriter {
 
   /** Returns false if no unflushed write changes a byte in this range. */
   boolean mayHaveUnflushed(long offset, int length) {
-    DirtyRanges current = buffer;
+    DirtyRanges current = buffer.get();
     return append
         ? isDirty()
         : (current != null && current.overlaps(offset, length))
             || uploads.countThrough(offset, offset + length) > 0;
   }
 
-  /** Calls a borrower once: with null after the next flush, or with the cause of a loss. */
+  /** See {@link HandleFlusher#whenSettled}. */
   void whenSettled(Consumer<@Nullable IOException> borrower) {
-    borrowers.add(borrower);
-  }
-
-  private void settle(@Nullable IOException loss) {
-    borrowers.forEach(borrower -> borrower.accept(loss));
-    borrowers.clear();
-    committer.flushed();
+    flusher.whenSettled(borrower);
   }
 
   /** Records that another handle has lost writes of this one. Needs no lock. */
   void recordLoss(IOException cause) {
-    failure = cause;
+    loss.record(cause);
   }
 
   /**
@@ -282,13 +232,13 @@ public final class HandleWriter {
    * has the committed bytes in that range, overlaid with those of the buffer.
    */
   @Nullable DirtyRanges bufferOver(long offset, int length) throws IOException {
-    DirtyRanges current = buffer;
+    DirtyRanges current = buffer.get();
     if (append) {
       flushIfDirty(); // Only a commit reveals the offsets.
     } else if (current == null || !current.covers(offset, length)) {
-      commitBlocks(uploads.countThrough(offset, offset + length));
+      flusher.commitBlocks(uploads.countThrough(offset, offset + length));
     }
-    return buffer;
+    return buffer.get();
   }
 
   /** Returns true if a file of this size may grow before the unflushed writes are committed. */
@@ -298,7 +248,7 @@ public final class HandleWriter {
 
   /** Returns the offset after the highest unflushed byte, or 0. Not valid with O_APPEND. */
   long unflushedEnd() {
-    DirtyRanges current = buffer;
+    DirtyRanges current = buffer.get();
     return Math.max(uploads.end(), current == null ? 0 : current.end());
   }
 
@@ -307,10 +257,10 @@ public final class HandleWriter {
    * Otherwise flushes and returns null. With write-back, a flush usually sends no request.
    */
   @Nullable DirtyRanges bufferForStat() throws IOException {
-    if (buffer == null || uploads.count() > 0 || committer.writesBack() || !supportsRanges()) {
+    if (buffer.getIfAlone() == null || committer.writesBack() || !supportsRanges()) {
       flushIfDirty();
     }
-    return buffer;
+    return buffer.get();
   }
 
   // --- Uploading ---
@@ -320,144 +270,40 @@ public final class HandleWriter {
     if (blockBufferBytes() == 0) {
       return false;
     }
-    startUpload(true);
+    buffer.upload(true);
     return true;
   }
 
-  /** Starts to upload the buffer. If too many blocks are in flight, commits the oldest. */
+  /** Starts to upload the buffer, and waits until the file may fill another. */
   private void uploadBuffer(boolean endsRecord) throws IOException {
-    startUpload(endsRecord);
-    commitBlocks(uploads.count() - config.blocksInFlight() + 1);
-  }
-
-  private void startUpload(boolean endsRecord) {
-    DirtyRanges full = buffer;
-    if (full != null) {
-      uploads.start(full, endsRecord);
-      buffer = null;
-    }
+    buffer.upload(endsRecord);
+    flusher.advance();
   }
 
   // --- Committing ---
 
   /** Makes all accepted bytes visible, and durable unless they are written back. */
   public void flush() throws IOException {
-    checkNotFailed("flush");
-    flushData();
-    settle(null);
-  }
-
-  private void flushData() throws IOException {
-    DirtyRanges rest = uploads.count() == 0 ? buffer : null;
-    if (rest == null) {
-      flushBlocks();
-      return;
-    }
-    if (fitsInStep(rest) && committer.mayWriteBack(rest.bytes()) && writeBack(rest)) {
-      return;
-    }
-    boolean shareable = fitsInStep(rest) && committer.isShareable(rest.bytes());
-    if (rest.bytes() <= config.inlineBytes()) {
-      Write.Builder write = inline(rest, true);
-      releaseBuffer();
-      commit(write, rest.writtenBytes());
-    } else if (shareable && !append && committer.combinesCommands() && !numbers.isNoted()) {
-      // A successor cannot tell whether a shared commit happened, so a noted write has its own.
-      flushWithOthers(rest);
-    } else {
-      flushBlocks();
-    }
-  }
-
-  /** A step of a compound command has one range, and no time of its own. */
-  private static boolean fitsInStep(DirtyRanges data) {
-    return data.isContiguous() && data.reportedMs() == 0;
-  }
-
-  private void flushBlocks() throws IOException {
-    startUpload(true);
-    commitBlocks(uploads.count());
+    flusher.flush();
   }
 
   /**
-   * @param copy false if the command is not used after the buffer is released
+   * Commits the uploaded blocks that start before an offset. Returns false, and does nothing, if
+   * that would not make all bytes before it durable.
    */
-  private Write.Builder inline(DirtyRanges data, boolean copy) {
-    List<FileRange> ranges = data.sort();
-    ByteBuffer bytes = data.memory().duplicate().flip();
-    Write.Builder write = newWrite().setTimeMs(data.reportedMs());
-    write.setInlineData(copy ? ByteString.copyFrom(bytes) : UnsafeByteOperations.unsafeWrap(bytes));
-    return ranges.size() == 1
-        ? write.setInlineOffset(data.start())
-        : write.addAllInlineRanges(ranges);
+  public boolean tryCommitBefore(long offset) throws IOException {
+    DirtyRanges current = buffer.get();
+    if (append || committer.writesBack() || (current != null && current.start() < offset)) {
+      return false;
+    }
+    flusher.checkCommits("flush");
+    flusher.commitBlocks(uploads.countThrough(0, offset));
+    return true;
   }
 
-  private void flushWithOthers(DirtyRanges rest) throws IOException {
-    boolean alone = committer.beginFlush();
-    try {
-      if (alone) {
-        flushBlocks();
-      } else {
-        committer.sendInGroup(inline(rest, false).build(), rest.writtenBytes());
-        releaseBuffer();
-      }
-    } catch (IOException e) {
-      fail(e);
-      throw e;
-    } finally {
-      committer.endFlush();
-    }
-  }
-
-  /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
-  private boolean writeBack(DirtyRanges rest) throws IOException {
-    Write write = inline(rest, true).build();
-    Optional<Outcome> outcome;
-    try {
-      outcome = committer.writeBack(write, rest.writtenBytes());
-    } catch (IOException e) {
-      fail(e);
-      throw e;
-    }
-    if (outcome.isPresent()) {
-      committed(outcome.get(), rest.writtenBytes());
-      releaseBuffer();
-    }
-    return outcome.isPresent();
-  }
-
-  /**
-   * Flushes a buffer of up to 1 MiB and changes the file's attributes with one command.
-   *
-   * @return empty if that is not possible; nothing was done then
-   */
-  public Optional<FileStat> flushAndSet(SetAttributes change) throws IOException {
-    checkNotFailed("flush");
-    DirtyRanges rest = uploads.count() == 0 ? buffer : null;
-    if (rest == null
-        || rest.bytes() > CompoundPacker.WRITE_BYTES_MAX
-        || !(change.hasMtimeMs() ? rest.isContiguous() : fitsInStep(rest))
-        || append
-        || !committer.combinesCommands()) {
-      return Optional.empty();
-    }
-    committer.addCallersFences();
-    boolean small = rest.bytes() <= config.inlineBytes();
-    Write write = inline(rest, small).clearTimeMs().build();
-    Command.Builder both = runOrFail(() -> committer.combine(write, change));
-    releaseBuffer();
-    Outcome outcome = send(both, rest.writtenBytes());
-    if (outcome.hasStepFault() && outcome.getValue() == 0) {
-      fail(PosixException.of(outcome.getStepFault()));
-    }
-    settle(null);
-    if (outcome.hasStepFault()) {
-      throw PosixException.of(outcome.getStepFault());
-    }
-    if (small) {
-      committer.cache(write, outcome);
-    }
-    return Optional.of(FromWire.stat(outcome.getAttributes()));
+  /** See {@link HandleFlusher#flushAndSet}. */
+  Optional<FileStat> flushAndSet(SetAttributes change) throws IOException {
+    return flusher.flushAndSet(change);
   }
 
   /** Flushes if there is unflushed data. Unlike {@link #flush}, it ignores an earlier failure. */
@@ -468,55 +314,12 @@ public final class HandleWriter {
   }
 
   boolean isDirty() {
-    return buffer != null || uploads.count() > 0;
+    return buffer.get() != null || uploads.count() > 0;
   }
 
   /** Commits the finished uploads that started before a time. Waits for no upload. */
   public void commitBlocksSentBefore(long nanos) throws IOException {
-    commitBlocks(uploads.countSentBefore(nanos));
-  }
-
-  /** Waits for the {@code count} oldest uploads and commits the complete records among them. */
-  private void commitBlocks(int count) throws IOException {
-    int left = count <= 0 ? 0 : runOrFail(() -> uploads.await(count));
-    while (left > 0) {
-      Write.Builder write = newWrite();
-      long bytes = uploads.take(left, write);
-      left -= write.getExtentsCount();
-      commit(write, bytes);
-    }
-  }
-
-  private Write.Builder newWrite() {
-    return Write.newBuilder().setInode(inode).setAppend(append);
-  }
-
-  private void commit(Write.Builder write, long bytes) throws IOException {
-    try {
-      Write built = write.build();
-      Outcome outcome = send(Command.newBuilder().setWrite(built), bytes);
-      committed(outcome, bytes);
-      committer.cache(built, outcome);
-    } finally {
-      uploads.forget(write);
-    }
-  }
-
-  private Outcome send(Command.Builder command, long bytes) throws IOException {
-    return runOrFail(
-        () -> {
-          committer.awaitWrittenBack();
-          checkNotFailed("write"); // A write must not be committed if an earlier one is lost.
-          return committer.send(command, bytes);
-        });
-  }
-
-  private void committed(Outcome outcome, long bytes) {
-    if (append && acceptedBytesAtPosition > committedBytes) {
-      appendPosition =
-          outcome.getValue() + Math.min(bytes, acceptedBytesAtPosition - committedBytes);
-    }
-    committedBytes += bytes;
+    flusher.commitBlocks(uploads.countSentBefore(nanos));
   }
 
   /** Returns whether a block is being uploaded or awaits its commit. Needs no lock. */
@@ -526,7 +329,7 @@ public final class HandleWriter {
 
   /** Returns the lowest block ID that a commit may still reference. Needs no lock. */
   public OptionalLong lowestUncommittedBlock() {
-    return failure == null && !committer.isFencedOff()
+    return !loss.isRecorded() && !committer.isFencedOff()
         ? uploads.lowestUncommitted()
         : OptionalLong.empty();
   }
@@ -549,72 +352,29 @@ public final class HandleWriter {
 
   /** Returns whether data that this handle accepted was lost. Needs no lock. */
   public boolean hasLostWrites() {
-    return failure() != null;
-  }
-
-  private @Nullable IOException failure() {
-    IOException own = failure;
-    IOException writtenBack = own == null ? committer.writeBackLoss() : null;
-    if (writtenBack != null) {
-      committer.dataLost(writtenBack);
-    }
-    return own != null ? own : writtenBack;
+    return loss.find() != null;
   }
 
   /** Discards unflushed data. If there was any, later writes and flushes report the cause. */
   public void abandon(IOException cause) {
     if (isDirty()) {
-      fail(cause);
+      flusher.fail(cause);
     }
   }
 
   /** Flushes, or reports an earlier failure, and releases the buffer in either case. */
   public void close() throws IOException {
     try {
-      if (hasLostWrites() || isDirty() || !borrowers.isEmpty()) {
+      if (hasLostWrites() || isDirty() || flusher.hasBorrowers()) {
         flush();
       }
     } finally {
-      releaseBuffer();
-    }
-  }
-
-  private void fail(IOException cause) {
-    committer.dataLost(cause);
-    failure = cause;
-    uploads.discard();
-    releaseBuffer();
-    settle(cause);
-  }
-
-  private void releaseBuffer() {
-    DirtyRanges current = buffer;
-    buffer = null;
-    if (current != null) {
-      writeBuffers.release(current.memory());
+      buffer.release();
     }
   }
 
   /** Throws if data of this handle was lost. Needs no lock. */
   public void checkNotFailed(String operation) throws PosixException {
-    IOException earlier = failure();
-    if (earlier != null) {
-      throw earlierLoss(operation, inode, earlier);
-    }
-  }
-
-  static PosixException earlierLoss(String operation, long inode, IOException earlier) {
-    Errno cause = earlier instanceof PosixException e ? e.errno() : Errno.EIO;
-    PosixException error =
-        new PosixException(
-            cause == Errno.EDQUOT || cause == Errno.ENOSPC ? cause : Errno.EIO,
-            "cannot "
-                + operation
-                + " inode "
-                + inode
-                + ": earlier data was not written: "
-                + earlier.getMessage());
-    error.initCause(earlier);
-    return error;
+    loss.check(operation);
   }
 }

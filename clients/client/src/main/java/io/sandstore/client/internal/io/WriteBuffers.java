@@ -42,6 +42,10 @@ public final class WriteBuffers {
     this.blocksMax = (budgetBytes - smallBytesMax) / blockBytes;
   }
 
+  long blocksMax() {
+    return blocksMax;
+  }
+
   /** A small buffer for so many bytes; empty if that is too much for one, or there is none left. */
   public synchronized Optional<ByteBuffer> small(long bytes) {
     for (int size : SMALL) {

@@ -6,6 +6,7 @@ import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.writeback.WriteBackCache;
+import io.sandstore.host.Host;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Outcome;
@@ -93,9 +94,25 @@ public final class WriteCommitter {
     return file.hasFailed();
   }
 
-  /** Applies a command of its own. Call {@link #awaitWrittenBack} first. */
-  Outcome send(Command.Builder command, long bytes) throws IOException {
+  /** Applies a command of its own, after all written-back changes, unless data was lost. */
+  Outcome send(Command.Builder command, long bytes, WriteLoss loss) throws IOException {
     layouts.recordLocalChange();
+    return apply(command, fences, bytes, loss);
+  }
+
+  /** Like {@link #send}, in the background. */
+  BackgroundCommit start(Host host, Command.Builder command, long bytes, WriteLoss loss) {
+    layouts.recordLocalChange();
+    List<Fence> current = List.copyOf(fences);
+    var commit = new BackgroundCommit(host, () -> apply(command, current, bytes, loss));
+    file.track(commit);
+    return commit;
+  }
+
+  /** Needs no lock. */
+  private Outcome apply(Command.Builder command, List<Fence> fences, long bytes, WriteLoss loss) throws IOException {
+    awaitWrittenBack();
+    loss.check("write"); // A write must not be committed if an earlier one is lost.
     Outcome outcome = metadata.mutate(command, fences, handoverRecord, bytes);
     if (outcome.hasAttributes()) {
       nameless = outcome.getAttributes().getLinks() == 0;
@@ -203,7 +220,7 @@ public final class WriteCommitter {
   }
 
   /** Waits until everything that was written back is committed or lost. */
-  void awaitWrittenBack() throws IOException {
+  private void awaitWrittenBack() throws IOException {
     WriteBackCache writeBack = metadata.writeBack();
     if (writeBack != null) {
       writeBack.drain();

@@ -108,6 +108,10 @@ public final class ClusterClient implements Closeable {
     log.debug("using the nodes {} with a timeout of {} ms", config.seeds(), timeout.toMillis());
   }
 
+  public Host host() {
+    return host;
+  }
+
   public Duration timeout() {
     return timeout;
   }

@@ -53,9 +53,10 @@ final class StreamUpload {
     }
     while (!ended) {
       if (filled == CHUNKS_MAX) {
-        out.fsync();
-        durable = offset;
-        filled = 0;
+        out.fsyncBefore(durable + CHUNK_BYTES);
+        durable += CHUNK_BYTES;
+        chunks.add(chunks.removeFirst());
+        filled--;
       }
       offset += out.write(readChunk(), offset);
     }

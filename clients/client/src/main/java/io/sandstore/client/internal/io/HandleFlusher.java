@@ -1,0 +1,242 @@
+package io.sandstore.client.internal.io;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.commit.CompoundPacker;
+import io.sandstore.client.internal.session.Numbers;
+import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.FileRange;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.SetAttributes;
+import io.sandstore.wire.Write;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Flushes one open file by the cheapest route: write-back, inline in the log, in a command shared
+ * with other files, or as blocks. A failure discards all unflushed data and fails the handle.
+ *
+ * <p>The caller must hold the file's lock.
+ */
+final class HandleFlusher {
+
+  private final Host host;
+  private final int inlineBytes;
+  private final Numbers numbers;
+  private final CurrentBuffer buffer;
+  private final CommitPipeline pipeline;
+  private final WriteCommitter committer;
+  private final WriteLoss loss;
+  private final boolean append;
+  private boolean uninterruptible;
+
+  /** See {@link #whenSettled}. At most one for each other handle of the file. */
+  private final List<Consumer<@Nullable IOException>> borrowers = new ArrayList<>();
+
+  HandleFlusher(Host host, int inlineBytes, Numbers numbers, CurrentBuffer buffer, CommitPipeline pipeline, WriteCommitter committer, WriteLoss loss, boolean append) {
+    this.host = host;
+    this.inlineBytes = inlineBytes;
+    this.numbers = numbers;
+    this.buffer = buffer;
+    this.pipeline = pipeline;
+    this.committer = committer;
+    this.loss = loss;
+    this.append = append;
+  }
+
+  void deferInterrupts() {
+    uninterruptible = true;
+  }
+
+  <T> T runBlocking(Uninterrupted.Action<T> action) throws IOException {
+    return uninterruptible ? Uninterrupted.run(host, action) : action.run();
+  }
+
+  /** Runs a step whose failure loses accepted data. */
+  private <T> T runOrFail(Uninterrupted.Action<T> action) throws IOException {
+    try {
+      return runBlocking(action);
+    } catch (IOException e) {
+      fail(e);
+      throw e;
+    }
+  }
+
+  private void doOrFail(Attempts.Task task) throws IOException {
+    runOrFail(task.asAction());
+  }
+
+  /** See {@link CommitPipeline#advance}. */
+  void advance() throws IOException {
+    doOrFail(pipeline::advance);
+  }
+
+  /** Throws if data was lost, which includes a background commit that has failed by now. */
+  void checkCommits(String operation) throws IOException {
+    if (pipeline.hasOutcome() || loss.find() != null) {
+      runOrFail(pipeline::collect);
+      loss.check(operation);
+    }
+  }
+
+  /** See {@link CommitPipeline#commitBlocks}. */
+  void commitBlocks(int count) throws IOException {
+    if (count > 0) {
+      doOrFail(() -> pipeline.commitBlocks(count));
+    }
+  }
+
+  /** Makes all accepted bytes visible, and durable unless they are written back. */
+  void flush() throws IOException {
+    checkCommits("flush");
+    flushData();
+    settle(null);
+  }
+
+  private void flushData() throws IOException {
+    DirtyRanges rest = buffer.getIfAlone();
+    if (rest == null) {
+      flushBlocks();
+      return;
+    }
+    if (fitsInStep(rest) && committer.mayWriteBack(rest.bytes()) && writeBack(rest)) {
+      return;
+    }
+    boolean shareable = fitsInStep(rest) && committer.isShareable(rest.bytes());
+    if (rest.bytes() <= inlineBytes) {
+      Write.Builder write = inline(rest, true);
+      buffer.release();
+      doOrFail(() -> pipeline.commit(write.build(), rest.writtenBytes()));
+    } else if (shareable && !append && committer.combinesCommands() && !numbers.isNoted()) {
+      // A successor cannot tell whether a shared commit happened, so a noted write has its own.
+      flushWithOthers(rest);
+    } else {
+      flushBlocks();
+    }
+  }
+
+  /** A step of a compound command has one range, and no time of its own. */
+  private static boolean fitsInStep(DirtyRanges data) {
+    return data.isContiguous() && data.reportedMs() == 0;
+  }
+
+  private void flushBlocks() throws IOException {
+    buffer.upload(true);
+    commitBlocks(pipeline.pendingBlocks());
+  }
+
+  /**
+   * @param copy false if the command is not used after the buffer is released
+   */
+  private Write.Builder inline(DirtyRanges data, boolean copy) {
+    List<FileRange> ranges = data.sort();
+    ByteBuffer bytes = data.memory().duplicate().flip();
+    Write.Builder write = pipeline.newWrite().setTimeMs(data.reportedMs());
+    write.setInlineData(copy ? ByteString.copyFrom(bytes) : UnsafeByteOperations.unsafeWrap(bytes));
+    return ranges.size() == 1
+        ? write.setInlineOffset(data.start())
+        : write.addAllInlineRanges(ranges);
+  }
+
+  private void flushWithOthers(DirtyRanges rest) throws IOException {
+    boolean alone = committer.beginFlush();
+    try {
+      if (alone) {
+        flushBlocks();
+      } else {
+        committer.sendInGroup(inline(rest, false).build(), rest.writtenBytes());
+        buffer.release();
+      }
+    } catch (IOException e) {
+      fail(e);
+      throw e;
+    } finally {
+      committer.endFlush();
+    }
+  }
+
+  /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
+  private boolean writeBack(DirtyRanges rest) throws IOException {
+    Write write = inline(rest, true).build();
+    Optional<Outcome> outcome;
+    try {
+      outcome = committer.writeBack(write, rest.writtenBytes());
+    } catch (IOException e) {
+      fail(e);
+      throw e;
+    }
+    if (outcome.isPresent()) {
+      pipeline.committed(outcome.get(), rest.writtenBytes());
+      buffer.release();
+    }
+    return outcome.isPresent();
+  }
+
+  /**
+   * Flushes a buffer of up to 1 MiB and changes the file's attributes with one command.
+   *
+   * @return empty if that is not possible; nothing was done then
+   */
+  Optional<FileStat> flushAndSet(SetAttributes change) throws IOException {
+    checkCommits("flush");
+    DirtyRanges rest = buffer.getIfAlone();
+    if (rest == null
+        || rest.bytes() > CompoundPacker.WRITE_BYTES_MAX
+        || !(change.hasMtimeMs() ? rest.isContiguous() : fitsInStep(rest))
+        || append
+        || !committer.combinesCommands()) {
+      return Optional.empty();
+    }
+    committer.addCallersFences();
+    boolean small = rest.bytes() <= inlineBytes;
+    Write write = inline(rest, small).clearTimeMs().build();
+    Command.Builder both = runOrFail(() -> committer.combine(write, change));
+    buffer.release();
+    Outcome outcome = runOrFail(() -> committer.send(both, rest.writtenBytes(), loss));
+    if (outcome.hasStepFault() && outcome.getValue() == 0) {
+      fail(PosixException.of(outcome.getStepFault()));
+    }
+    settle(null);
+    if (outcome.hasStepFault()) {
+      throw PosixException.of(outcome.getStepFault());
+    }
+    if (small) {
+      committer.cache(write, outcome);
+    }
+    return Optional.of(FromWire.stat(outcome.getAttributes()));
+  }
+
+  /** Calls a borrower once: with null after the next flush, or with the cause of a loss. */
+  void whenSettled(Consumer<@Nullable IOException> borrower) {
+    borrowers.add(borrower);
+  }
+
+  private void settle(@Nullable IOException cause) {
+    borrowers.forEach(borrower -> borrower.accept(cause));
+    borrowers.clear();
+    committer.flushed();
+  }
+
+  boolean hasBorrowers() {
+    return !borrowers.isEmpty();
+  }
+
+  void fail(IOException cause) {
+    committer.dataLost(cause);
+    loss.record(cause);
+    buffer.release();
+    pipeline.discard();
+    settle(cause);
+  }
+}
