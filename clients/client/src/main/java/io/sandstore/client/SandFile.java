@@ -279,6 +279,10 @@ public final class SandFile implements Closeable {
   /** Makes everything written so far durable and visible. */
   public void fsync() throws IOException {
     flush();
+    syncWrittenBack();
+  }
+
+  private void syncWrittenBack() throws IOException {
     WriteBackCache writeBack = metadata.writeBack();
     if (descriptor != null) {
       descriptor.sync();
@@ -296,11 +300,9 @@ public final class SandFile implements Closeable {
     try (var _ = lock.hold()) {
       guard.check("fsync", Required.ANY);
       guard.checkOffset("fsync", offset);
-      if (writer.tryCommitBefore(offset)) {
-        return;
-      }
+      writer.flushBefore(offset);
     }
-    fsync();
+    syncWrittenBack();
   }
 
   /** As {@link #fsync}, except that with {@link WriteBack} the data may become durable later. */

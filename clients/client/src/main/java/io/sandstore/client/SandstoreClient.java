@@ -829,7 +829,8 @@ public final class SandstoreClient implements Closeable {
               level,
               session.numbers(),
               writeBuffers,
-              new BlockUploads(host, cluster, writeBuffers, openFiles, config.blocksInFlight(), inode),
+              new BlockUploads(
+                  host, cluster, writeBuffers, openFiles, config.blocksInFlight(), inode),
               new WriteCommitter(groupCommit, flushPacker, caller, fence, layouts, inode, record),
               inode,
               mode.append(),

@@ -142,6 +142,7 @@ public final class Gateway implements Closeable {
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
     ClusterTracker.Operation<SandstoreClient, Backend> start =
         connected -> {
+          connected.parts().cluster().shareConcurrentReads();
           connected.mkdirs(options.root());
           ObjectStore store = new ObjectStore(connected, options.root());
           Buckets.markRoot(store);

@@ -88,6 +88,48 @@ class AnnouncedReadTest {
   }
 
   @Test
+  void concurrentReadersOfAGatewayFetchEachByteOnce() throws Exception {
+    cluster.run(
+        host -> {
+          announce(host).close();
+          SandstoreClient gateway = CalmCluster.client(host);
+          gateway.parts().cluster().shareConcurrentReads();
+          List<SandFile> files = new ArrayList<>();
+          for (int i = 0; i < 2; i++) {
+            files.add(gateway.open("/file", Set.of(OpenFlag.O_RDONLY), 0));
+            files.getLast().willRead(0, PIECE);
+          }
+          cluster.observe(sent -> requestedBytes += sent.header().getReadBlock().getLength());
+          for (int offset = 0; offset < PIECE; offset += 1000) {
+            for (SandFile file : files) {
+              ByteBuffer piece = ByteBuffer.allocate(1000);
+              file.read(piece, offset);
+              assertThat(piece.flip()).isEqualTo(ByteBuffer.wrap(content, offset, 1000));
+            }
+          }
+          assertThat(requestedBytes).isEqualTo(PIECE);
+        });
+  }
+
+  @Test
+  void quickReadsGrowToWholeBlocks() throws Exception {
+    blockBytes = 4 << 20;
+    cluster.run(
+        host -> {
+          SandFile file = announce(host);
+          List<Integer> lengths = new ArrayList<>();
+          for (int i = 0; i < 4; i++) {
+            file.willRead(0, content.length);
+            try (BufferPool.Lease loan = file.borrow(0).orElseThrow()) {
+              lengths.add(loan.buffer().remaining());
+            }
+            host.clock().sleep(Duration.ofMillis(100));
+          }
+          assertThat(lengths).startsWith(2 << 20).endsWith(4 << 20);
+        });
+  }
+
+  @Test
   void rangeCanBeBorrowedWithoutACopy() throws Exception {
     cluster.run(
         host -> {

@@ -123,7 +123,7 @@ class CopierTest {
     client =
         new SandstoreClient(
             asUser ? cluster.begin(process, ann) : cluster.begin(process),
-            ClientConfig.of(CalmCluster.seeds()).withBlockBytes(MIB));
+            ClientConfig.of(CalmCluster.seeds()).withBlockBytes(MIB).withBlocksInFlight(2));
   }
 
   private CopyPlan.Skipped copy(

@@ -25,7 +25,8 @@ class ParallelRangesTest {
         host -> {
           cluster.awaitAll(host);
           try (SandstoreClient client = CalmCluster.client(host);
-              SandFile file = client.open("/f", EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT), 0644)) {
+              SandFile file =
+                  client.open("/f", EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT), 0644)) {
             file.write(ByteBuffer.wrap(data));
             file.fsync();
             for (int i = 0; i < 30; i++) { // Opens the connections.

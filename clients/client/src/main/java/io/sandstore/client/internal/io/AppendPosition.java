@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.io;
 
-
 /**
  * Tracks the position of a handle with O_APPEND, where only the commit reveals the file offset of a
  * write. The caller must hold the file's lock.

@@ -280,8 +280,8 @@ public final class BlockUploads {
   }
 
   /**
-   * Adds the oldest records to an empty command, as far as they fit. Call {@link #remove} once
-   * the command has returned.
+   * Adds the oldest records to an empty command, as far as they fit. Call {@link #remove} once the
+   * command has returned.
    *
    * @param count at most what {@link #await} has returned
    * @return the number of written bytes that the command commits

@@ -2,7 +2,6 @@ package io.sandstore.client.internal.io;
 
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
@@ -11,8 +10,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Commits the writes of one open file in order. While the file is being written, its uploaded blocks
- * are committed in the background, as many per command as are ready.
+ * Commits the writes of one open file in order. While the file is being written, its uploaded
+ * blocks are committed in the background, as many per command as are ready.
  *
  * <p>At most one command is in flight, and the next starts only after a caller has collected its
  * success, so no data is committed after a failure. Blocks count as pending until then.
@@ -76,7 +75,7 @@ final class CommitPipeline {
     if (hasOutcome()) {
       collect();
     }
-    commitBlocks(uploads.count() - PENDING_WINDOWS_MAX * uploads.window() + 1);
+    commitAtLeast(uploads.count() - PENDING_WINDOWS_MAX * uploads.window() + 1);
     if (inFlight == null && uploads.count() >= Math.min(STREAM_BLOCKS_MIN, uploads.window())) {
       start(uploads.await(uploads.countStored()));
     }
@@ -86,7 +85,8 @@ final class CommitPipeline {
     if (blocks > 0) {
       Write.Builder write = newWrite();
       long bytes = uploads.describe(blocks, write);
-      BackgroundCommit commit = committer.start(host, Command.newBuilder().setWrite(write), bytes, loss);
+      BackgroundCommit commit =
+          committer.start(host, Command.newBuilder().setWrite(write), bytes, loss);
       inFlight = new InFlight(write.build(), bytes, commit);
     }
   }
@@ -106,6 +106,13 @@ final class CommitPipeline {
     inFlight = null;
     uploads.remove(sent.write);
     return sent.write.getExtentsCount();
+  }
+
+  /** Like {@link #commitBlocks}, but a command that is needed takes all blocks that are ready. */
+  void commitAtLeast(int count) throws IOException {
+    if (count > 0 && uploads.await(count - collect()) > 0) {
+      commitBlocks(uploads.countStored());
+    }
   }
 
   /** Waits for the {@code count} oldest uploads and commits the complete records among them. */

@@ -4,8 +4,9 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds the buffer that one open file is filling. It is never empty between writes, and with O_APPEND
- * its offsets start at 0. Changes need the file's lock; other threads read it to find idle buffers.
+ * Holds the buffer that one open file is filling. It is never empty between writes, and with
+ * O_APPEND its offsets start at 0. Changes need the file's lock; other threads read it to find idle
+ * buffers.
  */
 final class CurrentBuffer {
 

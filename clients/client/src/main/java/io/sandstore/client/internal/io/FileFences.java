@@ -129,13 +129,14 @@ public final class FileFences {
     }
 
     /**
-     * Waits for the background commits of a failed file, which cannot be flushed. They have passed their fences, so they must
-     * end before a lock is released or a new handle replaces the failed ones.
+     * Waits for the background commits of a failed file, which cannot be flushed. They have passed
+     * their fences, so they must end before a lock is released or a new handle replaces the failed
+     * ones.
      */
     public void awaitCommitsIfFailed() {
       if (hasFailed()) {
- commits.forEach(BackgroundCommit::awaitEnd);
- }
+        commits.forEach(BackgroundCommit::awaitEnd);
+      }
     }
 
     void inherit() {

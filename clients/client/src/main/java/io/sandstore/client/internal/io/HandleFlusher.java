@@ -44,7 +44,15 @@ final class HandleFlusher {
   /** See {@link #whenSettled}. At most one for each other handle of the file. */
   private final List<Consumer<@Nullable IOException>> borrowers = new ArrayList<>();
 
-  HandleFlusher(Host host, int inlineBytes, Numbers numbers, CurrentBuffer buffer, CommitPipeline pipeline, WriteCommitter committer, WriteLoss loss, boolean append) {
+  HandleFlusher(
+      Host host,
+      int inlineBytes,
+      Numbers numbers,
+      CurrentBuffer buffer,
+      CommitPipeline pipeline,
+      WriteCommitter committer,
+      WriteLoss loss,
+      boolean append) {
     this.host = host;
     this.inlineBytes = inlineBytes;
     this.numbers = numbers;
@@ -88,6 +96,12 @@ final class HandleFlusher {
       runOrFail(pipeline::collect);
       loss.check(operation);
     }
+  }
+
+  /** See {@link CommitPipeline#commitAtLeast}. */
+  void commitAtLeast(int count) throws IOException {
+    checkCommits("flush");
+    doOrFail(() -> pipeline.commitAtLeast(count));
   }
 
   /** See {@link CommitPipeline#commitBlocks}. */

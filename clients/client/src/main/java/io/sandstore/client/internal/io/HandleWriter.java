@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The write path of one open file. Collects writes in {@link DirtyRanges} of up to one block, hands
  * full buffers to {@link BlockUploads} and commits them in write order through {@link
- * HandleFlusher} and {@link CommitPipeline}. A buffer is committed atomically, so other clients always see a prefix of the
- * written bytes. Once data is lost, every later write and flush fails.
+ * HandleFlusher} and {@link CommitPipeline}. A buffer is committed atomically, so other clients
+ * always see a prefix of the written bytes. Once data is lost, every later write and flush fails.
  *
  * <p>The caller must hold the file's lock, except where a method states otherwise.
  */
@@ -73,7 +73,9 @@ public final class HandleWriter {
     this.buffer = new CurrentBuffer(writeBuffers, uploads);
     this.loss = new WriteLoss(committer, inode);
     var pipeline = new CommitPipeline(host, uploads, committer, loss, position, inode, append);
-    this.flusher = new HandleFlusher(host, config.inlineBytes(), numbers, buffer, pipeline, committer, loss, append);
+    this.flusher =
+        new HandleFlusher(
+            host, config.inlineBytes(), numbers, buffer, pipeline, committer, loss, append);
   }
 
   /** Defers interrupts until each wait has ended. Call this before the first write. */
@@ -103,7 +105,8 @@ public final class HandleWriter {
 
   /** Returns true if a write command may have several ranges per block, and a time. */
   private boolean supportsRanges() throws IOException {
-    supportsRanges = supportsRanges || flusher.runBlocking(() -> level.includes(ClusterLevel.RELEASE_0_4));
+    supportsRanges =
+        supportsRanges || flusher.runBlocking(() -> level.includes(ClusterLevel.RELEASE_0_4));
     return supportsRanges;
   }
 
@@ -287,18 +290,14 @@ public final class HandleWriter {
     flusher.flush();
   }
 
-  /**
-   * Commits the uploaded blocks that start before an offset. Returns false, and does nothing, if
-   * that would not make all bytes before it durable.
-   */
-  public boolean tryCommitBefore(long offset) throws IOException {
+  /** Like {@link #flush}, for at least the bytes before an offset. */
+  public void flushBefore(long offset) throws IOException {
     DirtyRanges current = buffer.get();
-    if (append || committer.writesBack() || (current != null && current.start() < offset)) {
-      return false;
+    if (append || (current != null && current.start() < offset)) {
+      flush();
+    } else {
+      flusher.commitAtLeast(uploads.countThrough(0, offset));
     }
-    flusher.checkCommits("flush");
-    flusher.commitBlocks(uploads.countThrough(0, offset));
-    return true;
   }
 
   /** See {@link HandleFlusher#flushAndSet}. */

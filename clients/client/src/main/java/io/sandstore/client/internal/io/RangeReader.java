@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.transport.CachedReads;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.Readers;
@@ -24,8 +23,8 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * Fetches many small ranges of blocks, with one concurrent request per node that is needed. The nodes verify
- * the checksums. Needs feature level 10.
+ * Fetches many small ranges of blocks, with one concurrent request per node that is needed. The
+ * nodes verify the checksums. Needs feature level 10.
  */
 public final class RangeReader {
 
@@ -55,13 +54,10 @@ public final class RangeReader {
 
   private record Request(Route route, List<Part> parts) {}
 
+  private record Response(Frame copy, List<Part> parts) {}
+
   private final ClusterClient cluster;
   private final Queue<Request> unsent;
-
-  /** Serializes the callbacks of the parts, and guards {@link #returned}. */
-  private final ScopedLock delivery = new ScopedLock();
-
-  private boolean returned;
 
   private RangeReader(ClusterClient cluster, List<Request> requests) {
     this.cluster = cluster;
@@ -78,7 +74,9 @@ public final class RangeReader {
         .build();
   }
 
-  /** Fetches at most 2,048 ranges with {@link #BYTES_MAX} in total. The callbacks run one at a time, on any thread, and never after this call has ended. */
+  /**
+   * Fetches at most 2,048 ranges with {@link #BYTES_MAX} in total. The callbacks run on the calling thread.
+*/
   public static void fetch(ClusterClient cluster, List<Part> parts) throws IOException {
     Optional<CachedReads> cache = cluster.cachedReads().filter(_ -> !parts.isEmpty());
     List<Part> remaining =
@@ -100,55 +98,66 @@ public final class RangeReader {
 
   private void run() throws IOException {
     try {
-      List<CompletableFuture<Boolean>> others = new ArrayList<>();
-      for (int i = Math.min(unsent.size(), CONCURRENT_REQUESTS_MAX); i > 1; i--) {
-        others.add(Waits.start(cluster.host(), "read ranges", this::sendAll));
+      Request first = unsent.poll();
+      List<CompletableFuture<List<Response>>> others = new ArrayList<>();
+      for (int i = Math.min(unsent.size(), CONCURRENT_REQUESTS_MAX - 1); i > 0; i--) {
+        others.add(Waits.start(cluster.host(), "read ranges", this::sendOthers));
       }
-      sendAll();
-      for (CompletableFuture<Boolean> other : others) {
-        Waits.join(cluster.host().clock(), other, JOIN_LIMIT);
+      if (first != null) {
+        try (Frame reply = send(first)) {
+          deliver(reply, first.parts);
+        }
       }
+      for (CompletableFuture<List<Response>> other : others) {
+        for (Response response : Waits.join(cluster.host().clock(), other, JOIN_LIMIT)) {
+          deliver(response.copy, response.parts);
+        }
+      }
+    } catch (InterruptedException e) {
+      throw Waits.interrupted(e);
     } finally {
       unsent.clear();
-      try (var _ = delivery.hold()) {
-        returned = true;
-      }
     }
   }
 
-  /** Each thread delivers its own responses, so that none holds a receive buffer during a request. */
-  private boolean sendAll() throws IOException {
-    for (Request next = unsent.poll(); next != null; next = unsent.poll()) {
-      ReadRanges.Builder ranges = ReadRanges.newBuilder();
-      next.parts.forEach(part -> ranges.addRanges(part.range));
-      List<String> holders = next.parts.getFirst().holders;
-      try (Frame reply = cluster.fetch(ranges.build(), next.route, holders, cluster.deadline());
-          var _ = delivery.hold()) {
-        if (!returned) {
-          deliver(reply, next.parts);
+  /** Copies the responses, since holding receive buffers could block the remaining requests. */
+  private List<Response> sendOthers() throws IOException, InterruptedException {
+    List<Response> responses = new ArrayList<>();
+    try {
+      for (Request next = unsent.poll(); next != null; next = unsent.poll()) {
+        try (Frame reply = send(next)) {
+          ByteBuffer bytes = ByteBuffer.allocate(reply.payloadBytes()).put(reply.payload().duplicate());
+          responses.add(new Response(Frame.of(reply.header(), bytes.flip()), next.parts));
         }
-      } catch (InterruptedException e) {
-        throw Waits.interrupted(e);
       }
+      return responses;
+    } finally {
+      unsent.clear();
     }
-    return true;
+  }
+
+  private Frame send(Request request) throws IOException, InterruptedException {
+    ReadRanges.Builder ranges = ReadRanges.newBuilder();
+    request.parts.forEach(part -> ranges.addRanges(part.range));
+    List<String> holders = request.parts.getFirst().holders;
+    return cluster.fetch(ranges.build(), request.route, holders, cluster.deadline());
   }
 
   private void deliver(Frame reply, List<Part> parts) throws InterruptedException {
-      Set<Integer> missing = Set.copyOf(reply.header().getReadRangesReply().getMissingList());
-      int offset = 0;
-      for (int i = 0; i < parts.size(); i++) {
-        Part part = parts.get(i);
-        if (missing.contains(i)) {
-          part.missing.run();
-        } else {
-          ByteBuffer bytes = reply.payload().slice(offset, part.range.getLength());
-          if (cluster.cachedReads().isPresent()) {
-            cluster.cachedReads().get().fill(part.range, bytes);
-          }
-          part.target.accept(bytes);
-          offset += part.range.getLength();
+    Set<Integer> missing = Set.copyOf(reply.header().getReadRangesReply().getMissingList());
+    int offset = 0;
+    for (int i = 0; i < parts.size(); i++) {
+      Part part = parts.get(i);
+      if (missing.contains(i)) {
+        part.missing.run();
+      } else {
+        ByteBuffer bytes = reply.payload().slice(offset, part.range.getLength());
+        if (cluster.cachedReads().isPresent()) {
+          cluster.cachedReads().get().fill(part.range, bytes);
         }
+        part.target.accept(bytes);
+        offset += part.range.getLength();
       }
+    }
   }
 }

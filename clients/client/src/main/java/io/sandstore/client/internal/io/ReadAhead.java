@@ -50,6 +50,11 @@ public final class ReadAhead {
 
   static final int STREAMING_CHUNK_BYTES = 2 << 20;
 
+  /** Replace those two while reads are quick, since each request costs CPU time at both ends. */
+  private static final int QUICK_BYTES = 12 << 20;
+
+  private static final int QUICK_CHUNK_BYTES = 4 << 20;
+
   /** Of all streams of one handle. It leaves other files a quarter of a mount's permits. */
   public static final int INTERLEAVED_CHUNKS_MAX = 12;
 
@@ -318,7 +323,12 @@ public final class ReadAhead {
     if (!window.prefetches() || cluster.downloads().isCongested()) {
       return;
     }
-    int whole = Math.min(CHUNKS_MAX * window.chunkBytes(), STREAMING_BYTES);
+    boolean quick =
+        window.chunkBytes() == STREAMING_CHUNK_BYTES
+            && !window.interleaved()
+            && cluster.hasQuickReads();
+    int chunkBytes = quick ? QUICK_CHUNK_BYTES : window.chunkBytes();
+    int whole = quick ? QUICK_BYTES : Math.min(CHUNKS_MAX * chunkBytes, STREAMING_BYTES);
     int left = whole;
     for (int i = -1; i < following.size() && left > 0; i++) {
       Extent extent = i < 0 ? first : following.get(i);
@@ -329,7 +339,7 @@ public final class ReadAhead {
       while (at < inBlock(extent, window.until()) && left > 0) {
         Part part = find(extent, at);
         if (part == null) {
-          Chunk chunk = chunk(extent, at, window.chunkBytes(), inBlock(extent, window.limit()));
+          Chunk chunk = chunk(extent, at, chunkBytes, inBlock(extent, window.limit()));
           if (!makeRoom(window) || !ask(chunk, extent.getHoldersList())) {
             return;
           }

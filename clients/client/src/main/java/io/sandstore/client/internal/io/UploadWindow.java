@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.io;
 
-
 /**
  * Limits the concurrent uploads of one file. The limit grows while it delays the writer and uploads
  * are quick, which hides round trips and fsyncs. It shrinks when they are slow: more blocks would

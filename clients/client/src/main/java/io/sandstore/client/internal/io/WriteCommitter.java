@@ -100,17 +100,18 @@ public final class WriteCommitter {
     return apply(command, fences, bytes, loss);
   }
 
-  /** Like {@link #send}, in the background. */
+  /** Like {@link #send}, in the background. A failure is recorded immediately. */
   BackgroundCommit start(Host host, Command.Builder command, long bytes, WriteLoss loss) {
     layouts.recordLocalChange();
     List<Fence> current = List.copyOf(fences);
-    var commit = new BackgroundCommit(host, () -> apply(command, current, bytes, loss));
+    var commit = new BackgroundCommit(host, () -> { try { return apply(command, current, bytes, loss); } catch (IOException e) { dataLost(e); loss.record(e); throw e; } });
     file.track(commit);
     return commit;
   }
 
   /** Needs no lock. */
-  private Outcome apply(Command.Builder command, List<Fence> fences, long bytes, WriteLoss loss) throws IOException {
+  private Outcome apply(Command.Builder command, List<Fence> fences, long bytes, WriteLoss loss)
+      throws IOException {
     awaitWrittenBack();
     loss.check("write"); // A write must not be committed if an earlier one is lost.
     Outcome outcome = metadata.mutate(command, fences, handoverRecord, bytes);

@@ -85,6 +85,7 @@ public final class ClusterClient implements Closeable {
   private volatile Optional<IOException> rejection = Optional.empty();
   private volatile @Nullable PosixException abandoned;
   private volatile Optional<CachedReads> cachedReads = Optional.empty();
+  private volatile Optional<SharedReads> sharedReads = Optional.empty();
 
   public ClusterClient(Host host, ClientConfig config) {
     this(host, config, ClusterRecord.none());
@@ -347,6 +348,16 @@ public final class ClusterClient implements Closeable {
     cachedReads = Optional.of(new CachedReads(host, this, cache));
   }
 
+  /** Makes {@link #begin} join equal reads. Their responses are then read-only. */
+  public void shareConcurrentReads() {
+    sharedReads = Optional.of(new SharedReads());
+  }
+
+  /** Returns true if recent reads were quick enough for larger ones to stay far from a timeout. */
+  public boolean hasQuickReads() {
+    return hedges.isQuick();
+  }
+
   public Optional<CachedReads> cachedReads() {
     return cachedReads;
   }
@@ -504,9 +515,10 @@ public final class ClusterClient implements Closeable {
   /** Asks for a part of a block, to be waited for later; if it fails: {@link #fetch}. */
   public PendingRead begin(ReadBlock part, List<String> holders, Deadline deadline) {
     Supplier<HedgedRead> send = () -> begin(request(part), replicas.inTurn(holders), deadline);
-    return cachedReads.isEmpty()
-        ? send.get()
-        : cachedReads.get().begin(part, holders, () -> await(send.get(), holders));
+    if (cachedReads.isPresent()) {
+      return cachedReads.get().begin(part, holders, () -> await(send.get(), holders));
+    }
+    return sharedReads.isEmpty() ? send.get() : sharedReads.get().begin(part, send);
   }
 
   private HedgedRead begin(Header read, Route first, Deadline deadline) {
@@ -517,6 +529,9 @@ public final class ClusterClient implements Closeable {
   /** Waits for a part that was asked for; if it is late, asks another holder, too. */
   public Frame await(PendingRead begun, List<String> holders)
       throws IOException, InterruptedException {
+    if (begun instanceof SharedReads.Share share) {
+      return share.await(read -> await(read, holders));
+    }
     return begun instanceof HedgedRead hedged
         ? hedged.await(first -> replicas.other(holders, first))
         : cachedReads.orElseThrow().await((CachedReads.Background) begun);

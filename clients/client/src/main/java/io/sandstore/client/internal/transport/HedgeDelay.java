@@ -24,9 +24,12 @@ final class HedgeDelay {
 
   private static final int REMEMBERED = 64;
   private static final int ENOUGH = 8;
+  private static final int LARGE_BYTES = 1 << 20;
+  private static final Duration QUICK = Duration.ofMillis(500);
 
   private final long[] latencies = new long[REMEMBERED];
   private long answers;
+  private long quickAnswers;
 
   /** The number of {@link #latencies} above {@link #SHORTEST}. */
   private int slow;
@@ -39,6 +42,20 @@ final class HedgeDelay {
     slow += (nanos > SHORTEST.toNanos() ? 1 : 0) - (latencies[slot] > SHORTEST.toNanos() ? 1 : 0);
     latencies[slot] = nanos;
     credit = Math.min(credit + 1, BURST * REQUESTS_PER_HEDGE);
+  }
+
+  /** Records the size of a response. Small ones say nothing about the link's bandwidth. */
+  synchronized void transferred(int bytes, long nanos) {
+    if (nanos > QUICK.toNanos()) {
+      quickAnswers = 0;
+    } else if (bytes >= LARGE_BYTES) {
+      quickAnswers++;
+    }
+  }
+
+  /** Returns true if several large responses have arrived since the last slow one. */
+  synchronized boolean isQuick() {
+    return quickAnswers >= ENOUGH;
   }
 
   synchronized Duration delay() {

@@ -178,7 +178,9 @@ public final class HedgedRead implements PendingRead {
 
     private void arrived(RpcClient.Call begun, @Nullable Throwable failure) {
       if (failure == null) {
-        hedges.answered(host.clock().nanos() - begunNanos);
+        long nanos = host.clock().nanos() - begunNanos;
+        hedges.answered(nanos);
+        hedges.transferred(request.getReadBlock().getLength(), nanos);
         downloads.attempted(begunNanos);
         arrival.complete(begun);
       } else {

@@ -56,8 +56,6 @@ public final class MountCommand implements Callable<Integer> {
   /** What is left of this process when it is told to end must not take longer than that. */
   private static final Duration ENDS_WITHIN = Duration.ofSeconds(5);
 
-
-
   @Mixin final Seeds seeds = new Seeds();
 
   @Parameters(
@@ -258,8 +256,7 @@ public final class MountCommand implements Callable<Integer> {
 
   private SandstoreClient client(Host host, Optional<Kept> keeps) {
     ClientConfig config =
-        ClientConfig.of(seeds.text())
-            .withTimeout(Duration.ofSeconds(timeoutSeconds));
+        ClientConfig.of(seeds.text()).withTimeout(Duration.ofSeconds(timeoutSeconds));
     return keeps.isPresent()
         ? SandstoreClient.continued(host, config, keeps.get().handover())
         : new SandstoreClient(host, config);
