@@ -43,7 +43,8 @@ class StreamingWriteTest {
   private SandstoreClient client;
 
   private void run(String profile, Scenario scenario) throws Exception {
-    cluster = new CalmCluster(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8"));
+    cluster =
+        new CalmCluster(profile.equals("raft") ? Map.of() : Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8"));
     cluster.run(
         process -> {
           host = process;

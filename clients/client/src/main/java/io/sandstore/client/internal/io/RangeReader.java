@@ -75,8 +75,9 @@ public final class RangeReader {
   }
 
   /**
-   * Fetches at most 2,048 ranges with {@link #BYTES_MAX} in total. The callbacks run on the calling thread.
-*/
+   * Fetches at most 2,048 ranges with {@link #BYTES_MAX} in total. The callbacks run on the calling
+   * thread.
+   */
   public static void fetch(ClusterClient cluster, List<Part> parts) throws IOException {
     Optional<CachedReads> cache = cluster.cachedReads().filter(_ -> !parts.isEmpty());
     List<Part> remaining =
@@ -126,7 +127,8 @@ public final class RangeReader {
     try {
       for (Request next = unsent.poll(); next != null; next = unsent.poll()) {
         try (Frame reply = send(next)) {
-          ByteBuffer bytes = ByteBuffer.allocate(reply.payloadBytes()).put(reply.payload().duplicate());
+          ByteBuffer bytes =
+              ByteBuffer.allocate(reply.payloadBytes()).put(reply.payload().duplicate());
           responses.add(new Response(Frame.of(reply.header(), bytes.flip()), next.parts));
         }
       }

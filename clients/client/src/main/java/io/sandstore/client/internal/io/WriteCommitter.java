@@ -104,7 +104,18 @@ public final class WriteCommitter {
   BackgroundCommit start(Host host, Command.Builder command, long bytes, WriteLoss loss) {
     layouts.recordLocalChange();
     List<Fence> current = List.copyOf(fences);
-    var commit = new BackgroundCommit(host, () -> { try { return apply(command, current, bytes, loss); } catch (IOException e) { dataLost(e); loss.record(e); throw e; } });
+    var commit =
+        new BackgroundCommit(
+            host,
+            () -> {
+              try {
+                return apply(command, current, bytes, loss);
+              } catch (IOException e) {
+                dataLost(e);
+                loss.record(e);
+                throw e;
+              }
+            });
     file.track(commit);
     return commit;
   }
