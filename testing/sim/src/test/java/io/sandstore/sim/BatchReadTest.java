@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sandstore.client.BatchEntry;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.Identity;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.BufferPool;
@@ -194,6 +195,8 @@ class BatchReadTest {
     cluster.run(
         () -> {
           byte[] all = content(1, 7 << 20);
+          // Only large blocks are lent.
+          cluster.client = new SandstoreClient(cluster.host, ClientConfig.of(CalmCluster.seeds()));
           cluster.write("/d/f", 0, all);
           BatchItem range = BatchItem.of("/d/f").withRange(1000, 5 << 20);
           ByteBuffer read = ByteBuffer.allocate(all.length);

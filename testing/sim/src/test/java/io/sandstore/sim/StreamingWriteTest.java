@@ -44,7 +44,10 @@ class StreamingWriteTest {
 
   private void run(String profile, Scenario scenario) throws Exception {
     cluster =
-        new CalmCluster(profile.equals("raft") ? Map.of() : Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8"));
+        new CalmCluster(
+            profile.equals("raft")
+                ? Map.of()
+                : Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8"));
     cluster.run(
         process -> {
           host = process;
