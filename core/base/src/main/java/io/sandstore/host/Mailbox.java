@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,6 +84,18 @@ public final class Mailbox<T> {
     synchronized (items) {
       waiting = null;
     }
+  }
+
+  /** Takes the matching items without waiting. Any thread may call it. */
+  public List<T> extract(Predicate<T> wanted) {
+    List<T> taken = new ArrayList<>();
+    synchronized (items) {
+      for (int left = items.size(); left > 0; left--) {
+        T item = items.removeFirst();
+        (wanted.test(item) ? taken : items).add(item);
+      }
+    }
+    return taken;
   }
 
   /** Takes all items without waiting. */

@@ -307,6 +307,13 @@ public final class RpcClient implements Closeable {
     }
   }
 
+  /** Like {@link #drop()}, but spares the connections for metadata and the log. */
+  public void dropBulk() {
+    for (int lane = BULK; lane < lanes.length; lane++) {
+      drop(lane);
+    }
+  }
+
   /** Closes the connection of one lane. Its next call dials again. */
   public void drop(int lane) {
     lanes[lane].drop();

@@ -24,6 +24,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
@@ -96,6 +97,16 @@ public final class RpcServer implements Closeable {
 
     /** Takes a message that has no answer. The connection is not read until this returns. */
     void receive(Header message);
+
+    /**
+     * Takes a message whose handling may block.
+     *
+     * @param handOff starts a new thread that reads the connection in place of this one. Any thread
+     *     may run it, once, before this call returns
+     */
+    default void receive(Header message, Runnable handOff) {
+      receive(message);
+    }
   }
 
   private final Host host;
@@ -152,6 +163,7 @@ public final class RpcServer implements Closeable {
     final Link link;
     final long arrival = arrivals.getAndIncrement();
     final AtomicInteger answering = new AtomicInteger();
+    final Semaphore inFlight = new Semaphore(IN_FLIGHT_PER_LINK);
     volatile Kind kind = Kind.STRANGER;
     volatile long heardAt = host.clock().nanos();
 
@@ -384,33 +396,51 @@ public final class RpcServer implements Closeable {
   }
 
   private void serveRequests(Guest guest, Caller caller, Requests requests) {
-    try (Shares.Use share = shares.of(caller)) {
-      guest.link.takePayloads(
-          header -> {
-            boolean wanted = header.getId() != 0 && requests.mayAsk(header);
-            if (wanted) {
-              share.awaitPayload();
-            }
-            return wanted;
-          });
-      takeRequests(guest, share, requests);
+    Shares.Use share = shares.of(caller);
+    guest.link.takePayloads(
+        header -> {
+          boolean wanted = header.getId() != 0 && requests.mayAsk(header);
+          if (wanted) {
+            share.awaitPayload();
+          }
+          return wanted;
+        });
+    read(guest, share, requests);
+  }
+
+  /** Reads a connection and then ends it, unless another thread has taken it over. */
+  private void read(Guest guest, Shares.Use share, Requests requests) {
+    AtomicBoolean handedOff = new AtomicBoolean();
+    try {
+      takeRequests(guest, share, requests, handedOff);
     } catch (IOException e) {
       log.debug("connection {} closed: {}", guest.link.remote(), e.toString());
     } finally {
-      end(guest);
+      if (!handedOff.get()) {
+        share.close();
+        end(guest);
+      }
     }
   }
 
-  private void takeRequests(Guest guest, Shares.Use share, Requests requests) throws IOException {
+  private void takeRequests(
+      Guest guest, Shares.Use share, Requests requests, AtomicBoolean handedOff)
+      throws IOException {
     Link link = guest.link;
-    Semaphore inFlight = new Semaphore(IN_FLIGHT_PER_LINK);
+    Semaphore inFlight = guest.inFlight;
+    Runnable handOff =
+        () -> {
+          host.threads()
+              .startDedicated("link " + link.remote(), () -> read(guest, share, requests));
+          handedOff.set(true);
+        };
     Frame frame;
-    while ((frame = link.receive()) != null) {
+    while (!handedOff.get() && (frame = link.receive()) != null) {
       if (frame.header().getId() != 0 || guest.kind == Kind.NODE) { // nobody judges the others
         guest.heardAt = host.clock().nanos();
       }
       if (frame.header().getId() == 0) {
-        requests.receive(frame.header());
+        requests.receive(frame.header(), handOff);
         frame.close();
         continue;
       }

@@ -135,6 +135,17 @@ public interface CommandLog extends Closeable {
   }
 
   /**
+   * Like {@link #receiveInline(String, ByteString)}, for a log that must keep receiving while its
+   * disk is stalled.
+   *
+   * @param handOff lets another thread read the connection from now on. The log may run it once, on
+   *     any thread, before this call returns
+   */
+  default void receiveInline(String from, ByteString message, Runnable handOff) {
+    receiveInline(from, message);
+  }
+
+  /**
    * Answers a request of another node's log.
    *
    * @throws io.sandstore.rpc.PosixException EPROTO if it is malformed

@@ -465,7 +465,7 @@ public final class BlockWriter {
         continue;
       }
       try {
-        cluster.peer(copy.member.getName()).drop();
+        cluster.peer(copy.member.getName()).dropBulk();
         clock.await(copy.stored, later(limit, clock.deadline(STORE_LIMIT)).left().plusSeconds(1));
       } catch (IOException | ExecutionException e) {
         // It ended, which is all that matters here.

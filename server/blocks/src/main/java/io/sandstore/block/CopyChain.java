@@ -117,7 +117,7 @@ final class CopyChain {
     try {
       clock.await(rest, limit(then).plusSeconds(1));
     } catch (ExecutionException | TimeoutException e) {
-      cluster.peer(then.getFirst()).drop();
+      cluster.peer(then.getFirst()).dropBulk();
       throw new IOException("a block transfer to " + then.getFirst() + " timed out", e);
     }
   }

@@ -217,6 +217,12 @@ final class Applier {
         return;
       }
     }
+    applyLater(committed);
+  }
+
+  /** Like {@link #apply}, but never on the caller's thread. */
+  void applyLater(List<Entry> committed) {
+    long bytes = committed.stream().mapToLong(Entry::bytes).sum();
     waitingBytes.addAndGet(bytes);
     put(() -> applyQueued(committed, bytes));
   }

@@ -1,10 +1,13 @@
 package io.sandstore.raft;
 
 import io.sandstore.raft.Rounds.Reader;
+import io.sandstore.wire.RaftMessage.DiskState;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.LongSupplier;
 
 /**
@@ -33,6 +36,14 @@ final class Leadership {
   private long transferTo;
   private long transferUntil;
 
+  private final LeaderStall stall;
+
+  /** Each member's last reply during a stall. Acting on it may read entries from the disk. */
+  private final Map<Long, Message.HeartbeatReply> deferred = new TreeMap<>();
+
+  /** The last heartbeat round in which a majority could write. */
+  private long writableAt;
+
   Leadership(
       long self,
       long term,
@@ -55,6 +66,8 @@ final class Leadership {
     this.turns = new SnapshotTurns(self, timing, at);
     this.termStart = log.lastIndex() + 1;
     this.majorityCheckAt = at + timing.electionNanos();
+    this.writableAt = at;
+    this.stall = new LeaderStall(timing, at);
     replication.followMembers(at);
   }
 
@@ -62,7 +75,10 @@ final class Leadership {
     return Math.min(Math.min(heartbeatAt, majorityCheckAt), replication.wakeAt());
   }
 
-  /** False if no majority was heard of for an election time: somebody else may lead (6.2). */
+  /**
+   * Returns false if this member must step down: no majority replied for an election timeout (6.2),
+   * or its disk is stalled while a majority can continue without it.
+   */
   boolean tick(long at) {
     if (isTransferring() && at - transferUntil >= 0) {
       transferTo = 0;
@@ -76,13 +92,44 @@ final class Leadership {
     if (at - heartbeatAt >= 0 || rounds.isWanted()) {
       beginRound(at);
     }
+    if (stall.isActive()) {
+      return !membership.quorum(id -> stall.hasWorkingDisk(id) && isAlive(id, at));
+    }
+    deferred.values().forEach(this::retransmit);
+    deferred.clear();
     replication.tick(at);
     return true;
+  }
+
+  void setStalled(boolean stalled, long at) {
+    stall.setActive(stalled, at);
+  }
+
+  boolean wantsProbes(long at) {
+    return stall.wantsProbes(at);
+  }
+
+  /** Returns true if no majority has been able to write for an election timeout. */
+  boolean isMajorityStalled(long at) {
+    return at - writableAt > timing.electionNanos() && !majorityCanWrite(at);
+  }
+
+  private boolean majorityCanWrite(long at) {
+    return membership.quorum(id -> isAlive(id, at) && !isStalled(id));
+  }
+
+  private boolean isStalled(long id) {
+    return id == self
+        ? stall.isActive()
+        : replication.of(id).map(peer -> peer.stalled).orElse(false);
   }
 
   void beginRound(long at) {
     heartbeatAt = at + timing.heartbeatNanos();
     rounds.begin(at);
+    if (majorityCanWrite(at)) {
+      writableAt = at;
+    }
     replication.sendHeartbeats();
     confirmReads();
   }
@@ -103,12 +150,16 @@ final class Leadership {
   // --- Answers ---
 
   /** A member that is in this term answered. */
-  void heard(long id, long echoed, long at) {
+  void heard(long id, long echoed, boolean stalled, long at) {
     replication
         .of(id)
         .ifPresent(
             peer -> {
               peer.heardAtNanos = at;
+              peer.stalled = stalled;
+              if (!stalled || stall.isActive() || !majorityCanWrite(at)) {
+                peer.usableAtNanos = at;
+              }
               rounds.echo(id, echoed);
               confirmReads();
             });
@@ -123,8 +174,21 @@ final class Leadership {
     return news;
   }
 
-  void answered(Message.HeartbeatReply m) {
+  void answered(Message.HeartbeatReply m, DiskState disk, long at) {
     rounds.keepsStill(m.from(), m.round(), m.stillMs());
+    stall.report(m.from(), disk, at);
+    if (stall.isActive()) {
+      deferred.put(m.from(), m);
+    } else {
+      deferred.remove(m.from());
+      retransmit(m);
+    }
+  }
+
+  private void retransmit(Message.HeartbeatReply m) {
+    if (isStalled(m.from())) {
+      return; // Its appends are waiting there, not lost.
+    }
     replication.heartbeatAnswered(m);
     if (m.from() == transferTo) {
       offerLeadership(); // it still follows: the last offer was lost, or came too late

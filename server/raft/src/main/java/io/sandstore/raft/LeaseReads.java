@@ -156,14 +156,15 @@ final class LeaseReads {
     CompletableFuture<Long> reached = new CompletableFuture<>();
     barriers.put(id, reached);
     try {
-      inbox.submitTask(at -> requestReadIndex(id, at));
+      inbox.submit(new RaftInbox.Barrier(id));
       applier.await(inbox.await(reached, deadline), deadline);
     } finally {
       barriers.remove(id);
     }
   }
 
-  private void requestReadIndex(long id, long at) {
+  /** Passes a queued barrier to the core. Raft thread only. */
+  void requestReadIndex(long id, long at) {
     if (followerReads) {
       core.readAnywhere(id, at);
     } else {

@@ -2,6 +2,7 @@ package io.sandstore.raft;
 
 import io.sandstore.raft.RaftDriver.Sizes;
 import java.io.IOException;
+import java.util.OptionalLong;
 
 /** Discards the log entries that a local snapshot covers and that no live member still needs. */
 final class LogCompactor implements Applier.OnSnapshot {
@@ -11,6 +12,7 @@ final class LogCompactor implements Applier.OnSnapshot {
   private final RaftCore core;
   private final LogStore store;
   private final LogReserve reserve;
+  private OptionalLong removable = OptionalLong.empty();
 
   LogCompactor(Sizes sizes, RaftInbox inbox, RaftCore core, LogStore store, LogReserve reserve) {
     this.sizes = sizes;
@@ -27,10 +29,22 @@ final class LogCompactor implements Applier.OnSnapshot {
     inbox.postTask(at -> compact(index, at));
   }
 
-  private void compact(long snapshotIndex, long at) throws IOException {
+  private void compact(long snapshotIndex, long at) {
     boolean hasSpace = store.bytes() < sizes.logBytesMax() && !reserve.isScarce();
     long dispensable = hasSpace ? core.dispensable(at) : Long.MAX_VALUE;
     core.compactTo(Math.max(0, Math.min(snapshotIndex - sizes.entriesKept(), dispensable)));
-    store.compactTo(core.firstIndex() - 1);
+    removable = OptionalLong.of(core.firstIndex() - 1);
+  }
+
+  boolean hasSegmentsToRemove() {
+    return removable.isPresent();
+  }
+
+  /** Removes the segments whose entries this round has discarded, if any. Raft thread only. */
+  void removeSegments() throws IOException {
+    if (removable.isPresent()) {
+      store.compactTo(removable.getAsLong());
+      removable = OptionalLong.empty();
+    }
   }
 }

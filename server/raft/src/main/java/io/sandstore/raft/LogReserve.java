@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
  * The disk as the log sees it. Room for one more segment is held in files of their own, inodes and
  * bytes alike: whoever else fills the disk cannot take it, and removing files, which needs the log,
  * stays possible. When the log lacks room they go, one after the other; when none is left, the log
- * waits until there is room, and the member is for the others one that does not answer. Nothing
- * that was acknowledged is at stake, and a restart would not help.
+ * waits until there is room, and the member reports a stalled disk. Nothing that was acknowledged
+ * is at stake, and a restart would not help.
  *
  * <p>Not thread-safe but for {@link #refill}.
  */

@@ -7,6 +7,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
 import io.sandstore.wire.LogEntry;
 import io.sandstore.wire.RaftMessage;
+import io.sandstore.wire.RaftMessage.DiskState;
 import io.sandstore.wire.RaftMessage.Type;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -24,11 +25,16 @@ public final class MessageCodec {
    * frame.
    */
   public static ByteString encode(Message message, String fromName) {
+    return encode(message, fromName, DiskState.UNREPORTED);
+  }
+
+  static ByteString encode(Message message, String fromName, DiskState disk) {
     RaftMessage.Builder wire =
         RaftMessage.newBuilder()
             .setFrom(message.from())
             .setTo(message.to())
             .setTerm(message.term())
+            .setDisk(disk)
             .setFromName(fromName);
     switch (message) {
       case Message.PreVote m ->
@@ -123,7 +129,10 @@ public final class MessageCodec {
    * @throws IllegalArgumentException if it makes no sense
    */
   public static Message decode(ByteString bytes) {
-    RaftMessage w = parse(bytes);
+    return decode(parse(bytes));
+  }
+
+  static Message decode(RaftMessage w) {
     long from = w.getFrom();
     long to = w.getTo();
     long term = w.getTerm();
@@ -174,7 +183,7 @@ public final class MessageCodec {
   }
 
   /** The entries' bytes stay where they are until each is copied out. */
-  private static RaftMessage parse(ByteString bytes) {
+  static RaftMessage parse(ByteString bytes) {
     CodedInputStream in = bytes.newCodedInput();
     in.enableAliasing(true);
     try {

@@ -61,6 +61,25 @@ final class Outbox {
         && failedReads.isEmpty();
   }
 
+  /** Takes the output that needs no disk, and leaves the rest for {@link #take}. */
+  Ready takeWithoutDisk() {
+    Ready ready =
+        new Ready(
+            now,
+            Optional.empty(),
+            List.of(),
+            List.of(),
+            List.of(),
+            List.of(),
+            reads,
+            failedReads,
+            false);
+    now = new ArrayList<>();
+    reads = new ArrayList<>();
+    failedReads = new ArrayList<>();
+    return ready;
+  }
+
   Ready take(HardState state, List<Entry> committed) {
     Ready ready =
         new Ready(

@@ -45,6 +45,12 @@ final class Progress {
 
   long heardAtNanos;
 
+  /** The member's last reply reported a stalled disk. */
+  boolean stalled;
+
+  /** The last reply, not counting those during a stall that the majority did not share. */
+  long usableAtNanos;
+
   /** The process that answers heartbeats; 0 for a release that does not say. */
   long life = UNHEARD;
 
@@ -70,6 +76,7 @@ final class Progress {
     this.sequence = nextSequence;
     this.stateSince = nextSequence;
     this.heardAtNanos = nowNanos;
+    this.usableAtNanos = nowNanos;
   }
 
   boolean maySend() {
@@ -175,9 +182,9 @@ final class Progress {
   }
 
   /**
-   * Heartbeats are answered in order with appends, so what was lost must be sent again. That
-   * happens once per heartbeat interval: after a stall, a member answers hundreds of heartbeats at
-   * once.
+   * A working member answers heartbeats in order with appends, so what was lost must be sent again.
+   * That happens once per heartbeat interval: after a stall, a member answers hundreds of
+   * heartbeats at once.
    */
   void heartbeatAnswered() {
     if (resent || maySend()) {

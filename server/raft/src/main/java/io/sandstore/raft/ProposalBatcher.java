@@ -7,8 +7,10 @@ import io.sandstore.replication.Elapsed;
 import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.rpc.LostException;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -68,6 +70,7 @@ final class ProposalBatcher {
       inbox.submit(new Proposal(command, outcome, clock.nanos()));
       return inbox.await(outcome, deadline);
     } finally {
+      outcome.cancel(false); // If it is still queued during a stall, it can be dropped.
       inlineBytes.addAndGet(-bytes);
     }
   }
@@ -79,9 +82,15 @@ final class ProposalBatcher {
 
   /** Appends the proposals of one round to the log. Called in every round, even with none. */
   void append(List<Proposal> proposals, long at) {
-    elapsed.ordered(core.leader() != 0, applier.appliedBatchNanos(), at);
-    if (at < pausedUntil) {
-      proposals.forEach(paused -> paused.outcome().completeExceptionally(RaftInbox.notLeader()));
+    boolean stalled = core.isMajorityStalled(at);
+    elapsed.ordered(
+        core.leader() != 0 && !stalled && !core.isLeaderStalled(), applier.appliedBatchNanos(), at);
+    if (stalled || at < pausedUntil) {
+      proposals.forEach(
+          paused ->
+              paused
+                  .outcome()
+                  .completeExceptionally(stalled ? disksStalled() : RaftInbox.notLeader()));
       return;
     }
     List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
@@ -105,6 +114,11 @@ final class ProposalBatcher {
     if (!outcomes.isEmpty()) {
       appendEntry(batch, outcomes, asked, at);
     }
+  }
+
+  private static PosixException disksStalled() {
+    return new PosixException(
+        Errno.NOT_PRIMARY, "a majority of the voters is down or has stalled disks");
   }
 
   private void appendEntry(
@@ -144,9 +158,9 @@ final class ProposalBatcher {
         });
   }
 
-  /** Fails all proposals because a snapshot has replaced the log. */
-  void failAll() {
-    LostException lost = new LostException("the entry was replaced by another primary's snapshot");
+  /** Fails all appended proposals with an unknown outcome. */
+  void failAll(String reason) {
+    LostException lost = new LostException(reason);
     pending.values().forEach(proposed -> proposed.fail(lost));
     pending.clear();
   }

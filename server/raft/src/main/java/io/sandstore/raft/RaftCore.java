@@ -3,6 +3,7 @@ package io.sandstore.raft;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.HardState;
+import io.sandstore.wire.RaftMessage.DiskState;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  *   any           -- a message of a higher term -->            FOLLOWER
  *   CANDIDATE     -- an append of its own term -->             FOLLOWER
  *   LEADER        -- no majority heard for an election time --> FOLLOWER (6.2)
+ *   LEADER        -- only its own disk stays stalled -->       FOLLOWER
  *   FOLLOWER      -- TimeoutNow from its leader -->            CANDIDATE (3.10)
  *   LEADER        -- an offer of leadership got lost -->       CANDIDATE
  * </pre>
@@ -61,6 +63,9 @@ public final class RaftCore {
   private long durable;
   private boolean behind;
   private boolean followerReads;
+  private boolean stalled;
+  private boolean leaderStalled;
+  private boolean probed;
   private long electionAt;
   private long heardLeaderAt;
 
@@ -201,16 +206,21 @@ public final class RaftCore {
     return leading != null && leading.hasCaughtUp(id, lagMax, nowNanos);
   }
 
-  /** True if this is the leader or a member that answered it within the last election time. */
+  /** Returns true if this member leads and {@link #silenceNanos} is within an election timeout. */
   boolean isAlive(long id, long nowNanos) {
-    return leading != null && leading.isAlive(id, nowNanos);
+    return leading != null
+        && leading.isAlive(id, nowNanos)
+        && silenceNanos(id, nowNanos) <= timing.electionNanos();
   }
 
-  /** Returns the time since a member last answered this leader, at most since its election. */
+  /**
+   * Returns the time since a member last answered this leader, at most since its election. A member
+   * whose disk is stalled while a majority can write counts as not answering.
+   */
   long silenceNanos(long id, long nowNanos) {
     return leading == null
         ? 0
-        : leading.replication.of(id).map(peer -> nowNanos - peer.heardAtNanos).orElse(0L);
+        : leading.replication.of(id).map(peer -> nowNanos - peer.usableAtNanos).orElse(0L);
   }
 
   /** Until when no other leader can exist, so that this one may answer reads by itself (6.4.1). */
@@ -237,6 +247,73 @@ public final class RaftCore {
     }
     long awake = Math.min(electionAt, reads.wakeAt());
     return wantsTurn ? Math.min(awake, askForTurnAt) : awake;
+  }
+
+  // --- Disk stalls ---
+
+  /**
+   * Starts or ends a period in which the driver waits for the disk, possibly between {@link #ready}
+   * and {@link #synced}. It may then deliver only ticks, reads and the messages that {@link
+   * #acceptsWhileStalled}. None of them changes the log or casts a vote, so the effect is that of
+   * events in the same round as the write.
+   */
+  void setStalled(boolean is, long nowNanos) {
+    stalled = is;
+    reads.fail(); // A follower's reads may need the entries that it is writing.
+    if (leading != null) {
+      leading.setStalled(is, nowNanos);
+    }
+  }
+
+  static boolean acceptsWhileStalled(Message message) {
+    return message instanceof Message.Heartbeat
+        || message instanceof Message.HeartbeatReply
+        || message instanceof Message.ReadIndex;
+  }
+
+  boolean isStalled() {
+    return stalled;
+  }
+
+  /**
+   * Returns true if the leader, which may be this member, keeps its role despite a stalled disk.
+   */
+  boolean isLeaderStalled() {
+    return leading != null ? stalled : leader != 0 && leaderStalled;
+  }
+
+  /** Returns true on a leader that cannot commit, and whose log must therefore stop growing. */
+  boolean isMajorityStalled(long nowNanos) {
+    return leading != null && leading.isMajorityStalled(nowNanos);
+  }
+
+  /** Returns true if the driver should run a {@link DiskProbe} and then call {@link #probed}. */
+  boolean wantsProbe() {
+    return !stalled && isLeaderStalled() && membership.isVoter(self);
+  }
+
+  void probed() {
+    probed = true;
+  }
+
+  /** Returns the disk state to send with a message. Each probe is reported once. */
+  DiskState reportDisk(Message message, long nowNanos) {
+    if (message instanceof Message.Heartbeat) {
+      return leading != null && leading.wantsProbes(nowNanos)
+          ? DiskState.STALLED
+          : DiskState.WORKING;
+    }
+    if (!(message instanceof Message.HeartbeatReply)) {
+      return DiskState.UNREPORTED;
+    }
+    DiskState working = probed ? DiskState.PROBED : DiskState.WORKING;
+    probed = false;
+    return stalled ? DiskState.STALLED : working;
+  }
+
+  /** Returns the messages and reads that need not wait for the stalled write. */
+  Ready readyWhileStalled() {
+    return out.takeWithoutDisk();
   }
 
   // --- Events ---
@@ -270,7 +347,7 @@ public final class RaftCore {
   }
 
   private void askForTurn(long at) {
-    if (!wantsTurn || at - askForTurnAt < 0) {
+    if (!wantsTurn || stalled || at - askForTurnAt < 0) {
       return;
     }
     askForTurnAt = at + timing.heartbeatNanos();
@@ -286,8 +363,11 @@ public final class RaftCore {
     askForTurn(nowNanos);
     if (leading != null) {
       if (!leading.tick(nowNanos)) {
+        if (stalled) {
+          heardLeaderAt = nowNanos; // Clients still rely on the lease, so do not vote yet.
+        }
         becomeFollower(term, 0, nowNanos);
-      } else if (leading.isHeldUpByAnOffer(nowNanos)) {
+      } else if (!stalled && leading.isHeldUpByAnOffer(nowNanos)) {
         becomeFollower(term, 0, nowNanos);
         campaign(Role.CANDIDATE, true, nowNanos); // an offer means nothing in another term
       }
@@ -296,6 +376,8 @@ public final class RaftCore {
       if (!membership.isVoter(self) && !membership.isBeingDemoted(self, commit)) {
         loseLeader();
         askWhetherStillAMember();
+      } else if (stalled) {
+        loseLeader();
       } else if (behind) {
         loseLeader();
         // Everybody waits for who has caught up first, as after a restart of all.
@@ -366,7 +448,7 @@ public final class RaftCore {
 
   /** Likewise, but a follower asks its leader; {@link #tick} sends what was asked for together. */
   void readAnywhere(long id, long nowNanos) {
-    if (leading == null && role == Role.FOLLOWER && leader != 0) {
+    if (leading == null && role == Role.FOLLOWER && leader != 0 && !stalled) {
       reads.read(id);
     } else {
       read(id, nowNanos);
@@ -462,6 +544,12 @@ public final class RaftCore {
   // --- Messages ---
 
   void receive(Message message, long nowNanos) {
+    receive(message, DiskState.UNREPORTED, nowNanos);
+  }
+
+  /** Takes a message and the result of its sender's {@link #reportDisk}. */
+  void receive(Message message, DiskState disk, long nowNanos) {
+    assert !stalled || acceptsWhileStalled(message);
     if (message.to() != self || message.from() == self) {
       return;
     }
@@ -472,8 +560,8 @@ public final class RaftCore {
       case Message.VoteReply m -> onVoteReply(m, nowNanos);
       case Message.Append m -> onAppend(m, nowNanos);
       case Message.AppendReply m -> onAppendReply(m, nowNanos);
-      case Message.Heartbeat m -> onHeartbeat(m, nowNanos);
-      case Message.HeartbeatReply m -> onHeartbeatReply(m, nowNanos);
+      case Message.Heartbeat m -> onHeartbeat(m, disk, nowNanos);
+      case Message.HeartbeatReply m -> onHeartbeatReply(m, disk, nowNanos);
       case Message.TimeoutNow m -> onTimeoutNow(m, nowNanos);
       case Message.Removed m -> onRemoved(m);
       case Message.ReadIndex m -> onReadIndex(m, nowNanos);
@@ -613,11 +701,15 @@ public final class RaftCore {
         self, m.from(), term, accepted, index, hint, hintTerm, m.round(), m.sequence());
   }
 
-  private void onHeartbeat(Message.Heartbeat m, long at) {
+  private void onHeartbeat(Message.Heartbeat m, DiskState disk, long at) {
     if (!follow(m, m.round(), at)) {
       return;
     }
     commitTo(Math.min(m.commit(), log.lastIndex()));
+    leaderStalled = disk == DiskState.STALLED;
+    if (stalled && disk == DiskState.UNREPORTED) {
+      return; // An older leader would take a reply as proof of a working disk.
+    }
     out.now(new Message.HeartbeatReply(self, m.from(), term, m.round(), life, timing.stillMs()));
   }
 
@@ -663,19 +755,19 @@ public final class RaftCore {
   }
 
   private void onAppendReply(Message.AppendReply m, long at) {
-    if (isForLeader(m, m.round(), at) && leading != null && leading.answered(m)) {
+    if (isForLeader(m, m.round(), false, at) && leading != null && leading.answered(m)) {
       advanceCommit(at);
     }
   }
 
-  private void onHeartbeatReply(Message.HeartbeatReply m, long at) {
-    if (isForLeader(m, m.round(), at) && leading != null) {
-      leading.answered(m);
+  private void onHeartbeatReply(Message.HeartbeatReply m, DiskState disk, long at) {
+    if (isForLeader(m, m.round(), disk == DiskState.STALLED, at) && leading != null) {
+      leading.answered(m, disk, at);
     }
   }
 
   /** Notes that a follower accepts this leader; false if there is nothing more to note. */
-  private boolean isForLeader(Message m, long echoed, long at) {
+  private boolean isForLeader(Message m, long echoed, boolean senderStalled, long at) {
     if (m.term() > term) {
       becomeFollower(m.term(), 0, at);
       return false;
@@ -683,7 +775,7 @@ public final class RaftCore {
     if (leading == null || m.term() < term) {
       return false;
     }
-    leading.heard(m.from(), echoed, at);
+    leading.heard(m.from(), echoed, senderStalled, at);
     return true;
   }
 

@@ -6,6 +6,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
+import io.sandstore.raft.RaftInbox.Received;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.MemberControl;
@@ -17,6 +18,8 @@ import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.NodeStatus;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.RaftMessage;
+import io.sandstore.wire.RaftMessage.DiskState;
 import io.sandstore.wire.SnapshotChunk;
 import io.sandstore.wire.SnapshotMeta;
 import java.io.IOException;
@@ -36,6 +39,7 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>{@link RaftEventLoop} runs {@link RaftCore} on one thread, fed by {@link RaftInbox};
+ *   <li>{@link StallWatch} keeps heartbeats and reads going while that thread waits for the disk;
  *   <li>{@link ProposalBatcher} turns commands into entries, and {@link Applier} applies them;
  *   <li>{@link LeaseReads} makes reads linearizable;
  *   <li>{@link MembershipChanges} adds and removes members;
@@ -185,6 +189,7 @@ public final class RaftDriver implements CommandLog {
     Clock clock = host.clock();
     SnapshotStore snapshots = new SnapshotStore(disk);
     snapshots.removeUnfinished();
+    DiskProbe.removeFiles(disk);
     SnapshotMeta base = restoreNewest(snapshots, founders, machine);
     LogReserve reserve = new LogReserve(host, disk, sizes);
     Recovery recovery = new Recovery(base, (from, to, max) -> store().read(from, to, max));
@@ -203,6 +208,7 @@ public final class RaftDriver implements CommandLog {
     SnapshotReceiver receiver = new SnapshotReceiver(disk, snapshots);
     RaftInbox inbox = new RaftInbox(host);
     Map<Long, Pending> pending = new ConcurrentHashMap<>();
+    LogCompactor compactor = new LogCompactor(sizes, inbox, core, store, reserve);
     this.applier =
         new Applier(
             host,
@@ -212,7 +218,7 @@ public final class RaftDriver implements CommandLog {
             reserve::isScarce,
             base,
             pending,
-            new LogCompactor(sizes, inbox, core, store, reserve),
+            compactor,
             inbox::applierHasRoom);
     host.telemetry().queue("log requests", inbox::size);
     host.telemetry().queue("apply", applier::waiting);
@@ -230,6 +236,7 @@ public final class RaftDriver implements CommandLog {
     this.loop =
         new RaftEventLoop(
             host,
+            timing,
             transport,
             inbox,
             core,
@@ -240,7 +247,9 @@ public final class RaftDriver implements CommandLog {
             reads,
             membership,
             streams,
-            installer);
+            installer,
+            compactor,
+            new DiskProbe(host, disk, timing, () -> inbox.postTask(_ -> core.probed())));
     log.info(
         "member {} recovered: term {}, log {} to {}, snapshot at {}",
         Long.toHexString(self),
@@ -354,7 +363,8 @@ public final class RaftDriver implements CommandLog {
   public Route queries() {
     View now = status.published();
     boolean follows = now.role().equals(RaftCore.Role.FOLLOWER.name()) && !now.leader().isEmpty();
-    boolean isCurrent = now.commitIndex() - applier.applied() <= READ_LAG_MAX;
+    boolean isCurrent =
+        now.commitIndex() - applier.applied() <= READ_LAG_MAX && !status.isDiskStalled();
     return reads.allowsFollowerReads() && follows && isCurrent ? new Route.Here() : commands();
   }
 
@@ -380,25 +390,40 @@ public final class RaftDriver implements CommandLog {
 
   @Override
   public void receive(String from, ByteString message) {
-    receive(MessageCodec.decode(message), from);
+    enqueue(decode(message), from);
   }
 
   @Override
   public void receiveInline(String from, ByteString bytes) {
-    Message message = MessageCodec.decode(bytes);
-    if (message instanceof Message.ReadIndex) {
-      receive(message, from);
+    receiveInline(from, bytes, () -> {});
+  }
+
+  @Override
+  public void receiveInline(String from, ByteString bytes, Runnable handOff) {
+    Received received = decode(bytes);
+    if (received.message() instanceof Message.ReadIndex) {
+      enqueue(received, from);
     } else {
-      loop.receiveInline(message, from);
+      loop.receiveInline(received, from, handOff);
     }
   }
 
   /** Accepts a message from another member, or drops it if the queue is full. */
   public void receive(Message message, String fromName) {
-    if (message instanceof Message.ReadIndex request && reads.tryReply(request, fromName)) {
+    enqueue(new Received(message, DiskState.UNREPORTED), fromName);
+  }
+
+  private static Received decode(ByteString bytes) {
+    RaftMessage wire = MessageCodec.parse(bytes);
+    return new Received(MessageCodec.decode(wire), wire.getDisk());
+  }
+
+  private void enqueue(Received received, String fromName) {
+    if (received.message() instanceof Message.ReadIndex request
+        && reads.tryReply(request, fromName)) {
       return;
     }
-    loop.receive(message, fromName);
+    loop.receive(received, fromName);
   }
 
   @Override

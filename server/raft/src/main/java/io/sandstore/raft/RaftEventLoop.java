@@ -3,6 +3,7 @@ package io.sandstore.raft;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
+import io.sandstore.raft.RaftInbox.Barrier;
 import io.sandstore.raft.RaftInbox.Event;
 import io.sandstore.raft.RaftInbox.Install;
 import io.sandstore.raft.RaftInbox.Proposal;
@@ -10,6 +11,7 @@ import io.sandstore.raft.RaftInbox.Received;
 import io.sandstore.raft.RaftInbox.Task;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.Member;
+import io.sandstore.wire.RaftMessage.DiskState;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,6 +23,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,6 +31,9 @@ import org.slf4j.LoggerFactory;
  * The Raft thread. Each round feeds all queued events to {@link RaftCore}, then writes, sends and
  * applies its output. One fsync covers all entries of a round. Rounds never overlap, but while this
  * thread is idle, a connection's thread may run one in its place.
+ *
+ * <p>A round does its disk work through {@link StallWatch}. If that work stalls, {@link
+ * StallHandler} continues with heartbeats and reads. All other events wait for the round to end.
  *
  * <p>Any failure in a round halts the process. The other members can continue without this one,
  * whereas this one must not acknowledge entries that it may not have stored.
@@ -55,6 +61,9 @@ final class RaftEventLoop {
   private final MembershipChanges membership;
   private final SnapshotStreams streams;
   private final SnapshotInstaller installer;
+  private final LogCompactor compactor;
+  private final DiskProbe probe;
+  private final StallWatch watch;
   private final CompletableFuture<Boolean> exited = new CompletableFuture<>();
 
   /** Held during a round. */
@@ -67,11 +76,18 @@ final class RaftEventLoop {
   @GuardedBy("lock")
   private boolean failed;
 
+  /** Gives a new reader to the connection whose thread runs this round, if it still needs one. */
+  private @Nullable Runnable handOff;
+
+  /** Committed entries that this round applies after its write. They are already durable here. */
+  private List<Entry> toApply = List.of();
+
   /** Names of senders by member id. A new member must reply before it has a configuration. */
   private final Map<Long, String> senders = new ConcurrentHashMap<>();
 
   RaftEventLoop(
       Host host,
+      Timing timing,
       Transport transport,
       RaftInbox inbox,
       RaftCore core,
@@ -82,7 +98,9 @@ final class RaftEventLoop {
       LeaseReads reads,
       MembershipChanges membership,
       SnapshotStreams streams,
-      SnapshotInstaller installer) {
+      SnapshotInstaller installer,
+      LogCompactor compactor,
+      DiskProbe probe) {
     this.host = host;
     this.clock = host.clock();
     this.transport = transport;
@@ -96,15 +114,20 @@ final class RaftEventLoop {
     this.membership = membership;
     this.streams = streams;
     this.installer = installer;
+    this.compactor = compactor;
+    this.probe = probe;
+    this.watch = new StallWatch(host, timing, inbox, new StallHandler());
   }
 
   void start() {
     host.threads().startDedicated("raft", this::run);
+    watch.start();
   }
 
   /** Stops the thread and waits a few seconds for it to exit. */
   void stop() {
     inbox.close();
+    watch.wakeUp();
     inbox.wakeUp();
     try {
       clock.await(exited, STOP_TIMEOUT);
@@ -114,19 +137,21 @@ final class RaftEventLoop {
   }
 
   /** Queues a message from another member, or drops it if the queue is full. Thread-safe. */
-  void receive(Message message, String fromName) {
-    noteSender(message, fromName);
-    inbox.deliver(message);
+  void receive(Received received, String fromName) {
+    noteSender(received.message(), fromName);
+    inbox.deliver(received);
   }
 
   /**
    * Like {@link #receive}, but may run the message's round on the caller's thread, which saves a
    * wake-up. The caller must be able to wait for an fsync, and must never be interrupted.
+   *
+   * @param onStall called at most once, by another thread, if the round stalls
    */
-  void receiveInline(Message message, String fromName) {
-    noteSender(message, fromName);
-    if (!mayRunInline(message) || !tryRound(message)) {
-      inbox.deliver(message);
+  void receiveInline(Received received, String fromName, Runnable onStall) {
+    noteSender(received.message(), fromName);
+    if (!mayRunInline(received.message()) || !tryRound(received, onStall)) {
+      inbox.deliver(received);
     }
   }
 
@@ -146,7 +171,7 @@ final class RaftEventLoop {
   }
 
   /** Returns false if the Raft thread is busy, or has queued events that must come first. */
-  private boolean tryRound(Message message) {
+  private boolean tryRound(Received received, Runnable onStall) {
     if (lock.isHeldByCurrentThread() || !lock.tryLock()) {
       return false;
     }
@@ -154,13 +179,15 @@ final class RaftEventLoop {
       if (sleepsUntil == Long.MIN_VALUE || !inbox.isOpen() || inbox.size() > 0) {
         return false;
       }
-      round(List.of(new Received(message)));
+      handOff = onStall;
+      round(List.of(received));
       if (core.wakeAt() < sleepsUntil) {
         inbox.wakeUp();
       }
     } catch (IOException | RuntimeException | Error e) {
       fail(e);
     } finally {
+      handOff = null;
       lock.unlock();
     }
     return true;
@@ -225,8 +252,12 @@ final class RaftEventLoop {
     for (Event event : events) {
       switch (event) {
         case Proposal proposal -> proposed.add(proposal);
-        case Received(Message message) -> core.receive(message, at);
-        case Install install -> install(install, at);
+        case Received(Message message, DiskState disk) -> core.receive(message, disk, at);
+        case Barrier(long id) -> reads.requestReadIndex(id, at);
+        case Install install -> {
+          install(install);
+          at = clock.nanos(); // An older time would shorten a lease granted during a stall.
+        }
         case Task task -> task.run(at);
       }
     }
@@ -235,44 +266,62 @@ final class RaftEventLoop {
     core.wantsTurn(applier.wantsTurn(), at);
     core.tick(at);
     membership.promoteLearner(at);
+    if (core.wantsProbe()) {
+      probe.startIfDue(at);
+    }
     boolean mayApply = applier.hasRoom();
     while (core.hasReady(mayApply)) {
       process(core.ready(mayApply));
       mayApply = applier.hasRoom();
     }
     inbox.setApplyWithheld(!mayApply);
-    installer.dropObsolete();
+    if (compactor.hasSegmentsToRemove()) {
+      watch.run(compactor::removeSegments);
+    }
+    installer.dropObsolete(watch);
     publishLeases();
     status.publish();
   }
 
-  private void install(Install install, long at) throws IOException {
+  private void install(Install install) throws IOException {
     while (core.hasReady(true)) {
       process(core.ready(true));
     }
-    installer.install(install, at);
+    installer.install(install, watch);
   }
 
   private void process(Ready ready) throws IOException {
     publishLeases(); // First, because a message sent below may end a lease.
     ready.now().forEach(this::send);
+    reads.resolveBarriers(ready);
+    ready.snapshotsFor().forEach(streams::start); // Before a stall can change the term.
+    toApply = ready.committed();
     if (ready.mustSync()) {
       long before = clock.nanos();
-      store.append(ready.hardState(), ready.append());
+      watch.run(
+          () -> {
+            compactor.removeSegments(); // The append may need their space.
+            store.append(ready.hardState(), ready.append());
+          });
       long bytes = ready.append().stream().mapToLong(Entry::bytes).sum();
       host.telemetry().logged(ready.append().size(), bytes, clock.nanos() - before);
     }
     proposals.failOverwritten(ready.append());
     core.synced(clock.nanos());
     ready.afterSync().forEach(this::send);
-    if (!ready.committed().isEmpty()) {
-      applier.apply(ready.committed());
+    List<Entry> committed = takeToApply();
+    if (!committed.isEmpty()) {
+      watch.run(() -> applier.apply(committed)); // It may write small blocks.
     }
-    ready.snapshotsFor().forEach(streams::start);
-    reads.resolveBarriers(ready);
     if (ready.removed()) {
       membership.haltRemoved();
     }
+  }
+
+  private List<Entry> takeToApply() {
+    List<Entry> taken = toApply;
+    toApply = List.of();
+    return taken;
   }
 
   /** Publishes the read lease and this member's time slot for writing a snapshot. */
@@ -285,6 +334,54 @@ final class RaftEventLoop {
     Configurations.byId(core.configuration(), message.to())
         .map(Member::getName)
         .or(() -> Optional.ofNullable(senders.get(message.to())))
-        .ifPresent(name -> transport.send(name, message));
+        .ifPresent(name -> transport.send(name, message, core.reportDisk(message, clock.nanos())));
+  }
+
+  /** The part of a round that needs no disk. */
+  private final class StallHandler implements StallWatch.Handler {
+
+    @Override
+    public void stallBegan() {
+      core.setStalled(true, clock.nanos());
+      inbox.setStalled(true);
+      if (handOff != null) {
+        handOff.run();
+        handOff = null;
+      }
+      if (!toApply.isEmpty()) {
+        applier.applyLater(takeToApply()); // Reads may wait for them.
+      }
+    }
+
+    @Override
+    public void whileStalled() {
+      List<Event> events = inbox.drainUrgent();
+      long at = clock.nanos(); // After the events arrived: leases rest on it.
+      for (Event event : events) {
+        switch (event) {
+          case Received(Message message, DiskState disk) -> core.receive(message, disk, at);
+          case Barrier(long id) -> reads.requestReadIndex(id, at);
+          default -> throw new IllegalStateException("unexpected event during a stall: " + event);
+        }
+      }
+      core.tick(at);
+      Ready ready = core.readyWhileStalled();
+      reads.publishLease();
+      ready.now().forEach(RaftEventLoop.this::send);
+      status.publish();
+      reads.resolveBarriers(ready);
+      boolean leads = core.role() == RaftCore.Role.LEADER;
+      inbox.rejectProposals(proposal -> !leads || proposal.outcome().isCancelled());
+      if (!leads) {
+        proposals.failAll("this node's disk is stalled, and it is no longer the primary");
+      }
+    }
+
+    @Override
+    public void stallEnded() {
+      core.setStalled(false, clock.nanos());
+      inbox.setStalled(false);
+      inbox.wakeUp();
+    }
   }
 }

@@ -9,6 +9,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
+import io.sandstore.wire.RaftMessage.DiskState;
 import io.sandstore.wire.SnapshotMeta;
 import java.io.IOException;
 import java.time.Duration;
@@ -16,6 +17,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 
 /**
  * The queue through which other threads reach the {@link RaftEventLoop}, which alone may use {@link
@@ -25,6 +28,9 @@ final class RaftInbox {
 
   private static final int CAPACITY = 8192;
 
+  /** Twice a leader's window. Retransmissions can exceed the window. */
+  static final int APPEND_BYTES_MAX = 8 << 20;
+
   /** An input of the event loop. */
   sealed interface Event {}
 
@@ -32,8 +38,11 @@ final class RaftInbox {
   record Proposal(Command command, CompletableFuture<Outcome> outcome, long askedNanos)
       implements Event {}
 
+  /** A read barrier. */
+  record Barrier(long id) implements Event {}
+
   /** A message from another member. */
-  record Received(Message message) implements Event {}
+  record Received(Message message, DiskState disk) implements Event {}
 
   /**
    * A complete snapshot from the leader, ready to replace the log.
@@ -53,6 +62,12 @@ final class RaftInbox {
   private final Host host;
   private final Clock clock;
   private final Mailbox<Event> events;
+
+  /** Events that bypass {@link #events} during a disk stall, when that queue may be full. */
+  private final Mailbox<Event> urgent;
+
+  private final AtomicLong appendBytes = new AtomicLong();
+  private volatile boolean stalled;
   private volatile boolean open = true;
   private volatile boolean applyWithheld;
 
@@ -60,6 +75,7 @@ final class RaftInbox {
     this.host = host;
     this.clock = host.clock();
     this.events = new Mailbox<>(clock, CAPACITY);
+    this.urgent = new Mailbox<>(clock, CAPACITY);
   }
 
   /**
@@ -71,7 +87,7 @@ final class RaftInbox {
     if (!open) {
       throw notLeader();
     }
-    if (!events.offer(request)) {
+    if (!offer(request)) {
       host.telemetry().rejected("log requests");
       throw busy("too many requests are queued on this node");
     }
@@ -83,9 +99,55 @@ final class RaftInbox {
   }
 
   /** Queues a message from another member, or drops it if the queue is full. */
-  void deliver(Message message) {
-    if (!events.offer(new Received(message))) {
+  void deliver(Received received) {
+    if (!admits(received.message()) || !offer(received)) {
       host.telemetry().rejected("log messages");
+    }
+  }
+
+  private boolean admits(Message message) {
+    return !(message instanceof Message.Append append)
+        || appendBytes.getAndAdd(append.entries().stream().mapToLong(Entry::bytes).sum())
+            < APPEND_BYTES_MAX;
+  }
+
+  private boolean offer(Event event) {
+    if (!stalled || !isUrgent(event)) {
+      return events.offer(event);
+    }
+    boolean queued = urgent.offer(event);
+    if (!stalled) {
+      wakeUp(); // The stall has just ended, so a round must take the event.
+    }
+    return queued;
+  }
+
+  private static boolean isUrgent(Event event) {
+    return event instanceof Barrier
+        || (event instanceof Received(Message message, _) && RaftCore.acceptsWhileStalled(message));
+  }
+
+  void setStalled(boolean is) {
+    stalled = is;
+  }
+
+  /** Waits at most {@code limit} for an event that can be handled during a stall. */
+  void awaitUrgent(Duration limit) throws InterruptedException {
+    urgent.await(limit);
+  }
+
+  /** Takes the events that can be handled during a stall. */
+  List<Event> drainUrgent() {
+    List<Event> taken = events.extract(RaftInbox::isUrgent);
+    taken.addAll(urgent.drain());
+    return taken;
+  }
+
+  /** Rejects the queued proposals that match, so that their senders retry. */
+  void rejectProposals(Predicate<Proposal> which) {
+    for (Event event :
+        events.extract(e -> e instanceof Proposal proposal && which.test(proposal))) {
+      ((Proposal) event).outcome().completeExceptionally(notLeader());
     }
   }
 
@@ -105,7 +167,10 @@ final class RaftInbox {
   }
 
   List<Event> drain() {
-    return events.drain();
+    appendBytes.set(0);
+    List<Event> all = events.drain();
+    all.addAll(urgent.drain());
+    return all;
   }
 
   int size() {

@@ -29,6 +29,9 @@ final class RaftStatus {
   /** A round is due within two election timeouts. A slow disk gets this much longer. */
   private static final Duration SLOW_DISK_GRACE = Duration.ofSeconds(10);
 
+  /** While the leader is stalled too, no other node would serve a client better. */
+  private static final Duration SHARED_STALL_LIMIT = Duration.ofSeconds(60);
+
   static final String STRANDED =
       "this node has its metadata on the heap and cannot read the primary's snapshot: restart it"
           + " with the primary's profile";
@@ -48,6 +51,8 @@ final class RaftStatus {
   /** The end of the last round. A hung disk can block the Raft thread indefinitely. */
   private volatile long publishedNanos;
 
+  private volatile boolean diskStalled;
+  private volatile boolean stallIsShared;
   private volatile long strandedUntilNanos = Long.MIN_VALUE;
 
   RaftStatus(Host host, Timing timing, long self, RaftCore core, Applier applier) {
@@ -65,7 +70,11 @@ final class RaftStatus {
   void publish() {
     View before = view;
     view = capture();
-    publishedNanos = clock.nanos();
+    diskStalled = core.isStalled();
+    if (!diskStalled) {
+      publishedNanos = clock.nanos();
+    }
+    stallIsShared = core.isLeaderStalled();
     if (!before.role().equals(view.role())) {
       host.telemetry().role(view.role());
     }
@@ -130,6 +139,10 @@ final class RaftStatus {
     return clock.nanos() < strandedUntilNanos;
   }
 
+  boolean isDiskStalled() {
+    return diskStalled;
+  }
+
   void countCorruptSnapshot() {
     corruptSnapshots.incrementAndGet();
   }
@@ -148,7 +161,7 @@ final class RaftStatus {
     View now = current();
     List<String> notReady = now.notReady();
     Duration stalled = Duration.ofNanos(clock.nanos() - publishedNanos);
-    if (stalled.compareTo(stallLimit) > 0) {
+    if (stalled.compareTo(stallIsShared ? SHARED_STALL_LIMIT : stallLimit) > 0) {
       notReady.add(
           "the log has been stalled for %d s: its disk may be full or unresponsive"
               .formatted(stalled.toSeconds()));

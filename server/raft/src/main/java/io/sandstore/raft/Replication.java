@@ -83,7 +83,9 @@ final class Replication {
   /** True if a member gets entries as they come, and answered since then. */
   boolean isFollowing(long id, long since) {
     return heardSince(id, since)
-        && of(id).map(peer -> peer.state == Progress.State.REPLICATE).orElse(false);
+        && of(id)
+            .map(peer -> peer.state == Progress.State.REPLICATE && !peer.stalled)
+            .orElse(false);
   }
 
   /**
@@ -99,7 +101,7 @@ final class Replication {
       if (streams.contains(peer.getKey())) {
         return log.firstIndex() - 1;
       }
-      if (peer.getValue().heardAtNanos - since >= 0) {
+      if (peer.getValue().usableAtNanos - since >= 0) {
         least = Math.min(least, peer.getValue().match);
       }
     }

@@ -8,6 +8,7 @@ import io.sandstore.raft.RaftInbox.Install;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.HardState;
 import io.sandstore.wire.SnapshotChunk;
 import io.sandstore.wire.SnapshotMeta;
 import java.io.IOException;
@@ -153,12 +154,12 @@ final class SnapshotInstaller {
   }
 
   /** Installs or discards a prepared snapshot. The core must have no unprocessed output. */
-  void install(Install install, long at) throws IOException {
+  void install(Install install, StallWatch watch) throws IOException {
     SnapshotMeta meta = install.meta();
     if (core.commit() > install.durableIndex() && core.commit() < meta.getIndex()) {
       // Entries committed since the preparation are not yet durable outside the log. Either the
       // log is enough to catch up, or the leader sends the snapshot again.
-      receiver.discard(meta.getIndex());
+      watch.run(() -> receiver.discard(meta.getIndex()));
       return;
     }
     RaftCore.Install outcome =
@@ -168,21 +169,28 @@ final class SnapshotInstaller {
             meta.getIndex(),
             meta.getTerm(),
             meta.getConfiguration(),
-            at);
+            clock.nanos());
     if (outcome != RaftCore.Install.RESET) {
-      receiver.discard(meta.getIndex());
+      watch.run(() -> receiver.discard(meta.getIndex()));
       return;
     }
     log.info("installing the primary's snapshot at {}", meta.getIndex());
-    receiver.publish(meta.getIndex());
-    store.reset(core.hardState(), meta.getIndex());
-    store.coverResetMarker(machine.featureLevel());
-    proposals.failAll();
+    HardState state = core.hardState();
+    watch.run(
+        () -> {
+          receiver.publish(meta.getIndex());
+          store.reset(state, meta.getIndex());
+          store.coverResetMarker(machine.featureLevel());
+        });
+    proposals.failAll("the entry was replaced by another primary's snapshot");
     applier.restore(meta);
   }
 
   /** Deletes a partly received snapshot that the log has overtaken. */
-  void dropObsolete() throws IOException {
-    receiver.dropUpTo(core.commit());
+  void dropObsolete(StallWatch watch) throws IOException {
+    long commit = core.commit();
+    if (receiver.isOvertakenBy(commit)) {
+      watch.run(() -> receiver.dropUpTo(commit));
+    }
   }
 }

@@ -160,17 +160,21 @@ final class SnapshotReceiver {
    * @param commit last entry known to be committed here
    */
   void dropUpTo(long commit) throws IOException {
-    if (partial == 0 || partial > commit || !receiving.tryLock()) {
+    if (!isOvertakenBy(commit) || !receiving.tryLock()) {
       return;
     }
     try {
-      if (partial != 0 && partial <= commit) {
+      if (isOvertakenBy(commit)) {
         forget();
         disk.delete(PARTIAL);
       }
     } finally {
       receiving.unlock();
     }
+  }
+
+  boolean isOvertakenBy(long commit) {
+    return partial != 0 && partial <= commit;
   }
 
   private SnapshotMeta finish(DiskFile open, SnapshotChunk chunk) throws IOException {

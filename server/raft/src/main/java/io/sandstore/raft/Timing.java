@@ -38,6 +38,11 @@ public record Timing(Duration heartbeat, Duration electionMin, int leaseDriftPer
     return electionMin.toNanos();
   }
 
+  /** Returns the time from a leader's stall to the first disk probe, and between probes. */
+  long probeNanos() {
+    return electionNanos() / 2;
+  }
+
   /** In the words of {@link Message.HeartbeatReply}. */
   int stillMs() {
     return Math.toIntExact(electionMin.toMillis());

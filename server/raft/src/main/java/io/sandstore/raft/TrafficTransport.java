@@ -2,6 +2,7 @@ package io.sandstore.raft;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.replication.Traffic;
+import io.sandstore.wire.RaftMessage.DiskState;
 import io.sandstore.wire.SnapshotChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,7 +17,12 @@ public record TrafficTransport(String self, Traffic traffic) implements Transpor
 
   @Override
   public void send(String toName, Message message) {
-    traffic.cast(toName, MessageCodec.encode(message, self));
+    send(toName, message, DiskState.UNREPORTED);
+  }
+
+  @Override
+  public void send(String toName, Message message, DiskState disk) {
+    traffic.cast(toName, MessageCodec.encode(message, self, disk));
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.sandstore.raft;
 
+import io.sandstore.wire.RaftMessage.DiskState;
 import io.sandstore.wire.SnapshotChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -9,6 +10,14 @@ public interface Transport {
 
   /** Sends a message if it can; never blocks, never fails, may lose it. */
   void send(String toName, Message message);
+
+  /**
+   * Sends a message with the state of the sender's disk. If a transport omits that state, a stall
+   * of all disks causes an election.
+   */
+  default void send(String toName, Message message, DiskState disk) {
+    send(toName, message);
+  }
 
   /**
    * Sends a piece of a snapshot and waits until it is stored.

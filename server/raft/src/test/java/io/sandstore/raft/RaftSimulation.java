@@ -4,6 +4,7 @@ import io.sandstore.replication.Configurations;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.HardState;
 import io.sandstore.wire.Member;
+import io.sandstore.wire.RaftMessage.DiskState;
 import io.sandstore.wire.SnapshotMeta;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,9 +21,9 @@ import java.util.function.Supplier;
 /**
  * A cluster of {@link RaftCore}s under one seed: messages are delayed, lost, doubled and reordered,
  * some by minutes; links are cut, clocks run apart, members crash between any two steps and lose
- * what was not synced, logs are compacted, snapshots take their time or break off, leaders that are
- * alone take long tails, members are replaced. After every event the invariants of the paper
- * (figure 3.2 of the thesis), of the lease and of snapshots are checked.
+ * what was not synced, disks stall, logs are compacted, snapshots take their time or break off,
+ * leaders that are alone take long tails, members are replaced. After every event the invariants of
+ * the paper (figure 3.2 of the thesis), of the lease and of snapshots are checked.
  */
 final class RaftSimulation {
 
@@ -68,6 +69,9 @@ final class RaftSimulation {
 
     /** Members that a snapshot is on its way to. */
     final Set<Long> streams = new HashSet<>();
+
+    /** Events that wait for a stalled write. */
+    final List<Runnable> deferred = new ArrayList<>();
 
     private final double clockRate;
 
@@ -116,6 +120,26 @@ final class RaftSimulation {
       up = false;
       epoch++;
       streams.clear();
+      deferred.clear();
+    }
+
+    boolean canWrite() {
+      return up && !core.isStalled();
+    }
+
+    void afterStall(Runnable event) {
+      if (canWrite()) {
+        event.run();
+      } else if (up) {
+        deferred.add(event);
+      }
+    }
+
+    void receive(Message message, DiskState state) {
+      core.receive(message, state, clock());
+      core.tick(clock());
+      settle();
+      schedule();
     }
 
     void schedule() {
@@ -123,7 +147,7 @@ final class RaftSimulation {
       at(
           Math.max(now, when(core.wakeAt())),
           () -> {
-            if (up && epoch == current) {
+            if (canWrite() && epoch == current) {
               core.tick(clock());
               settle();
               schedule();
@@ -135,33 +159,68 @@ final class RaftSimulation {
       if (chance(0.05)) {
         core.wantsTurn(random.nextBoolean(), clock());
       }
-      while (up && core.hasReady(true)) {
+      if (up && core.isStalled()) {
+        beforeWrite(core.readyWhileStalled());
+      } else if (core.wantsProbe() && chance(0.5)) {
+        core.probed();
+      }
+      while (canWrite() && core.hasReady(true)) {
         Ready ready = core.ready(true);
-        ready.now().forEach(RaftSimulation.this::send);
-        if (ready.mustSync()) {
-          if (!healed && chance(crashRate)) {
-            crashed(this); // before the sync: none of it is on disk
-            return;
-          }
-          hardState = ready.hardState().orElse(hardState);
-          if (!ready.append().isEmpty()) {
-            disk.tailMap(ready.append().getFirst().index(), true).clear();
-            ready.append().forEach(e -> disk.put(e.index(), e));
-          }
-          if (!healed && chance(crashRate)) {
-            crashed(this); // after the sync, before anyone hears of it
-            return;
-          }
-        }
-        core.synced(clock());
-        ready.afterSync().forEach(RaftSimulation.this::send);
-        ready.committed().forEach(this::apply);
-        ready.snapshotsFor().forEach(to -> sendSnapshot(this, to));
-        for (Ready.Read read : ready.reads()) {
-          checkRead(this, read);
+        beforeWrite(ready);
+        if (ready.mustSync() && !healed && chance(stallRate)) {
+          core.setStalled(true, clock());
+          stall(ready, now + random.nextLong(4000 * MILLI), epoch);
+        } else {
+          write(ready);
         }
       }
       check();
+    }
+
+    private void beforeWrite(Ready ready) {
+      ready.now().forEach(RaftSimulation.this::send);
+      ready.reads().forEach(read -> checkRead(this, read));
+      ready.snapshotsFor().forEach(to -> sendSnapshot(this, to));
+    }
+
+    private void stall(Ready ready, long until, int current) {
+      if (epoch != current) {
+        return;
+      }
+      if (now < until) {
+        core.tick(clock());
+        settle();
+        at(now + 50 * MILLI, () -> stall(ready, until, current));
+        return;
+      }
+      core.setStalled(false, clock());
+      write(ready);
+      settle();
+      while (canWrite() && !deferred.isEmpty()) {
+        deferred.removeFirst().run();
+      }
+      schedule();
+    }
+
+    private void write(Ready ready) {
+      if (ready.mustSync()) {
+        if (!healed && chance(crashRate)) {
+          crashed(this); // before the sync: none of it is on disk
+          return;
+        }
+        hardState = ready.hardState().orElse(hardState);
+        if (!ready.append().isEmpty()) {
+          disk.tailMap(ready.append().getFirst().index(), true).clear();
+          ready.append().forEach(e -> disk.put(e.index(), e));
+        }
+        if (!healed && chance(crashRate)) {
+          crashed(this); // after the sync, before anyone hears of it
+          return;
+        }
+      }
+      core.synced(clock());
+      ready.afterSync().forEach(RaftSimulation.this::send);
+      ready.committed().forEach(this::apply);
     }
 
     void apply(Entry entry) {
@@ -180,7 +239,7 @@ final class RaftSimulation {
     void install(long from, long term, SnapshotMeta meta) {
       core.commitAsIn(new Terms(meta));
       settle();
-      if (!up) {
+      if (!canWrite()) {
         return;
       }
       checkApplied(meta);
@@ -230,6 +289,7 @@ final class RaftSimulation {
   private final long seed;
   private final Random random;
   private final double crashRate;
+  private final double stallRate;
   private final double lossRate;
   private final long mischiefNanos;
   private final double clockSpread;
@@ -272,6 +332,7 @@ final class RaftSimulation {
     this.seed = seed;
     this.random = new Random(seed);
     this.crashRate = random.nextInt(3) == 0 ? 0 : random.nextDouble() * 0.05;
+    this.stallRate = random.nextBoolean() ? 0 : random.nextDouble() * 0.05;
     this.lossRate = random.nextInt(3) == 0 ? 0 : random.nextDouble() * 0.2;
     // Each seed has its own weather: what never happens in one may be common in another.
     this.mischiefNanos = (20L + random.nextInt(1000)) * MILLI;
@@ -387,6 +448,9 @@ final class RaftSimulation {
   private void send(Message message) {
     Node sender = nodes.get(message.from());
     if (sender != null && message instanceof Message.AppendReply reply && reply.accepted()) {
+      long stored =
+          Math.max(sender.snapshot.getIndex(), sender.disk.isEmpty() ? 0 : sender.disk.lastKey());
+      require(reply.index() <= stored, () -> "AcknowledgesOnlyWhatIsDurable: " + reply);
       boolean same = sender.promisedTerm == reply.term();
       sender.promisedTerm = reply.term();
       sender.promisedIndex = same ? Math.max(sender.promisedIndex, reply.index()) : reply.index();
@@ -395,6 +459,8 @@ final class RaftSimulation {
       return;
     }
     Message copy = MessageCodec.decode(MessageCodec.encode(message, ""));
+    DiskState state =
+        sender == null ? DiskState.UNREPORTED : sender.core.reportDisk(message, sender.clock());
     int copies = !healed && chance(0.02) ? 2 : 1;
     for (int i = 0; i < copies; i++) {
       long delay = random.nextLong(maxDelayNanos);
@@ -408,11 +474,10 @@ final class RaftSimulation {
           now + delay,
           () -> {
             Node node = nodes.get(message.to());
-            if (node != null && node.up) {
-              node.core.receive(copy, node.clock());
-              node.core.tick(node.clock());
-              node.settle();
-              node.schedule();
+            if (node != null && node.up && RaftCore.acceptsWhileStalled(copy)) {
+              node.receive(copy, state);
+            } else if (node != null) {
+              node.afterStall(() -> node.receive(copy, state));
             }
           });
     }
@@ -433,12 +498,15 @@ final class RaftSimulation {
           boolean arrives = node != null && node.up && (healed || (!cutOff && !chance(0.3)));
           boolean same = from.up && from.epoch == epoch;
           if (arrives && (same || chance(0.5))) {
-            node.install(from.id, term, meta);
+            node.afterStall(() -> node.install(from.id, term, meta));
           }
           if (same) {
-            from.streams.remove(to);
-            from.core.snapshotSent(to, arrives ? meta.getIndex() : 0, arrives);
-            from.settle();
+            from.afterStall(
+                () -> {
+                  from.streams.remove(to);
+                  from.core.snapshotSent(to, arrives ? meta.getIndex() : 0, arrives);
+                  from.settle();
+                });
           }
         });
   }
@@ -467,7 +535,7 @@ final class RaftSimulation {
       if (node.up && chance(0.3)) {
         read(node);
       }
-      if (!node.up || node.core.role() != RaftCore.Role.LEADER) {
+      if (!node.canWrite() || node.core.role() != RaftCore.Role.LEADER) {
         continue;
       }
       if (chance(0.8)) {
@@ -547,13 +615,13 @@ final class RaftSimulation {
       }
       case 3 -> cut.clear();
       case 4, 8 -> {
-        if (node.up) {
+        if (node.canWrite()) {
           node.compact();
         }
       }
       case 5 ->
           nodes.values().stream()
-              .filter(n -> n.up && n.core.role() == RaftCore.Role.LEADER)
+              .filter(n -> n.canWrite() && n.core.role() == RaftCore.Role.LEADER)
               .findFirst()
               .ifPresent(leader -> offer(leader, node));
       case 6 -> wipe(node);
@@ -598,7 +666,7 @@ final class RaftSimulation {
 
   /** A leader alone takes what it can never commit. */
   private void isolateWithTail(Node leader) {
-    if (!leader.up || leader.core.role() != RaftCore.Role.LEADER) {
+    if (!leader.canWrite() || leader.core.role() != RaftCore.Role.LEADER) {
       return;
     }
     for (long other : nodes.keySet()) {

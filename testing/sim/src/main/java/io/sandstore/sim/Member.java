@@ -42,6 +42,8 @@ final class Member {
   Optional<String> forcedAgain = Optional.empty();
 
   private boolean wiped;
+  private Set<SimDisk.Change> stalledChanges = Set.of();
+  private long stalledUntil;
 
   /** What its next process is started as. */
   Build build;
@@ -108,6 +110,12 @@ final class Member {
     return simulation.world.nowNanos() <= badDiskUntil || disk.isDamaged("");
   }
 
+  /** Blocks these kinds of disk operations until then. */
+  void stallDisk(Set<SimDisk.Change> changes, long untilNanos) {
+    stalledChanges = changes;
+    stalledUntil = untilNanos;
+  }
+
   void wipe() {
     disk.wipe();
     wiped = true;
@@ -146,6 +154,9 @@ final class Member {
       forcedAgain = Optional.of(path);
     } else if (change == SimDisk.Change.NAME) {
       notForced.remove(path); // another file from now on
+    }
+    if (stalledChanges.contains(change) && stalledUntil > simulation.world.nowNanos()) {
+      booted.park(stalledUntil - simulation.world.nowNanos());
     }
     if (change == SimDisk.Change.FORCE && simulation.scenario.forceNanos() > 0) {
       booted.park(random.nextLong(simulation.scenario.forceNanos()));

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 
 /** The faults of a simulation, one after the other, as often as the {@link Scenario} says. */
 final class Mischief {
@@ -128,6 +129,7 @@ final class Mischief {
         member.badDisk(world.nowNanos() + 10 * SECOND);
         world.after(random.nextLong(4 * SECOND), () -> simulation.failReads(member, 0));
       }
+      case DISK_STALL -> stallDisks(member);
       case FULL_DISK -> {
         if (member.inspect().isPresent()) { // without a cluster, there is nothing to go on with
           fault("full disk");
@@ -291,6 +293,17 @@ final class Mischief {
     fault("wipe");
     simulation.kill(member);
     member.wipe();
+  }
+
+  private void stallDisks(Member member) {
+    boolean all = random.nextInt(3) == 0;
+    fault(all ? "stall of all disks" : "stall of one disk");
+    Member one = random.nextBoolean() ? primary().orElse(member) : member;
+    SimDisk.Change[] kinds = SimDisk.Change.values();
+    Set<SimDisk.Change> blocked =
+        random.nextBoolean() ? Set.of(kinds) : Set.of(kinds[random.nextInt(kinds.length)]);
+    long until = world.nowNanos() + random.nextLong(6 * SECOND);
+    (all ? simulation.members() : List.of(one)).forEach(m -> m.stallDisk(blocked, until));
   }
 
   private void failForces(Member member) {

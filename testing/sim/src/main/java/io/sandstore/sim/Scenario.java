@@ -95,6 +95,7 @@ record Scenario(
     WIPE(2, Needs.OTHERS_AND_DISK),
     FAILING_FORCE(2, Needs.RESTART),
     FAILING_READ(2, Needs.RESTART),
+    DISK_STALL(3, Needs.DISK),
     FULL_DISK(2, Needs.DISK),
     NO_INODES(2, Needs.DISK);
 

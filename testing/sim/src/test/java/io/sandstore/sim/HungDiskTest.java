@@ -17,7 +17,6 @@ class HungDiskTest {
     return cluster.node(name).status().ofThis().getNotReadyList();
   }
 
-  /** It may take itself for the primary for as long as that lasts: nobody should be sent there. */
   @Test
   void aNodeWhoseLogStandsStillIsNotReady() throws IOException {
     String primary = cluster.primary();

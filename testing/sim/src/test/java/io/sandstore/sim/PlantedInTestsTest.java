@@ -588,6 +588,43 @@ class PlantedInTestsTest {
             "raft/Rounds",
             "!waiting.isEmpty() && readsByRound.isEmpty();",
             "!waiting.isEmpty();")),
+    STALL_RELEASES_VOTES_AND_ACKNOWLEDGMENTS(
+        "raft.StalledCoreTest",
+        edit(
+            "raft",
+            "raft/Outbox",
+            "Ready takeWithoutDisk() {",
+            "Ready takeWithoutDisk() { now.addAll(afterSync);")),
+    STALL_FORGETS_A_NEW_TERM(
+        "raft.StalledCoreTest",
+        edit(
+            "raft",
+            "raft/Outbox",
+            "Ready takeWithoutDisk() {",
+            "Ready takeWithoutDisk() { hardStateChanged = false;")),
+    STALL_ENDS_A_LEASE_EARLY(
+        "raft.StalledCoreTest",
+        edit("raft", "raft/RaftCore", "heardLeaderAt = nowNanos; //", "//")),
+    STALL_ACCEPTS_APPENDS(
+        "raft.StalledCoreTest",
+        edit(
+            "raft",
+            "raft/RaftCore",
+            "|| message instanceof Message.ReadIndex;",
+            "|| message instanceof Message.Append;")),
+    STALL_DOES_NOT_PREVENT_A_CAMPAIGN(
+        "raft.StalledCoreTest",
+        edit("raft", "raft/RaftCore", "} else if (stalled) {", "} else if (term < 0) {")),
+    STALL_HANDS_OVER_AFTER_ONE_PROBE(
+        "raft.StalledCoreTest",
+        edit("raft", "raft/LeaderStall", "PROBES_NEEDED = 3;", "PROBES_NEEDED = 1;")),
+    STALL_FOLLOWS_THE_ACKNOWLEDGMENT(
+        "sim.DiskStallTest#stalledFollowersAcknowledgeNothingAndTheLogStopsGrowing",
+        edit(
+            "raft",
+            "raft/RaftEventLoop",
+            "if (ready.mustSync()) {",
+            "if (ready.mustSync()) { ready.afterSync().forEach(this::send);")),
     A_REMOVED_MEMBER_IS_NOT_TOLD(
         "raft.RaftDriverAloneTest#aMemberThatHearsItIsRemovedStopsAndComesBackAsAnother",
         edit(

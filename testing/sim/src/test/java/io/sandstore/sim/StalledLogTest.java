@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class StalledLogTest {
 
   @Test
-  void primaryReconnectsOnlyItsLogConnection() throws Exception {
+  void primaryKeepsItsConnections() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of());
     cluster.run(
         host -> {
@@ -40,7 +40,7 @@ class StalledLogTest {
           cluster.slowForces(follower, Duration.ZERO);
           host.clock().sleep(Duration.ofSeconds(10));
 
-          assertThat(handshakes).hasValue(1);
+          assertThat(handshakes).hasValue(0);
           assertThat(cluster.primary(host)).isEqualTo(primary);
         });
   }

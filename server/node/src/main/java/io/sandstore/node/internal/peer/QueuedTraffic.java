@@ -172,7 +172,7 @@ public final class QueuedTraffic implements Closeable {
       Deadline limit = host.clock().deadline(PING_LIMIT);
       peer.call(RpcClient.LOG, question, Frame.NO_PAYLOAD, limit).close();
     } catch (LostException e) {
-      // A stalled disk can block this connection alone. Peers.watch detects a dead peer.
+      // Only this connection may be broken. Peers.watch detects a dead peer.
       peer.drop(RpcClient.LOG);
     }
   }

@@ -40,9 +40,9 @@ public record RequestDispatcher(
   }
 
   /** Passes another node's message to the log, if this node has one yet. */
-  void receive(String from, ByteString message) {
+  void receive(String from, ByteString message, Runnable handOff) {
     traffic.heard(from);
-    node.parts().ifPresent(parts -> parts.log().receiveInline(from, message));
+    node.parts().ifPresent(parts -> parts.log().receiveInline(from, message, handOff));
   }
 
   /** Executes a request that {@code Permissions} has allowed for this principal. */

@@ -197,6 +197,11 @@ public final class RequestHandler implements RpcServer.Handler {
 
     @Override
     public void receive(Header message) {
+      receive(message, () -> {});
+    }
+
+    @Override
+    public void receive(Header message, Runnable handOff) {
       if (!(caller instanceof Caller.Node(String name))) {
         drop(caller + " sent " + message.getBodyCase());
       } else if (!message.hasLogCast() || message.getLog() != QueuedTraffic.LOG) {
@@ -205,7 +210,7 @@ public final class RequestHandler implements RpcServer.Handler {
                 .formatted(name, message.getBodyCase(), Integer.toUnsignedLong(message.getLog())));
       } else {
         try {
-          dispatcher.receive(name, message.getLogCast());
+          dispatcher.receive(name, message.getLogCast(), handOff);
         } catch (IllegalArgumentException e) {
           drop(String.valueOf(e.getMessage()));
         }

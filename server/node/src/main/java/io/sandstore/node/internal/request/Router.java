@@ -239,6 +239,7 @@ public final class Router implements Cluster {
         if (e.errno() != Errno.NOT_PRIMARY && !open) {
           throw e;
         }
+        why = String.valueOf(e.getMessage());
       } catch (IOException e) {
         mayHaveHappened |= e instanceof LostException && forward.get().hasMutate();
         why = String.valueOf(e.getMessage());
