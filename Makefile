@@ -9,6 +9,10 @@ SOURCES := $(shell find . \( -path ./.git -o -name target \) -prune -o \( -path 
 # file: PROFILE=../mine.conf; see docs/guides/custom-profile.md.
 KUBE_CONTEXT ?= minikube-laptop
 PROFILE ?= raft
+# Unless it is given, the flows take the deployed profile or the environment's default.
+ifeq ($(origin PROFILE),file)
+k8s-%: PROFILE :=
+endif
 export KUBE_CONTEXT PROFILE REGISTRY_URL ENDPOINT ETCD_IMAGE ALLOW_LOCAL_CLUSTER ALLOW_DOWNTIME DOCKER_BUILD_FLAGS POD TAIL FOLLOW COMPOSE_PORT TAKE_OVER S3 S3_KEYS INSECURE PULL_SECRET
 
 # $(call boolean,NAME,TARGETS) is 1 or empty, and stops make on any other value. A variable is checked only for the
@@ -200,7 +204,7 @@ clean: ## delete all build output
 	@$(MVN) -q clean
 
 # What a file of somewhere else says is understood here; what lies in profiles/, where the image is built.
-k8s-build: $(if $(filter %.conf,$(PROFILE)),build) ## build a profile's image, push it and write manifests/ for 'kubectl apply': REGISTRY_URL=..., PROFILE=raft
+k8s-build: $(if $(filter %.conf,$(PROFILE)),build) ## build a profile's image, push it and write manifests/ for 'kubectl apply': REGISTRY_URL=..., PROFILE=raft (default: raft and large)
 	@deploy/flows/build.sh
 
 k8s-generate: ## regenerate the manifests in deploy/ from the Helm chart; needs Helm

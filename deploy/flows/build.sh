@@ -48,6 +48,18 @@ push_manifest_list() {
   find_pushed_image
 }
 
+# push_image FILE: builds and pushes all architectures, sets image, and writes it to the file.
+push_image() {
+  local architecture images=()
+  for architecture in ${ARCH/,/ }; do
+    ARCH=$architecture build_and_push
+    images+=("$image")
+  done
+  [ ${#images[@]} = 1 ] || push_manifest_list "${images[@]}"
+  say "pushed $image"
+  printf '%s\n' "$image" >"$1"
+}
+
 require_profile
 require_registry k8s-build
 require_docker
@@ -66,14 +78,18 @@ revision=$(git log -1 --format=%H -- "${inputs[@]}" 2>/dev/null || true)
 dirty=
 [ -z "$revision" ] || git diff --quiet HEAD -- "${inputs[@]}" || dirty=-dirty
 version=$(sed -n 's|^  <version>\(.*\)</version>$|\1|p' pom.xml)
-images=()
-for architecture in ${ARCH/,/ }; do
-  ARCH=$architecture build_and_push
-  images+=("$image")
-done
-[ ${#images[@]} = 1 ] || push_manifest_list "${images[@]}"
-say "pushed $image"
-printf '%s\n' "$image" >"${1:-target/k8s/$profile.image}"
+push_image "${1:-target/k8s/$profile.image}"
+# Only the deploy can see whether a cluster is new. The two images share all their large layers.
+if [ -z "$profile_given" ] && [ "$(default_profile)" = large ]; then
+  raft_image=$image
+  use_profile large
+  push_image target/k8s/large.image
+  if ! grep -qs 'SANDSTORE_PROFILE: "large"' manifests/configmap.yaml; then
+    use_profile raft
+    image=$raft_image
+    [ $# != 0 ] || say "manifests/ gets the profile raft, which a deployed cluster may need; for a new one, build with PROFILE=large"
+  fi
+fi
 if [ $# = 0 ]; then
   # The push has succeeded even if the manifests' variables are incomplete.
   ARCH=$ARCH "$flows/manifests.sh" "$image" || say "warning: the image was pushed, but manifests/ was not written" >&2

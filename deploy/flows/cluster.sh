@@ -151,7 +151,7 @@ find_elsewhere() {
 
 not_running() {
   find_elsewhere
-  die "Sand Store is not deployed in namespace $NAMESPACE of context $KUBE_CONTEXT" "${elsewhere:-run: make k8s-deploy PROFILE=$PROFILE}"
+  die "Sand Store is not deployed in namespace $NAMESPACE of context $KUBE_CONTEXT" "${elsewhere:-run: make k8s-deploy${profile_given:+ PROFILE=$PROFILE}}"
 }
 
 # Sets machine: the address of the cluster's first node.

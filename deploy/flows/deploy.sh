@@ -70,9 +70,24 @@ find_kept_size() {
   say "the cluster was scaled to $kept_size nodes and keeps that size; REPLICAS=$REPLICAS resets it"
 }
 
+# Without PROFILE, a deploy over a cluster of raft stays on raft.
+choose_profile() {
+  local deployed='' node_count
+  [ -z "$profile_given" ] && [ "$(default_profile)" != raft ] || return 0
+  require_context
+  see_set
+  [ -z "$set_config" ] || ask deployed get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
+  if [ "$deployed" = raft ]; then
+    say "the deployment keeps the profile raft; PROFILE=large holds more files"
+  else
+    use_profile "$(default_profile)"
+  fi
+}
+
 require_profile
 require_registry k8s-deploy
 require_docker
+choose_profile
 read_profile
 size_given=${REPLICAS:-}
 choose_environment

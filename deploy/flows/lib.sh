@@ -6,6 +6,7 @@ flows=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cd "$flows/../.."
 
 : "${KUBE_CONTEXT:=minikube-laptop}"
+profile_given=${PROFILE:-}
 : "${PROFILE:=raft}"
 : "${ALLOW_LOCAL_CLUSTER:=}"
 : "${QUERY_TIMEOUT:=60}"
@@ -95,6 +96,16 @@ require_profile() {
     "or the path of a file: PROFILE=../mine.conf (see docs/guides/custom-profile.md)"
 }
 
+use_profile() {
+  export PROFILE=$1
+  profile=$1
+}
+
+# Prints the profile of a new deployment. RocksDB does not fit a node below 512 MiB.
+default_profile() {
+  if [[ ${ENVIRONMENT:-laptop} = laptop && ${NODE_MB:-512} =~ ^[1-9][0-9]*$ && ${NODE_MB:-512} -ge 512 ]]; then say large; else say raft; fi
+}
+
 has_extensions() { ls extensions/*.jar >/dev/null 2>&1; }
 
 # Sets settings to what the profile has a node's environment say, as KEY=VALUE lines.
@@ -125,7 +136,7 @@ refuse_insecure() {
 
 require_registry() {
   [ -n "${REGISTRY_URL:-}" ] || die "REGISTRY_URL is not set: it names the registry that stores the images" \
-    "for example: make $1 PROFILE=$PROFILE REGISTRY_URL=<registry>/<you>"
+    "for example: make $1${profile_given:+ PROFILE=$PROFILE} REGISTRY_URL=<registry>/<you>"
 }
 
 # within LIMIT COMMAND...: ends it, with all that it started, after the seconds in the variable LIMIT. In perl,

@@ -121,6 +121,10 @@ find_profile_change() {
   local running
   changes_profile='' converts=''
   ask running get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
+  if [ -z "$profile_given" ] && [ "$running" = large ]; then
+    use_profile large
+    read_profile
+  fi
   if [ "$running" != "$profile" ]; then
     # The nodes decide whether they can convert; only metadata in RocksDB can be a target.
     [ "$(rocksdb_mb)" != 0 ] || die "the cluster runs profile '$running', not '$profile': their data is incompatible" \
@@ -193,6 +197,7 @@ require_space_for_reserve
 announce_headroom
 
 doing="building"
+[ -n "$profile_given" ] || [ "$profile" != raft ] || export -n PROFILE # so that large-latest does not become stale
 ARCH=$ARCH "$flows/build.sh" "$scratch/image" || { state=refused && exit 1; }
 new=$(cat "$scratch/image")
 

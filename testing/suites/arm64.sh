@@ -71,7 +71,7 @@ push_base debian debian:bookworm-slim
 push_base jdk eclipse-temurin:25-jdk
 pass "base images"
 
-make k8s-build ARCH=amd64,arm64 DOCKER_BUILD_FLAGS="--build-arg BASE_IMAGE=$base:debian --build-arg JDK_IMAGE=$base:jdk"
+make k8s-build PROFILE=raft ARCH=amd64,arm64 DOCKER_BUILD_FLAGS="--build-arg BASE_IMAGE=$base:debian --build-arg JDK_IMAGE=$base:jdk"
 list=$(cat target/k8s/raft.image)
 platforms=$(docker buildx imagetools inspect "$list" | sed -n 's/^ *Platform: *//p' | sort | xargs)
 [ "$platforms" = "linux/amd64 linux/arm64" ] || fail "the manifest list is for '$platforms'"
@@ -86,6 +86,6 @@ tar -xzf "$tarball" -C "$work/unpacked" --strip-components=1
 smoke "$base:debian-arm64" /work/unpacked/bin/sandstore
 pass "arm64 tarball"
 
-make k8s-deploy ARCH=amd64,arm64
+make k8s-deploy PROFILE=raft ARCH=amd64,arm64
 make k8s-destroy
 pass "the manifest list on this machine's Kubernetes"

@@ -5,7 +5,8 @@ imagePullSecrets: []
 
 # The profile that the image was built for. An upgrade can change raft or flash to large, and nothing else: see
 # docs/operations/scaling.md.
-profile: raft
+# Default: unchanged. A new installation on laptop gets large if nodeMb allows it; all others, and 'helm template', get raft.
+profile: null
 # Node settings, such as SANDSTORE_LOG_LEVEL: DEBUG. See docs/reference/configuration.md.
 settings: {}
 

@@ -88,9 +88,32 @@ topologySpreadConstraints:
       matchLabels: {app: sandstore, component: {{ . }}}
 {{- end }}
 
+{{/*
+The value, or else the deployed profile, or else that of the volumes that an uninstall kept. Only an installation
+that is known to be new gets large. The result is stored, because each lookup is a request.
+*/}}
+{{- define "sandstore.profile" -}}
+{{- if not (or .Values.profile .resolvedProfile) }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "data-sandstore-0" }}
+{{- $fits := and (eq .Values.environment "laptop") (ge (int (.Values.nodeMb | default 512)) 512) }}
+{{- $default := ternary "large" "raft" (and $fits (not $claim) (ne (include "sandstore.connected" .) "")) }}
+{{- $_ := set . "resolvedProfile" (include "sandstore.deployedProfile" . | default (dig "metadata" "annotations" "sandstore.io/profile" $default $claim)) }}
+{{- end }}
+{{- .Values.profile | default .resolvedProfile }}
+{{- end }}
+
+{{/* Not empty if the claims record that large was chosen by default. A claim template cannot change. */}}
+{{- define "sandstore.claimProfile" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace "sandstore" }}
+{{- range .spec.volumeClaimTemplates }}{{ dig "metadata" "annotations" "sandstore.io/profile" "" . }}{{ end }}
+{{- else }}
+{{- if and (not .Values.profile) (eq (include "sandstore.profile" .) "large") }}large{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* The profile without a suffix that sets the replicas per block, as in raft-r1. */}}
 {{- define "sandstore.baseProfile" -}}
-{{- regexReplaceAll "-r[123]$" .Values.profile "" }}
+{{- regexReplaceAll "-r[123]$" (include "sandstore.profile" .) "" }}
 {{- end }}
 
 {{/* Not empty for the profiles whose members cannot change. */}}
@@ -140,18 +163,18 @@ topologySpreadConstraints:
 {{/* Not empty if this upgrade changes to a profile with metadata in RocksDB. The nodes decide whether they can. */}}
 {{- define "sandstore.changesProfile" -}}
 {{- $deployed := include "sandstore.deployedProfile" . }}
-{{- if and $deployed (ne $deployed .Values.profile) (include "sandstore.sizes" . | fromYaml).metadataMb }}true{{ end }}
+{{- if and $deployed (ne $deployed (include "sandstore.profile" .)) (include "sandstore.sizes" . | fromYaml).metadataMb }}true{{ end }}
 {{- end }}
 
 {{/* The profile at installation. Old and new pods share the ConfigMap, so a later one is in the pod template. */}}
 {{- define "sandstore.firstProfile" -}}
-{{- dig "data" "SANDSTORE_PROFILE" .Values.profile (lookup "v1" "ConfigMap" .Release.Namespace "sandstore-config-helm") }}
+{{- dig "data" "SANDSTORE_PROFILE" (include "sandstore.profile" .) (lookup "v1" "ConfigMap" .Release.Namespace "sandstore-config-helm") }}
 {{- end }}
 
 {{/* The values that cannot change after the installation. */}}
 {{- define "sandstore.fixed" -}}
 {{- $sizes := include "sandstore.sizes" . | fromYaml -}}
-profile={{ .Values.profile }} environment={{ .Values.environment }}{{ if include "sandstore.fixedSize" . }} replicas={{ include "sandstore.replicas" . }}{{ end }} claimGb={{ $sizes.claimGb }} storageClass={{ $sizes.storageClass }} tls.mode={{ .Values.tls.mode }}
+profile={{ include "sandstore.profile" . }} environment={{ .Values.environment }}{{ if include "sandstore.fixedSize" . }} replicas={{ include "sandstore.replicas" . }}{{ end }} claimGb={{ $sizes.claimGb }} storageClass={{ $sizes.storageClass }} tls.mode={{ .Values.tls.mode }}
 {{- end }}
 
 {{/* The type of the gateways' Service. */}}

@@ -4,16 +4,16 @@
 {{- $wanted := include "sandstore.replicas" . | int }}
 
 {{- if not .Values.image }}
-  {{- fail "image is required: run 'make k8s-build', then add --set image=$(cat target/k8s/raft.image)" }}
+  {{- fail "image is required: run 'make k8s-build', then add --set image=$(cat target/k8s/PROFILE.image)" }}
 {{- end }}
 {{- if and (include "sandstore.fixedSize" .) (or .Values.voters (gt $wanted 7)) }}
-  {{- fail (printf "profile %s has fixed members: replicas must be at most 7, and voters cannot be set" .Values.profile) }}
+  {{- fail (printf "profile %s has fixed members: replicas must be at most 7, and voters cannot be set" (include "sandstore.profile" .)) }}
 {{- end }}
 {{- if gt (int .Values.voters) $wanted }}
   {{- fail (printf "voters=%v needs at least as many replicas, not %v" .Values.voters $wanted) }}
 {{- end }}
 {{- if and $sizes.metadataMb (lt (int $sizes.nodeMb) 512) }}
-  {{- fail (printf "nodeMb must be at least 512 for profile %s, not %v: metadata in RocksDB needs heap for pending changes and row caches. Raise nodeMb, or choose another profile" .Values.profile $sizes.nodeMb) }}
+  {{- fail (printf "nodeMb must be at least 512 for profile %s, not %v: metadata in RocksDB needs heap for pending changes and row caches. Raise nodeMb, or choose another profile" (include "sandstore.profile" .) $sizes.nodeMb) }}
 {{- end }}
 {{- range list "SANDSTORE_ZONE" "SANDSTORE_HOST" }}
   {{- if hasKey (default dict $.Values.settings) . }}
@@ -140,7 +140,7 @@
   {{- $fixed := include "sandstore.fixed" $ }}
   {{- $deployed := dig "metadata" "annotations" "sandstore.io/fixed" "" . }}
   {{- if include "sandstore.changesProfile" $ }}
-    {{- $deployed = regexReplaceAll "^profile=[^ ]*" $deployed (print "profile=" $.Values.profile) }}
+    {{- $deployed = regexReplaceAll "^profile=[^ ]*" $deployed (print "profile=" (include "sandstore.profile" $)) }}
   {{- end }}
   {{- if and $deployed (ne $deployed $fixed) }}
     {{- fail (printf "the stored data depends on values that an upgrade cannot change. Deployed: %s. Requested: %s" $deployed $fixed) }}

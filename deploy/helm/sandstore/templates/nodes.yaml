@@ -30,6 +30,9 @@ spec:
       status: {phase: Pending}
       metadata:
         name: data
+        {{- with include "sandstore.claimProfile" . }}
+        annotations: {sandstore.io/profile: {{ . }}}
+        {{- end }}
         labels: { {{ include "sandstore.labels" $ }}, component: node}
       spec:
         accessModes: [ReadWriteOnce]
@@ -104,8 +107,8 @@ spec:
         - {name: SANDSTORE_KEY_FILE, value: /key/key.pem}
         - {name: SANDSTORE_HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         - {name: SANDSTORE_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
-        {{- if ne .Values.profile (include "sandstore.firstProfile" .) }}
-        - {name: SANDSTORE_PROFILE, value: {{ quote .Values.profile }}}
+        {{- if ne (include "sandstore.profile" .) (include "sandstore.firstProfile" .) }}
+        - {name: SANDSTORE_PROFILE, value: {{ quote (include "sandstore.profile" .) }}}
         {{- end }}
         {{- if $https }}
         - {name: SANDSTORE_HTTP_CERT, value: /https}

@@ -67,7 +67,7 @@ spec:
       {{- /* Kubernetes expands $(NAME) and $$ in a command. */}}
       command: [sh, -c, {{ $root.Files.Get "files/drain.sh" | replace "$" "$$" | quote }}, drain.sh, {{ quote $wanted }}]
       {{- else if eq $name "convert" }}
-      args: [profile, change, {{ quote $root.Values.profile }}, --no-wait, --memory-added, --timeout=90]
+      args: [profile, change, {{ quote (include "sandstore.profile" $root) }}, --no-wait, --memory-added, --timeout=90]
       {{- else }}
       args: [node, scale, {{ quote $wanted }}, --timeout=90{{ with $root.Values.voters }}, --voters={{ . }}{{ end }}]
       {{- end }}

@@ -225,6 +225,11 @@ class ChartTest {
                 .formatted(deployed, running),
             "ConfigMap",
             "{\"data\": {\"SANDSTORE_PROFILE\": \"%s\", \"nodes\": \"3\"}}".formatted(installed));
+    return templateFinding(found, values);
+  }
+
+  /** Renders a copy of the chart whose lookups find these objects, by kind. */
+  private Shell.Result templateFinding(Map<String, String> found, String values) throws Exception {
     Path chart = ManifestsTest.ROOT.resolve(CHART);
     Path copy = directory.resolve("chart");
     try (Stream<Path> files = Files.walk(chart)) {
@@ -233,7 +238,7 @@ class ChartTest {
         for (Map.Entry<String, String> object : found.entrySet()) {
           text =
               text.replaceAll(
-                  "lookup \"\\S+\" \"%s\" \\S+ \"sandstore(-config-helm|-size)?\""
+                  "lookup \"\\S+\" \"%s\" \\S+ \"(default|data-sandstore-0|sandstore(-config-helm|-size)?)\""
                       .formatted(object.getKey()),
                   "fromJson `" + object.getValue() + "`");
         }
@@ -243,6 +248,35 @@ class ChartTest {
       }
     }
     return template("helm", copy.toString(), values);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+      cpus=2           | {}                                                               | large
+      nodeMb=384       | {}                                                               | raft
+      environment=edge | {}                                                               | raft
+      cpus=2           | {"metadata": {}}                                                 | raft
+      cpus=2           | {"metadata": {"annotations": {"sandstore.io/profile": "large"}}} | large
+      """)
+  void installationDefaultsToLargeUnlessItsSizeOrKeptVolumesNeedRaft(
+      String values, String claim, String profile) throws Exception {
+    Map<String, String> found =
+        Map.of("ServiceAccount", "{\"metadata\": {}}", "PersistentVolumeClaim", claim);
+    String output = templateFinding(found, values).succeeds().output();
+    assertThat(output).contains("SANDSTORE_PROFILE: \"" + profile + "\"");
+    assertThat(output.contains("{sandstore.io/profile: large}")).isEqualTo(profile.equals("large"));
+  }
+
+  @Test
+  void upgradeWithoutAProfileKeepsTheDeployedOne() throws Exception {
+    for (String profile : List.of("raft", "large")) {
+      assertThat(upgrade(profile, profile, "cpus=4").succeeds().output())
+          .contains("profile=" + profile)
+          .doesNotContain("name: sandstore-convert", "sandstore.io/profile");
+    }
   }
 
   /** The drain hook of a rollback removes nodes only up to the recorded size. */

@@ -97,6 +97,7 @@ record Shell(Path checkout, Map<String, String> environment) {
   Process start(List<String> command, Path output) throws IOException {
     ProcessBuilder builder = new ProcessBuilder(command).directory(checkout.toFile());
     builder.environment().keySet().removeAll(List.of("MAKEFLAGS", "MAKELEVEL", "MFLAGS"));
+    builder.environment().putIfAbsent("PROFILE", "raft"); // whose sizes and image the tests expect
     builder.environment().putAll(environment);
     builder.redirectErrorStream(true).redirectOutput(output.toFile());
     builder.redirectInput(Path.of("/dev/null").toFile());

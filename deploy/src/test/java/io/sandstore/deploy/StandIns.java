@@ -201,7 +201,6 @@ final class StandIns implements AutoCloseable {
                 "MAKEFLAGS",
                 "MAKELEVEL",
                 "KUBE_CONTEXT",
-                "PROFILE",
                 "ALLOW_LOCAL_CLUSTER",
                 "ENDPOINT",
                 "ENVIRONMENT",
@@ -213,6 +212,7 @@ final class StandIns implements AutoCloseable {
                 "SANDSTORECONFIG")); // bin/sandstore is a stand-in, which has no context file
     env.put("PATH", repository.resolve("programs") + ":" + env.get("PATH"));
     env.put("STAND_INS", String.valueOf(server.getLocalPort()));
+    env.put("PROFILE", "raft"); // DefaultProfileFlowTest covers the flows without one
     env.put("PERL_BADLANG", "0");
     env.put("HOME", repository.toString());
     env.put("REGISTRY_URL", "registry.invalid/me");
