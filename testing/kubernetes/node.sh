@@ -72,6 +72,20 @@ YAML
   await "the default service account" 120 "$BIN/kubectl" get serviceaccount default
 }
 
+# own_disk SIZE: other programs of the host cannot change its free space. It disappears when 'down' unmounts it.
+own_disk() {
+  local image=$KUBE_LAB/disk.img root=$KUBE_LAB/kubelet
+  stop kubelet
+  unmount_below "$root"
+  truncate --size="$1" "$image"
+  mkfs.ext4 -q -F -m 0 "$image"
+  mount -o loop "$image" "$root"
+  rm "$image"
+  mkdir -p "$root/local-path" /opt/local-path-provisioner
+  mount --bind "$root/local-path" /opt/local-path-provisioner
+  node
+}
+
 proxied() { [[ $(iptables -w -t nat -S KUBE-SERVICES) == *10.96.0.1/32* ]]; }
 system_python() { if [ -x /usr/bin/python3 ]; then echo /usr/bin/python3; else command -v python3; fi; }
 ready() { [ "$("$BIN/kubectl" get node "$NODE" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')" = True ]; }

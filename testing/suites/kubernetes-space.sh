@@ -12,10 +12,10 @@ fail() {
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 export SANDSTORECONFIG=$scratch/contexts
-ROOM_MB=4096
+ROOM_MB=2048
 
 kube() { kubectl --context="$KUBE_CONTEXT" "$@"; }
-disk_mb() { df -BM --output="$1" "$KUBECONFIG" | tr -dc 0-9; }
+disk_mb() { df -BM --output="$1" /opt/local-path-provisioner | tr -dc 0-9; }
 store() { bin/sandstore "$@" --context "$context"; }
 available_mb() { echo $(($(store df --json | sed -n 's/.*"available_bytes" *: *\([0-9]*\).*/\1/p') >> 20)); }
 has_space() { [ "$(available_mb)" -gt "$1" ]; }
@@ -37,16 +37,16 @@ fails_with() { # PATTERN COMMAND...
 }
 
 upload_until_full() {
-  for ((uploads = 0; uploads < 40; uploads++)); do store put "$scratch/large" "/fill/$uploads" || return 0; done
+  for ((uploads = 0; uploads < 12; uploads++)); do store put "$scratch/large" "/fill/$uploads" 2>&1 | tail -1 || return 0; done
   fail "writes did not stop"
 }
 
 head -c 100M /dev/urandom >"$scratch/large"
 mkdir "$scratch/small"
-head -c 300M /dev/urandom | split -a 4 -b 30000 - "$scratch/small/"
+head -c 200M /dev/urandom | split -a 4 -b 30000 - "$scratch/small/"
 make k8s-build
+testing/kubernetes/cluster disk 16G
 threshold_mb=$(($(disk_mb avail) - $(disk_mb size) / 100 - 1024 - ROOM_MB))
-[ $threshold_mb -gt $(($(disk_mb size) / 100)) ] || fail "this suite needs 5 GiB and 2% of the disk free"
 testing/kubernetes/cluster threshold ${threshold_mb}Mi
 make k8s-deploy
 context=$(sed -n 's/^current = //p' "$SANDSTORECONFIG")
@@ -58,9 +58,9 @@ store mkdir /fill
 predicted_mb=$(available_mb)
 upload_until_full
 echo "df predicted $predicted_mb MiB, and $uploads files of 100 MiB fit"
-# The nodes take the last space in segments of 256 MiB, and two replicas suffice for a write.
+# The nodes take the last space in whole segments, and two replicas suffice for a write.
 error_mb=$((predicted_mb - 100 * uploads))
-[ "${error_mb#-}" -le 356 ] || fail "df was wrong by $error_mb MiB"
+[ "${error_mb#-}" -le 250 ] || fail "df was wrong by $error_mb MiB"
 upload_small_files() { for i in 1 2 3; do store put "$scratch/small" "/fill/small-$i" 2>&1 | tail -5 || return; done; }
 fails_with 'ENOSPC|no space' upload_small_files
 fails_with disk_full make k8s-status
