@@ -129,6 +129,33 @@ class DiskTableTest {
     }
   }
 
+  @Test
+  void aLargeDirectoryIsReadAheadAndSeesLaterCommits(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      AtomicInteger reads = new AtomicInteger();
+      DiskTables tables = new DiskTables(counting(store, reads));
+      Table<Keys.Dentry, Long> disk = tables.tables.dentries();
+      Table<Keys.Dentry, Long> heap = new FrozenMap<>(Weights::dentry, Keys.Dentry.BY_BYTES);
+      for (int round = 0; round < 3; round++) {
+        for (long i = 0; i < 1000; i++) {
+          Keys.Dentry key = new Keys.Dentry(-2, key(1).name() + random.nextInt(100));
+          disk.put(key, i);
+          heap.put(key, i);
+        }
+        exercise(heap, disk, 1);
+        tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+        reads.set(0);
+        Keys.Dentry from = Keys.Dentry.start(-2);
+        for (var row : heap.all().entrySet()) {
+          assertThat(disk.first(from, Keys.Dentry.start(-1))).isEqualTo(row);
+          assertThat(disk.get(row.getKey())).isEqualTo(row.getValue());
+          from = row.getKey().successor();
+        }
+        assertThat(reads).hasValueLessThan((int) heap.size() / 32 + 66);
+      }
+    }
+  }
+
   private static SortedStore counting(SortedStore store, AtomicInteger calls) {
     return (SortedStore)
         Proxy.newProxyInstance(

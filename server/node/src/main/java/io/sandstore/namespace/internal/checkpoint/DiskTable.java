@@ -45,7 +45,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   /** The last keys that were read or written, since a command uses each several times. */
   private final RowCache<K, V> lastUsed;
 
-  /** Rows that were read from the store. New files do not evict their directories from it. */
+  /** Single rows that were read from the store. New files and walks do not evict them. */
   private final RowCache<K, V> loaded;
 
   /** An empty value marks a deleted row. */
@@ -93,7 +93,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     }
     Optional<V> changed = recent.get(key);
     V value = changed == null ? oldValue(key) : changed.orElse(null);
-    if (changed == null && value != null) {
+    if (changed == null && value != null && !store.hasPageOf(key)) {
       loaded.add(key, value);
     } else {
       lastUsed.add(key, value);

@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
 final class StoredPages<K extends Comparable<K>, V> {
   private static final int ROWS_MAX = 192;
   private static final int PAGE_BYTES_MAX = 48 << 10;
+  private static final int WINDOWS = 64;
+  private static final int WINDOW_ROWS = 32;
 
   /** The heap for one table's pages, which no budget counts. */
   private static final long BYTES_MAX = Math.min(Runtime.getRuntime().maxMemory() / 128, 16 << 20);
@@ -59,6 +61,9 @@ final class StoredPages<K extends Comparable<K>, V> {
   private record Page<K, V>(
       long number, int spent, @Nullable List<Map.Entry<K, V>> rows, long bytes) {}
 
+  /** All stored rows from a key up to the last of them. */
+  private record Window<K, V>(K from, List<Map.Entry<K, V>> rows) {}
+
   private final SortedStore store;
   private final RowFormat<K, V> format;
   private final Table.Weight<K, V> weight;
@@ -66,6 +71,8 @@ final class StoredPages<K extends Comparable<K>, V> {
   private final Paging<K> paging;
   private final AtomicReferenceArray<@Nullable Page<K, V>> slots =
       new AtomicReferenceArray<>(1 << SLOT_BITS);
+  private final AtomicReferenceArray<@Nullable Window<K, V>> windows =
+      new AtomicReferenceArray<>(WINDOWS);
   private final AtomicLong bytes = new AtomicLong();
   private final AtomicInteger nextVictim = new AtomicInteger();
 
@@ -86,7 +93,8 @@ final class StoredPages<K extends Comparable<K>, V> {
   }
 
   @Nullable V get(K key) {
-    List<Map.Entry<K, V>> rows = page(paging.pageOf(key), GET_COST);
+    Window<K, V> window = windowWith(key);
+    List<Map.Entry<K, V>> rows = window == null ? page(paging.pageOf(key), GET_COST) : window.rows;
     if (rows == null) {
       byte[] stored = store.get(format.encodeKey(key));
       return stored == null ? null : format.decodeValue(key, stored);
@@ -104,11 +112,14 @@ final class StoredPages<K extends Comparable<K>, V> {
    */
   Iterator<Map.Entry<K, V>> scan(K from, K to, boolean backward, int firstRows) {
     long number = paging.pageOf(from);
+    boolean inPage = endsIn(number, to);
     // A listing would read the page of its directory anyway.
-    int cost = SCAN_COST + (paging.bits == 0 && firstRows > FREE_ROWS ? ROWS_MAX : 0);
-    List<Map.Entry<K, V>> rows = endsIn(number, to) ? page(number, cost) : null;
+    boolean lists = inPage && paging.bits == 0 && !backward;
+    List<Map.Entry<K, V>> rows = inPage ? page(number, SCAN_COST + (lists ? ROWS_MAX : 0)) : null;
     if (rows == null) {
-      return new StoredRows<>(store, format, from, to, backward, firstRows);
+      return lists
+          ? scanAhead(number, from, to)
+          : new StoredRows<>(store, format, from, to, backward, firstRows);
     }
     int start = position(rows, from);
     if (start == rows.size() || order.compare(rows.get(start).getKey(), to) >= 0) {
@@ -116,6 +127,43 @@ final class StoredPages<K extends Comparable<K>, V> {
     }
     List<Map.Entry<K, V>> range = rows.subList(start, position(rows, to));
     return (backward ? range.reversed() : range).iterator();
+  }
+
+  /** Serves the scans of a directory that is too large for a page, which often go name by name. */
+  private Iterator<Map.Entry<K, V>> scanAhead(long number, K from, K to) {
+    Window<K, V> window = windowWith(from);
+    if (window == null) {
+      List<Row> stored = store.scan(format.encodeKey(from), format.encodeKey(to), WINDOW_ROWS);
+      window = new Window<>(from, stored.stream().map(format::decode).toList());
+      if (stored.size() < WINDOW_ROWS) {
+        return window.rows.iterator();
+      }
+      windows.setRelease(slot(number) % WINDOWS, window);
+    }
+    int end = position(window.rows, to);
+    List<Map.Entry<K, V>> known = window.rows.subList(position(window.rows, from), end);
+    return end < window.rows.size()
+        ? known.iterator()
+        : StoredRows.following(known, store, format, to);
+  }
+
+  private @Nullable Window<K, V> windowWith(K key) {
+    Window<K, V> window = windows.getAcquire(slot(paging.pageOf(key)) % WINDOWS);
+    return window != null
+            && order.compare(window.from, key) <= 0
+            && order.compare(key, window.rows.getLast().getKey()) <= 0
+        ? window
+        : null;
+  }
+
+  boolean hasPageOf(K key) {
+    long number = paging.pageOf(key);
+    Page<K, V> page = slots.getAcquire(slot(number));
+    return page != null && page.number == number && page.rows != null;
+  }
+
+  private static int slot(long page) {
+    return (int) ((page * 0x9E3779B97F4A7C15L) >>> (Long.SIZE - SLOT_BITS));
   }
 
   /** The end of a range is exclusive, and often the start of the next page. */
@@ -128,7 +176,7 @@ final class StoredPages<K extends Comparable<K>, V> {
   }
 
   private @Nullable List<Map.Entry<K, V>> page(long number, int cost) {
-    int slot = (int) ((number * 0x9E3779B97F4A7C15L) >>> (Long.SIZE - SLOT_BITS));
+    int slot = slot(number);
     Page<K, V> page = slots.getAcquire(slot);
     int spent = cost;
     if (page != null && page.number == number) {
@@ -195,6 +243,9 @@ final class StoredPages<K extends Comparable<K>, V> {
   void clear() {
     for (int slot = 0; slot < slots.length(); slot++) {
       slots.setPlain(slot, null);
+    }
+    for (int slot = 0; slot < WINDOWS; slot++) {
+      windows.setPlain(slot, null);
     }
     bytes.set(0);
   }

@@ -11,6 +11,7 @@ import java.util.NoSuchElementException;
 /** Reads a range of a store in pages of growing size, since most callers want only a few rows. */
 final class StoredRows<K, V> implements Iterator<Map.Entry<K, V>> {
   private static final int PAGE_MAX = 512;
+  private static final int FOLLOWING_ROWS = 32;
 
   private final SortedStore store;
   private final RowFormat<K, V> format;
@@ -18,6 +19,7 @@ final class StoredRows<K, V> implements Iterator<Map.Entry<K, V>> {
   private byte[] from;
   private byte[] to;
   private Iterator<SortedStore.Row> page = Collections.emptyIterator();
+  private Iterator<Map.Entry<K, V>> known = Collections.emptyIterator();
   private int pageRows;
   private boolean more = true;
 
@@ -31,8 +33,20 @@ final class StoredRows<K, V> implements Iterator<Map.Entry<K, V>> {
     this.to = format.encodeKey(to);
   }
 
+  /** Returns one or more rows that were read before, and then the stored rows after them. */
+  static <K, V> StoredRows<K, V> following(
+      List<Map.Entry<K, V>> known, SortedStore store, RowFormat<K, V> format, K to) {
+    var rows = new StoredRows<>(store, format, known.getLast().getKey(), to, false, FOLLOWING_ROWS);
+    rows.from = Arrays.copyOf(rows.from, rows.from.length + 1);
+    rows.known = known.iterator();
+    return rows;
+  }
+
   @Override
   public boolean hasNext() {
+    if (known.hasNext()) {
+      return true;
+    }
     if (!page.hasNext() && more) {
       readPage();
     }
@@ -44,7 +58,7 @@ final class StoredRows<K, V> implements Iterator<Map.Entry<K, V>> {
     if (!hasNext()) {
       throw new NoSuchElementException();
     }
-    return format.decode(page.next());
+    return known.hasNext() ? known.next() : format.decode(page.next());
   }
 
   private void readPage() {

@@ -13,6 +13,8 @@ import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Computes one page of the differences between two trees. The last path visited is the cursor. */
@@ -35,6 +37,9 @@ final class DiffQuery {
 
     /** Null unless the trees are a source and its clone, and both had this directory at first. */
     @Nullable Cloned cloned;
+
+    /** Is true only for names that cannot differ, and reads no inodes. */
+    Predicate<String> unchanged = _ -> false;
 
     Level(String prefix, @Nullable Inode before, @Nullable Inode now) {
       this.prefix = prefix;
@@ -125,7 +130,27 @@ final class DiffQuery {
     }
     Level level = new Level(prefix, listable(before, prefix), listable(now, prefix));
     level.cloned = cloned;
+    level.unchanged =
+        cloned == null
+            ? unchangedNames(level.before, level.now)
+            : unchangedNames(cloned.copy, level.now)
+                .and(unchangedNames(cloned.original, level.before));
     return (level.before != null || level.now != null) && levels.add(level);
+  }
+
+  /** Tests the names of a live directory against its own version in a snapshot. */
+  private Predicate<String> unchangedNames(@Nullable Inode saved, @Nullable Inode live) {
+    if (saved == null
+        || live == null
+        || saved.id() == live.id()
+        || state.history.original(saved.id()) != live.id()) {
+      return _ -> false;
+    }
+    LongPredicate unchanged = state.history.unchangedEntries(saved.id());
+    return name -> {
+      Long id = state.tree.dentries.get(new Keys.Dentry(live.id(), name));
+      return id != null && !name.equals(Tree.SNAPSHOTS) && unchanged.test(id);
+    };
   }
 
   private @Nullable Inode listable(@Nullable Inode inode, String path) {
@@ -151,6 +176,10 @@ final class DiffQuery {
       String path = level.prefix + name;
       if (path.length() > Tree.PATH_BYTES_MAX / 3) {
         Tree.checkPath(path);
+      }
+      if (visits + 1 < VISITS_MAX && level.unchanged.test(name)) {
+        visits++;
+        continue;
       }
       Inode before = child(level.before, name);
       Inode now = child(level.now, name);
