@@ -42,6 +42,7 @@ final class Member {
   Optional<String> forcedAgain = Optional.empty();
 
   private boolean wiped;
+  private long compactedEarlier;
   private Set<SimDisk.Change> stalledChanges = Set.of();
   private long stalledUntil;
 
@@ -65,12 +66,18 @@ final class Member {
   }
 
   void boot() {
+    compactedEarlier = compactedBlocks();
     generation++;
     node = null;
     replica = null;
     stepsLeft = 0;
     process = new SimProcess(simulation.world, name, simulation.network, clocks);
     begin(process);
+  }
+
+  /** Returns the number of blocks that all its processes have compacted. */
+  long compactedBlocks() {
+    return compactedEarlier + (replica == null ? 0 : replica.inspection().compactedBlocks());
   }
 
   /** Which of its processes this one is. */

@@ -692,12 +692,9 @@ public final class Simulation {
         .toList();
   }
 
-  /** Returns the number of blocks that the running members have compacted. */
+  /** Returns the number of blocks that the members have compacted. */
   private int compactedBlocks() {
-    return members.values().stream()
-        .flatMap(member -> member.inspect().stream())
-        .mapToInt(inspection -> (int) inspection.compactedBlocks())
-        .sum();
+    return (int) members.values().stream().mapToLong(Member::compactedBlocks).sum();
   }
 
   private static boolean hasRisen(Member member) {
