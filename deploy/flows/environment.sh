@@ -58,19 +58,24 @@ override() { settings=$(grep -v "^$1=" <<<"$settings")$'\n'$1=$2; }
 
 # Sets pod_mb, and java_options where those of the image do not fit.
 divide_memory() {
-  local blocks buffers_mb=$BUFFERS_MB jvm_mb=$((JVM_MB + NODE_MB / JVM_DIVISOR)) compiler=''
+  local blocks buffers_mb=$BUFFERS_MB jvm_mb=$((JVM_MB + NODE_MB / JVM_DIVISOR)) tuning='' heap_mb extra=0
   blocks=$(setting SANDSTORE_MEMORY_MB) # those of a profile that keeps them in memory, on top of all else
   if [ -n "$blocks" ] && [ -n "$CACHE_MB" ]; then
     blocks=$CACHE_MB
     override SANDSTORE_MEMORY_MB "$blocks"
   fi
   if [ "$NODE_MB" -lt "$SMALL_BELOW_MB" ]; then
-    buffers_mb=$SMALL_BUFFERS_MB compiler=" $SMALL_OPTIONS"
+    buffers_mb=$SMALL_BUFFERS_MB tuning=" $SMALL_OPTIONS"
     override SANDSTORE_BUFFERS 2
+  fi
+  heap_mb=$((NODE_MB - buffers_mb - jvm_mb))
+  if [ "$heap_mb" -ge "$LARGE_HEAP_MB" ]; then
+    extra=$(((heap_mb - LARGE_HEAP_MB) / HEAP_MB_PER_BUFFER))
+    tuning=" $LARGE_OPTIONS -Dsandstore.extraBuffers=$extra"
   fi
   pod_mb=$((NODE_MB + ${blocks:-0} + $(rocksdb_mb))) java_options=''
   if [ "$NODE_MB" != "$IMAGE_NODE_MB" ] || [ "${blocks:-0}" -gt "$IMAGE_CACHE_MB" ]; then
-    java_options="-Xmx$((NODE_MB - buffers_mb - jvm_mb))m -Xmn$((NODE_MB / YOUNG_DIVISOR))m -XX:MaxDirectMemorySize=$((BUFFERS_MB + ${blocks:-0}))m$compiler"
+    java_options="-Xmx${heap_mb}m -Xmn$((NODE_MB / YOUNG_DIVISOR))m -XX:MaxDirectMemorySize=$((BUFFERS_MB + 4 * extra + ${blocks:-0}))m$tuning"
   fi
 }
 

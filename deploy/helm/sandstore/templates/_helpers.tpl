@@ -46,10 +46,13 @@ nodePort: {{ .Values.nodePort | default (ternary "30080" "any" (and (eq .Release
 {{- $node := int .nodeMb }}
 {{- $memory := .memory }}
 {{- $small := lt $node (int $memory.SMALL_BELOW_MB) }}
+{{- $heap := sub $node (add (ternary $memory.SMALL_BUFFERS_MB $memory.BUFFERS_MB $small) $memory.JVM_MB (div $node $memory.JVM_DIVISOR)) }}
+{{- $extra := max 0 (div (sub $heap $memory.LARGE_HEAP_MB) $memory.HEAP_MB_PER_BUFFER) }}
 {{- if or (ne $node (int $memory.IMAGE_NODE_MB)) (gt (int .cacheMb) (int $memory.IMAGE_CACHE_MB)) -}}
--Xmx{{ sub $node (add (ternary $memory.SMALL_BUFFERS_MB $memory.BUFFERS_MB $small) $memory.JVM_MB (div $node $memory.JVM_DIVISOR)) }}m
-{{- printf " -Xmn%dm -XX:MaxDirectMemorySize=%dm" (div $node $memory.YOUNG_DIVISOR) (add $memory.BUFFERS_MB .cacheMb) }}
+-Xmx{{ $heap }}m
+{{- printf " -Xmn%dm -XX:MaxDirectMemorySize=%dm" (div $node $memory.YOUNG_DIVISOR) (add $memory.BUFFERS_MB (mul 4 $extra) .cacheMb) }}
 {{- if $small }} {{ $memory.SMALL_OPTIONS }}{{ end }}
+{{- if ge (int $heap) (int $memory.LARGE_HEAP_MB) }} {{ $memory.LARGE_OPTIONS }} -Dsandstore.extraBuffers={{ $extra }}{{ end }}
 {{- end }}
 {{- end }}
 

@@ -6,6 +6,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +43,13 @@ public interface Link extends Closeable {
    * taken; for the thread that reads.
    */
   default void takePayloads(Predicate<Header> wanted) {}
+
+  /**
+   * Charges the memory of received payloads to a quota; for the thread that reads.
+   *
+   * @param quota waits until it can reserve that many bytes, and returns their idempotent release
+   */
+  default void chargePayloads(IntFunction<Runnable> quota) {}
 
   /**
    * True if a frame began to arrive or to leave, and nothing of it moved for this long: what it

@@ -23,6 +23,14 @@ public interface Network {
     return 1024;
   }
 
+  /** Lets payloads that arrive slowly wait in temporary files on this disk. */
+  default void spillTo(Disk disk) {}
+
+  /** Returns the memory for the payloads of all clients together. */
+  default long uploadBytes() {
+    return 8L * Frame.PAYLOAD_BYTES_MAX;
+  }
+
   /** What somebody has to see to before links end for it; empty: nothing. */
   default String warning() {
     return "";

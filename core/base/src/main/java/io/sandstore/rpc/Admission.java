@@ -1,10 +1,11 @@
 package io.sandstore.rpc;
 
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * Which links a server keeps. Each kind has places of its own, so that however many clients come,
@@ -24,25 +25,16 @@ final class Admission<L> {
     NODE
   }
 
-  /**
-   * Most links of each kind.
-   *
-   * @param ofOneAddress most links of clients at one address
-   */
-  record Places(int strangers, int clients, int ofOneAddress, int operators, int nodes) {
+  /** The largest number of connections of each kind. */
+  record Places(int strangers, int clients, int operators, int nodes) {
 
-    /** Shares out what the process can hold: an eighth strangers, 64 nodes if that is possible. */
+    /** Divides the connections that the process can hold. */
     static Places of(int capacity) {
-      int strangers = Math.max(1, capacity / 8);
-      int nodes = Math.clamp(capacity / 4, 1, 64);
+      int strangers = Math.clamp(capacity / 8, 1, Math.max(128, capacity / 16));
+      int nodes = Math.clamp(capacity / 4, 1, Math.max(64, capacity / 16));
       int operators = Math.max(1, capacity / 64);
       int clients = Math.max(1, capacity - strangers - nodes - operators);
-      return new Places(strangers, clients, Math.max(1, clients / 2), operators, nodes);
-    }
-
-    /** Most links of clients of one name, from wherever they come. */
-    int ofOneName() {
-      return Math.max(1, clients / 4);
+      return new Places(strangers, clients, operators, nodes);
     }
 
     int of(Kind kind) {
@@ -55,12 +47,12 @@ final class Admission<L> {
     }
   }
 
-  private record Entry(Kind kind, String address) {}
+  /** The party is the user, or the address for other callers. */
+  private record Entry(Kind kind, String party) {}
 
   private final Places places;
   private final Map<L, Entry> links = new LinkedHashMap<>(); // in the order of arrival
-  private final Map<Entry, Integer> alike = new HashMap<>(); // of one kind, at one address
-  private final Map<L, String> names = new HashMap<>(); // of clients that have a share
+  private final Map<Entry, Integer> alike = new HashMap<>(); // of one kind and party
   private final int[] count = new int[Kind.values().length];
 
   Admission(Places places) {
@@ -73,7 +65,7 @@ final class Admission<L> {
    * is.
    */
   Optional<L> enter(L link, String address) {
-    add(link, new Entry(Kind.STRANGER, address));
+    add(link, new Entry(Kind.STRANGER, "address " + address));
     Optional<L> goes =
         count(Kind.STRANGER) <= places.strangers ? Optional.empty() : Optional.of(ofTheCrowd());
     goes.ifPresent(this::leave);
@@ -95,7 +87,9 @@ final class Admission<L> {
         .orElseThrow();
   }
 
-  /** Nodes borrow free places of clients: their own suffice for only ten peers with six lanes. */
+  /**
+   * Nodes borrow free places of clients: their own may suffice for only ten peers with six lanes.
+   */
   private int limit(Kind kind) {
     int shared = places.nodes + places.clients;
     return switch (kind) {
@@ -110,41 +104,56 @@ final class Admission<L> {
   }
 
   /**
-   * A stranger has said who it is. It is given a place, unless there is none.
+   * Admits a connection that has completed its handshake. The clients of one party may take three
+   * quarters of the places that the others leave, so a few parties cannot take all.
    *
-   * @return why there is none; empty: it may stay
+   * @param user empty if the connection counts for its address
+   * @return the reason for a rejection, or empty
    */
-  Optional<String> admit(L link, Kind kind) {
-    Entry stranger = links.get(link);
-    if (stranger == null) {
+  Optional<String> admit(L link, Kind kind, String user) {
+    if (!contains(link)) {
       return Optional.of("evicted for a new connection before it completed the handshake");
     }
     int limit = limit(kind);
     if (count(kind) >= limit) {
       return Optional.of("the limit of " + limit + " connections of this kind is reached");
     }
-    Entry entry = new Entry(kind, stranger.address);
-    if (kind == Kind.CLIENT && alike(entry) >= places.ofOneAddress) {
+    Entry entry = entry(link, kind, user);
+    if (kind == Kind.CLIENT && alike(entry) >= 3 * (limit - count(kind))) {
       return Optional.of(
-          "the limit of %d connections per address is reached".formatted(places.ofOneAddress));
+          "%s has reached its limit of %d connections".formatted(entry.party, alike(entry)));
     }
     leave(link);
     add(link, entry);
     return Optional.empty();
   }
 
-  /** Likewise a client whose name may have only a share of the places. */
-  Optional<String> admitClient(L link, String name) {
-    if (Collections.frequency(names.values(), name) >= places.ofOneName()) {
-      return Optional.of(
-          "'%s' has reached the limit of %d connections per identity"
-              .formatted(name, places.ofOneName()));
-    }
-    Optional<String> refusal = admit(link, Kind.CLIENT);
-    if (refusal.isEmpty()) {
-      names.put(link, name);
-    }
-    return refusal;
+  private Entry entry(L link, Kind kind, String user) {
+    return new Entry(
+        kind, user.isEmpty() ? Objects.requireNonNull(links.get(link)).party : "'" + user + "'");
+  }
+
+  boolean contains(L link) {
+    return links.containsKey(link);
+  }
+
+  /** Returns the clients that a rejected one may replace: its party's, or any on a full server. */
+  Predicate<L> replaceableBy(L link, String user) {
+    Entry own = entry(link, Kind.CLIENT, user);
+    return isFull() && alike(own) == 0 ? this::contains : other -> own.equals(links.get(other));
+  }
+
+  /** Gives the place of an idle client to a rejected one. */
+  void replace(L idle, L link, String user) {
+    Entry entry = entry(link, Kind.CLIENT, user);
+    leave(idle);
+    leave(link);
+    add(link, entry);
+  }
+
+  /** Returns true while clients should open as few connections as they can. */
+  boolean isCrowded() {
+    return count(Kind.CLIENT) > places.clients / 8;
   }
 
   private void add(L link, Entry entry) {
@@ -155,7 +164,7 @@ final class Admission<L> {
 
   /** A link ended. */
   void leave(L link) {
-    names.remove(link);
+
     Entry entry = links.remove(link);
     if (entry != null) {
       count[entry.kind.ordinal()]--;

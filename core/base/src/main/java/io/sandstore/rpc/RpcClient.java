@@ -55,6 +55,8 @@ public final class RpcClient implements Closeable {
   /** After a failed dial, calls fail at once for this long rather than dial in a storm. */
   private static final Duration REDIAL = Duration.ofMillis(50);
 
+  private static final Duration CROWDED_PATIENCE = Duration.ofSeconds(12);
+  private static final Duration REJECTION_LIFE = Duration.ofSeconds(10);
   private static final Duration DIAL_LIMIT = Duration.ofSeconds(2);
 
   private static final Duration PROBE_LIMIT = Duration.ofSeconds(1);
@@ -96,6 +98,11 @@ public final class RpcClient implements Closeable {
   private final AtomicBoolean watching = new AtomicBoolean();
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
   private volatile @Nullable HelloReply greeting;
+  private volatile boolean crowded;
+  private volatile @Nullable Rejection rejection;
+
+  /** A handshake that failed at a connection limit. */
+  private record Rejection(String reason, Deadline validUntil) {}
 
   /**
    * @param address {@code host:port}; resolved again at every dial
@@ -158,7 +165,7 @@ public final class RpcClient implements Closeable {
     boolean answered = false;
     try {
       Header.Builder ping = Header.newBuilder().setPing(Ping.getDefaultInstance());
-      call(ping, host.clock().deadline(limit)).close();
+      call(ping, host.clock().deadline(patience(limit))).close();
       answered = true;
     } catch (LostException e) {
       drop(); // a link that says nothing may be one that nobody holds the other end of
@@ -253,9 +260,38 @@ public final class RpcClient implements Closeable {
     return lanes[lane].open().isPresent();
   }
 
-  /** A lane for a block. */
+  /**
+   * Returns a lane for a block. At a crowded node it opens only one, and at a node's connection
+   * limit it uses the control lane instead.
+   */
   public int bulkLane() {
-    return BULK + (int) Math.floorMod(nextBulk.getAndIncrement(), (long) BULK_LANES);
+    int turn = Math.floorMod(nextBulk.getAndIncrement(), BULK_LANES);
+    boolean limited = connectionLimit().isPresent();
+    if (!crowded && !limited) {
+      return BULK + turn;
+    }
+    for (int i = 0; i < BULK_LANES; i++) {
+      int lane = BULK + (turn + i) % BULK_LANES;
+      if (isOpen(lane)) {
+        return lane;
+      }
+    }
+    return limited && hello.get().getFrom().isEmpty() ? CONTROL : BULK;
+  }
+
+  /**
+   * Returns the time limit of one attempt. It is longer at a crowded node: after a timeout a client
+   * reconnects and repeats its request, and many that do so keep the node overloaded.
+   */
+  public Duration patience(Duration usual) {
+    return crowded && usual.compareTo(CROWDED_PATIENCE) < 0 ? CROWDED_PATIENCE : usual;
+  }
+
+  /** Returns the limit at which the node rejected a connection in the last 10 s, if it did. */
+  public Optional<String> connectionLimit() {
+    return Optional.ofNullable(rejection)
+        .filter(last -> !last.validUntil.passed())
+        .map(Rejection::reason);
   }
 
   /**
@@ -363,7 +399,7 @@ public final class RpcClient implements Closeable {
         dial(attempt, deadline);
       }
       try {
-        return host.clock().await(attempt, deadline.leftAtMost(DIAL_LIMIT));
+        return host.clock().await(attempt, deadline.leftAtMost(patience(DIAL_LIMIT)));
       } catch (ExecutionException e) {
         if (e.getCause() instanceof PosixException refused) {
           throw PosixException.of(refused.fault());
@@ -593,6 +629,7 @@ public final class RpcClient implements Closeable {
         Frame frame;
         while ((frame = link.receive()) != null) {
           heardAt = host.clock().nanos();
+          crowded = frame.header().getCrowded();
           CompletableFuture<Frame> waiting = pending.get(frame.header().getId());
           if (waiting == null || !waiting.complete(frame)) {
             frame.close();
@@ -648,7 +685,12 @@ public final class RpcClient implements Closeable {
       if (first == null) {
         throw new IOException(address + " closed the connection");
       }
+      crowded = first.header().getCrowded();
       if (first.header().hasFault()) {
+        if (first.header().getCrowded()) {
+          String reason = RpcServer.oneLine(first.header().getFault().getMessage());
+          rejection = new Rejection(reason, host.clock().deadline(REJECTION_LIFE));
+        }
         PosixException refusal = PosixException.of(first.header().getFault());
         throw refusal.errno() == Errno.EACCES
             ? untrusted(String.valueOf(refusal.getMessage()))

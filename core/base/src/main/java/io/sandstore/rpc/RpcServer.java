@@ -27,6 +27,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 
 /**
@@ -124,13 +125,14 @@ public final class RpcServer implements Closeable {
   private final LogLimit defects;
   private final AtomicInteger answering = new AtomicInteger();
   private final Semaphore ownThreads = new Semaphore(CLIENT_THREADS_MAX);
+  private volatile boolean crowded;
   private volatile boolean draining;
   private volatile boolean closed;
 
   public RpcServer(Host host, String address, Handler handler) throws IOException {
     this.host = host;
     this.handler = handler;
-    this.shares = new Shares(host.buffers().size(), host.telemetry());
+    this.shares = new Shares(host.network().uploadBytes(), host.telemetry());
     this.admission = new Admission<>(Admission.Places.of(host.network().capacity()));
     this.refusals = new LogLimit(SAY_EVERY, host.clock()::nanos);
     this.defects = new LogLimit(SAY_EVERY, host.clock()::nanos);
@@ -153,7 +155,7 @@ public final class RpcServer implements Closeable {
       return trouble;
     }
     synchronized (admission) {
-      boolean full = admission.isFull() && longestSilentClient().isEmpty();
+      boolean full = admission.isFull() && longestSilentClient(_ -> true).isEmpty();
       return full ? "the limit of client connections is reached" : "";
     }
   }
@@ -165,7 +167,11 @@ public final class RpcServer implements Closeable {
     final AtomicInteger answering = new AtomicInteger();
     final Semaphore inFlight = new Semaphore(IN_FLIGHT_PER_LINK);
     volatile Kind kind = Kind.STRANGER;
+    boolean overLimit;
     volatile long heardAt = host.clock().nanos();
+
+    /** A node forwards the long polls of all its clients on one connection. */
+    final Semaphore forwardedPolls = new Semaphore(Shares.POLLS_MAX);
 
     Guest(Link link) {
       this.link = link;
@@ -202,9 +208,10 @@ public final class RpcServer implements Closeable {
     }
   }
 
-  private Optional<Guest> longestSilentClient() {
+  private Optional<Guest> longestSilentClient(Predicate<Guest> among) {
     return guests.stream()
         .filter(guest -> guest.kind == Kind.CLIENT && guest.isSilentFor(YIELD_AFTER))
+        .filter(among)
         .min(Comparator.comparingLong(guest -> guest.heardAt - host.clock().nanos()));
   }
 
@@ -301,6 +308,7 @@ public final class RpcServer implements Closeable {
     guests.remove(guest);
     synchronized (admission) {
       admission.leave(guest);
+      crowded = admission.isCrowded();
     }
   }
 
@@ -337,7 +345,8 @@ public final class RpcServer implements Closeable {
         link.markNode();
       }
       guest.heardAt = host.clock().nanos();
-      Header.Builder accepted = Header.newBuilder().setHelloReply(reply);
+      Header.Builder accepted =
+          Header.newBuilder().setHelloReply(reply).setCrowded(crowded && kind != Kind.NODE);
       link.offerSocket().ifPresent(accepted::setSocketOffer);
       link.send(Frame.of(accepted.build()));
       guest.kind = kind;
@@ -352,7 +361,8 @@ public final class RpcServer implements Closeable {
           more ->
               log.info(
                   "rejected {} ({}): {}{}", link.remote(), oneLine(hello.getFrom()), why, more));
-      link.send(Frame.of(Header.newBuilder().setFault(e.fault()).build()));
+      link.send(
+          Frame.of(Header.newBuilder().setFault(e.fault()).setCrowded(guest.overLimit).build()));
       return Optional.empty();
     }
   }
@@ -371,24 +381,23 @@ public final class RpcServer implements Closeable {
     };
   }
 
-  private Optional<String> place(Guest guest, Caller caller) {
-    return kind(caller) == Kind.CLIENT && caller.role() != Subject.Role.ADMIN
-        ? admission.admitClient(guest, caller.name())
-        : admission.admit(guest, kind(caller));
-  }
-
   private void admit(Guest guest, Caller caller) throws PosixException {
     Kind kind = kind(caller);
+    String user = kind == Kind.CLIENT && caller.role() != Subject.Role.ADMIN ? caller.name() : "";
     synchronized (admission) {
-      Optional<String> refusal = place(guest, caller);
+      Optional<String> refusal = admission.admit(guest, kind, user);
       Optional<Guest> silent =
-          refusal.isPresent() && kind == Kind.CLIENT ? longestSilentClient() : Optional.empty();
+          refusal.isPresent() && kind == Kind.CLIENT && admission.contains(guest)
+              ? longestSilentClient(admission.replaceableBy(guest, user))
+              : Optional.empty();
       if (silent.isPresent()) {
-        admission.leave(silent.get());
+        admission.replace(silent.get(), guest, user);
         silent.get().link.close();
-        refusal = place(guest, caller);
+        return;
       }
+      crowded = admission.isCrowded();
       if (refusal.isPresent()) {
+        guest.overLimit = admission.contains(guest);
         host.telemetry().rejected("connections");
         throw new PosixException(Errno.EAGAIN, refusal.get());
       }
@@ -396,15 +405,9 @@ public final class RpcServer implements Closeable {
   }
 
   private void serveRequests(Guest guest, Caller caller, Requests requests) {
-    Shares.Use share = shares.of(caller);
-    guest.link.takePayloads(
-        header -> {
-          boolean wanted = header.getId() != 0 && requests.mayAsk(header);
-          if (wanted) {
-            share.awaitPayload();
-          }
-          return wanted;
-        });
+ Shares.Use share = shares.of(caller);
+    guest.link.takePayloads(header -> header.getId() != 0 && requests.mayAsk(header));
+ guest.link.chargePayloads(share::awaitPayload);
     read(guest, share, requests);
   }
 
@@ -413,7 +416,7 @@ public final class RpcServer implements Closeable {
     AtomicBoolean handedOff = new AtomicBoolean();
     try {
       takeRequests(guest, share, requests, handedOff);
-    } catch (IOException e) {
+} catch (IOException e) {
       log.debug("connection {} closed: {}", guest.link.remote(), e.toString());
     } finally {
       if (!handedOff.get()) {
@@ -444,7 +447,7 @@ public final class RpcServer implements Closeable {
         frame.close();
         continue;
       }
-      Runnable done = share.awaitRequest();
+      Runnable done = share.awaitRequest(frame.header());
       answering.incrementAndGet();
       if (draining) {
         // Not answered: the caller asks another node once this link closes.
@@ -453,7 +456,11 @@ public final class RpcServer implements Closeable {
         frame.close();
         continue;
       }
-      inFlight.acquireUninterruptibly();
+      Semaphore permits =
+          guest.kind == Kind.NODE && Shares.isPoll(frame.header())
+              ? guest.forwardedPolls
+              : inFlight;
+      permits.acquireUninterruptibly();
       guest.answering.incrementAndGet();
       Frame request = frame;
       host.threads()
@@ -465,7 +472,7 @@ public final class RpcServer implements Closeable {
                 } finally {
                   guest.answering.decrementAndGet();
                   answering.decrementAndGet();
-                  inFlight.release();
+                  permits.release();
                   done.run();
                 }
               });
@@ -477,7 +484,8 @@ public final class RpcServer implements Closeable {
     long id = request.header().getId();
     try (request;
         Reply answer = handle(link, request, requests)) {
-      Header.Builder header = answer.header().setId(id);
+      Header.Builder header =
+          answer.header().setId(id).setCrowded(crowded && guest.kind != Kind.NODE);
       Header sealed = Payloads.seal(header, answer.payload(), host.telemetry()).build();
       guest.heardAt = host.clock().nanos(); // before the caller can know, and go on from there
       link.send(new Frame(sealed, answer.payload(), answer.region(), () -> {}));

@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 
@@ -11,6 +15,48 @@ import org.junit.jupiter.api.Test;
 class BufferPoolTest {
 
   private final BufferPool pool = new BufferPool(2, 100);
+
+  @Test
+  void pagedLeasesShareBuffersAndNeverOverlap() {
+    BufferPool paged = BufferPool.paged(2, 640);
+    List<BufferPool.Lease> leases = new ArrayList<>();
+    for (int i = 0; i < 64; i++) {
+      leases.add(paged.take(20));
+    }
+    assertThat(paged.tryTake(1)).isEmpty();
+    leases.forEach(BufferPool.Lease::close);
+    leases.clear();
+
+    Random random = new Random(1);
+    for (int step = 0; step < 2000; step++) {
+      paged
+          .tryTake(1 + random.nextInt(300))
+          .ifPresentOrElse(leases::add, () -> leases.remove(random.nextInt(leases.size())).close());
+      leases.forEach(lease -> lease.buffer().put(0, new byte[lease.buffer().limit()]));
+      for (BufferPool.Lease lease : leases) {
+        byte[] bytes = new byte[lease.buffer().limit()];
+        assertThat(lease.buffer()).isEqualTo(ByteBuffer.wrap(bytes));
+        Arrays.fill(bytes, (byte) 1);
+        lease.buffer().put(0, bytes);
+      }
+    }
+    leases.forEach(BufferPool.Lease::close);
+    assertThat(paged.used()).isZero();
+  }
+
+  @Test
+  void poolsShareTheSpareBuffersButKeepTheirOwn() {
+    BufferPool spare = new BufferPool(1, 64);
+    BufferPool one = BufferPool.paged(1, spare);
+    BufferPool other = BufferPool.paged(1, spare);
+    BufferPool.Lease first = one.take(64);
+    assertThat(one.tryTake()).isPresent();
+    assertThat(other.tryTake()).isPresent();
+    assertThat(other.tryTake()).isEmpty();
+    first.close();
+    assertThat(other.tryTake()).isPresent();
+    assertThat(one.tryTake()).isEmpty();
+  }
 
   @Test
   void aBufferIsEmptyAndAsLongAsAsked() {
@@ -46,7 +92,8 @@ class BufferPoolTest {
     first.close();
     ByteBuffer one = pool.take(1).buffer();
     ByteBuffer other = pool.take(1).buffer();
-    assertThat(one).isNotSameAs(other);
+    one.put(0, (byte) 1);
+    assertThat(other.get(0)).isZero();
     assertThat(pool.used()).isEqualTo(2);
   }
 

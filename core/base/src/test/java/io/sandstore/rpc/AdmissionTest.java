@@ -8,11 +8,11 @@ import org.junit.jupiter.api.Test;
 /** Who gets in, at the bounds. */
 class AdmissionTest {
 
-  private final Admission<String> admission = new Admission<>(new Admission.Places(2, 4, 3, 1, 1));
+  private final Admission<String> admission = new Admission<>(new Admission.Places(2, 4, 1, 1));
 
   private boolean isAdmitted(String link, String address, Kind kind) {
     assertThat(admission.enter(link, address)).isEmpty();
-    boolean admitted = admission.admit(link, kind).isEmpty();
+    boolean admitted = admission.admit(link, kind, "").isEmpty();
     if (!admitted) {
       admission.leave(link);
     }
@@ -24,8 +24,8 @@ class AdmissionTest {
     assertThat(admission.enter("a", "x")).isEmpty();
     assertThat(admission.enter("b", "x")).isEmpty();
     assertThat(admission.enter("c", "x")).contains("a");
-    assertThat(admission.admit("a", Kind.CLIENT)).isPresent();
-    assertThat(admission.admit("b", Kind.CLIENT)).isEmpty();
+    assertThat(admission.admit("a", Kind.CLIENT, "")).isPresent();
+    assertThat(admission.admit("b", Kind.CLIENT, "")).isEmpty();
     assertThat(admission.enter("d", "x")).isEmpty();
     assertThat(admission.count(Kind.STRANGER)).isEqualTo(2);
   }
@@ -37,7 +37,7 @@ class AdmissionTest {
     for (int i = 1; i < 10; i++) {
       assertThat(admission.enter("" + i, "x")).contains("" + (i - 1));
     }
-    assertThat(admission.admit("node", Kind.NODE)).isEmpty();
+    assertThat(admission.admit("node", Kind.NODE, "")).isEmpty();
   }
 
   @Test
@@ -56,18 +56,27 @@ class AdmissionTest {
   }
 
   @Test
-  void oneNameHasItsShareFromWhereverItComes() {
-    admission.enter("a", "x");
-    assertThat(admission.admitClient("a", "ann")).isEmpty();
-    admission.enter("b", "y");
-    assertThat(admission.admitClient("b", "ann"))
-        .get()
-        .asString()
-        .startsWith("'ann' has reached the limit");
-    admission.enter("c", "y");
-    assertThat(admission.admitClient("c", "bob")).isEmpty();
-    admission.leave("a");
-    assertThat(admission.admitClient("b", "ann")).isEmpty();
+  void eachUserBehindOneAddressGetsThreeQuartersOfWhatTheOthersLeave() {
+    Admission<String> node = new Admission<>(Admission.Places.of(4096));
+    assertThat(fill(node, "ann")).isEqualTo(2640);
+    assertThat(fill(node, "bob")).isEqualTo(660);
+    assertThat(fill(node, "")).isEqualTo(165);
+    assertThat(node.isFull()).isFalse();
+
+    node.enter("late", "elsewhere");
+    assertThat(node.admit("late", Kind.CLIENT, "ann"))
+        .contains("'ann' has reached its limit of 2640 connections");
+    assertThat(node.replaceableBy("late", "ann")).accepts("ann0").rejects("bob0", "0");
+  }
+
+  private static int fill(Admission<String> node, String user) {
+    for (int count = 0; ; count++) {
+      node.enter(user + count, "x");
+      if (node.admit(user + count, Kind.CLIENT, user).isPresent()) {
+        node.leave(user + count);
+        return count;
+      }
+    }
   }
 
   @Test
@@ -103,7 +112,7 @@ class AdmissionTest {
     for (int link = 0; link < 2000; link++) {
       large.enter(link, "address-" + link);
       if (large
-          .admit(link, link < 1000 ? Admission.Kind.NODE : Admission.Kind.CLIENT)
+          .admit(link, link < 1000 ? Admission.Kind.NODE : Admission.Kind.CLIENT, "")
           .isPresent()) {
         large.leave(link);
       }

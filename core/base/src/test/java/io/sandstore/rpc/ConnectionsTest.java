@@ -33,6 +33,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -40,6 +41,9 @@ import org.junit.jupiter.api.Timeout;
 /** Connections that say nothing, and too many of those that do. */
 @Timeout(120)
 class ConnectionsTest {
+
+  /** Three quarters of the 19 places for clients, rounded up. */
+  private static final int SHARE_OF_32 = 15;
 
   private final Host machine = JvmHost.create(4);
   private final LeapingClock clock = new LeapingClock(machine.clock());
@@ -316,7 +320,7 @@ class ConnectionsTest {
   @Test
   void clientsLeaveRoomForNodesAndOperators() throws Exception {
     RpcServer server = serve(32);
-    int places = Admission.Places.of(32).ofOneAddress();
+    int places = SHARE_OF_32;
     for (int i = 0; i < places; i++) {
       ping(peer(Hello.getDefaultInstance()));
     }
@@ -329,9 +333,31 @@ class ConnectionsTest {
   }
 
   @Test
+  void clientOfACrowdedServerUsesOneBulkLaneAndAtTheLimitNone() throws Exception {
+    serve(32);
+    RpcClient first = peer(Hello.getDefaultInstance());
+    ping(first);
+    assertThat(IntStream.generate(first::bulkLane).limit(8).distinct()).hasSize(4);
+    assertThat(first.patience(Duration.ofSeconds(3))).hasSeconds(3);
+
+    for (int i = 1; i < SHARE_OF_32; i++) {
+      ping(peer(Hello.getDefaultInstance()));
+    }
+    ping(first);
+    assertThat(IntStream.generate(first::bulkLane).limit(8).distinct())
+        .hasSize(1)
+        .doesNotContain(RpcClient.CONTROL);
+    assertThat(first.patience(Duration.ofSeconds(3))).hasSeconds(12);
+
+    assertThatThrownBy(() -> first.cast(first.bulkLane(), Header.getDefaultInstance()))
+        .hasMessageContaining("limit of 15 connections");
+    assertThat(first.bulkLane()).isEqualTo(RpcClient.CONTROL);
+  }
+
+  @Test
   void aClientThatIsSilentMakesRoomForAnother() throws Exception {
     serve(32);
-    int places = Admission.Places.of(32).ofOneAddress();
+    int places = SHARE_OF_32;
     for (int i = 0; i < places; i++) {
       ping(peer(Hello.getDefaultInstance()));
     }

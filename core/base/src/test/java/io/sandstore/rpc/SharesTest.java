@@ -4,13 +4,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.host.Subject.Role;
 import io.sandstore.host.Telemetry;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.KeepLeases;
+import io.sandstore.wire.Mutate;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class SharesTest {
 
-  private final Shares shares = new Shares(4, Telemetry.NONE);
+  private static final Header READ = Header.getDefaultInstance();
+  private static final Header CHANGE =
+      Header.newBuilder().setMutate(Mutate.getDefaultInstance()).build();
+  private static final Header POLL =
+      Header.newBuilder().setKeepLeases(KeepLeases.getDefaultInstance()).build();
+
+  private final Shares shares = new Shares(16 << 20, Telemetry.NONE);
 
   private Shares.Use link(String user) {
     return shares.of(new Caller.Client(Role.USER, user));
@@ -23,21 +33,33 @@ class SharesTest {
     }
     assertThat(shares.waiting()).isOne();
     try (Shares.Use another = link("ann")) {
-      another.awaitPayload();
-      another.awaitRequest().run();
+      another.awaitPayload(4 << 20).run();
+      another.awaitRequest(READ).run();
     }
     room.run();
     thread.join();
   }
 
   @Test
-  void oneUserHasHalfOfTheBuffersUntilItIsAnsweredOrItsLinkBreaks() throws Exception {
-    Shares.Use broken = link("eve");
-    Shares.Use whole = link("eve");
-    broken.awaitPayload();
-    whole.awaitPayload();
-    assertWaitsFor(link("eve")::awaitPayload, broken::close);
-    assertWaitsFor(link("eve")::awaitPayload, whole.awaitRequest());
+  void oneUserGetsThreeQuartersOfTheBytes() throws Exception {
+    Runnable large = link("eve").awaitPayload(4 << 20);
+    for (int i = 0; i < 32; i++) {
+      link("eve").awaitPayload(110_000);
+    }
+    assertWaitsFor(() -> link("eve").awaitPayload(1), large);
+  }
+
+  @Test
+  void waitingPollsAndChangesDoNotDelayReads() throws Exception {
+    Shares.Use link = link("eve");
+    for (var limit : Map.of(POLL, Shares.POLLS_MAX, CHANGE, Shares.REQUESTS_MAX).entrySet()) {
+      Runnable answered = () -> {};
+      for (int i = 0; i < limit.getValue(); i++) {
+        answered = link.awaitRequest(limit.getKey());
+      }
+      link.awaitRequest(READ).run();
+      assertWaitsFor(() -> link.awaitRequest(limit.getKey()), answered);
+    }
   }
 
   @Test
@@ -45,9 +67,9 @@ class SharesTest {
     Runnable answered = () -> {};
     for (int i = 0; i < Shares.REQUESTS_MAX; i++) {
       try (Shares.Use link = link("eve")) {
-        answered = link.awaitRequest();
+        answered = link.awaitRequest(READ);
       }
     }
-    assertWaitsFor(link("eve")::awaitRequest, answered);
+    assertWaitsFor(() -> link("eve").awaitRequest(READ), answered);
   }
 }

@@ -168,6 +168,28 @@ class TlsTest {
   }
 
   @Test
+  void connectionTransfersAllSizesWithCompactAndThenFullBuffers() throws Exception {
+    Server server = serve(machine(TestCertificates.NODE_1), "node-1");
+    Host ann = machine(TestCertificates.ANN);
+
+    try (RpcClient peer = new RpcClient(ann, address, () -> CLIENT);
+        DiskFile file = new FileDisk(directory.resolve("disk")).open("block", true)) {
+      int[] sizes = {1, 980, 1024, 16_384, 40_000, 70_000, 1 << 20};
+      for (int i = 0; i < 6 * sizes.length; i++) {
+        int size = sizes[i % sizes.length];
+        file.truncate(0);
+        byte[] bytes = new byte[size];
+        new Random(size).nextBytes(bytes);
+        server.file = Optional.empty();
+        assertThat(askOnce(ann, peer, bytes)).isEqualTo(bytes);
+        file.write(ByteBuffer.wrap(bytes), 0);
+        server.file = Optional.of(file);
+        assertThat(askOnce(ann, peer, new byte[0])).isEqualTo(bytes);
+      }
+    }
+  }
+
+  @Test
   void eachIsWhomItsCertificateNames() throws Exception {
     serve(machine(TestCertificates.NODE_1), "node-1");
     ping(machine(TestCertificates.NODE_2), from("node-2"));

@@ -149,8 +149,8 @@ final class NodeKeys {
           new Key(
               "SANDSTORE_BUFFERS",
               "6",
-              "4 MiB buffers in each of four pools: internal, clients, peers, responses (2 "
-                  + "to 1024)"));
+              "memory for file data in flight, in units of 16 MiB (2 to 1024); a large heap "
+                  + "adds more"));
 
   private NodeKeys() {}
 }

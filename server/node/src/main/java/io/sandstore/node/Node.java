@@ -193,6 +193,7 @@ public final class Node implements Closeable {
         new Handshake(host, config, discovery, book, peers, founding, state, this::login);
     RequestDispatcher dispatcher =
         new RequestDispatcher(state, handshake, founding, traffic, doors, status::respond);
+    host.network().spillTo(blockDisk);
     this.server =
         new RpcServer(host, config.listen(), new RequestHandler(host, dispatcher, background));
   }

@@ -24,6 +24,8 @@ import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Users whose programs say whatever the protocol can. Requests are in protobuf's text form. */
 class AccountsTest {
@@ -40,7 +42,7 @@ class AccountsTest {
           "link { inode: FILE to { path: '/eve/linked' } }",
           "publish { inode: FILE to { path: '/eve/published' } }");
 
-  private final TestNamespace store = new TestNamespace();
+  private TestNamespace store = new TestNamespace();
   private long home;
   private long own;
 
@@ -311,9 +313,12 @@ class AccountsTest {
     assertThat(store.namespace.state.blocks.spent.bitmaps.live).isEmpty();
   }
 
-  @Test
-  void aUserHasAShareOfTheSessions() throws IOException {
-    for (int i = 1; i <= Sessions.OF_ONE_MAX; i++) {
+  @ParameterizedTest
+  @CsvSource({"RELEASE_0_4, 256", "RELEASE_0_5, 2048"})
+  void aUserHasAShareOfTheSessions(FeatureLevel level, int limit) throws IOException {
+    store = new TestNamespace(level);
+    know();
+    for (int i = 1; i <= limit; i++) {
       assertThat(eve("open_session { nonce: %d }", i)).isEqualTo(Errno.OK);
     }
     assertThat(eve("open_session { nonce: 9999 }")).isEqualTo(Errno.EAGAIN);

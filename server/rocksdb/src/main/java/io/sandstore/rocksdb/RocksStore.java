@@ -2,6 +2,7 @@ package io.sandstore.rocksdb;
 
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.host.internal.DiskCalls;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.SortedStore;
 import java.io.DataInputStream;
@@ -90,7 +91,8 @@ public final class RocksStore implements SortedStore {
       if (closed) {
         throw new IllegalStateException("the metadata store is closed");
       }
-      return database == null ? ifEmpty : read.from(database);
+      Database open = database;
+      return open == null ? ifEmpty : DiskCalls.read(() -> read.from(open));
     } catch (RocksDBException e) {
       throw halt(e);
     } finally {

@@ -63,6 +63,19 @@ class LaunchersTest {
   }
 
   @Test
+  void collectorOfTheHeapOverridesTheDefaultAndThatOfTheCallerReplacesBoth() throws Exception {
+    java(
+        "case $* in *=-Xmx2g*NodeJvmOptions*) echo -XX:-UseSerialGC -XX:+UseG1GC ;; *) echo \"$*\" ;; esac");
+    script("tools/cli/target/lib/sandstore-cli-0.jar", "");
+    assertThat(run("sandstore", "_JAVA_OPTIONS=-Xmx2g", "node"))
+        .containsSubsequence("+UseSerialGC", "-UseSerialGC", "+UseG1GC");
+    assertThat(run("sandstore", "_JAVA_OPTIONS='-Xmx2g -XX:+UseZGC'", "node"))
+        .doesNotContain("SerialGC", "G1GC")
+        .contains("+UseCompactObjectHeaders")
+        .endsWith("exit 0");
+  }
+
+  @Test
   void aotCacheIsUsedOnlyIfItIsCurrentAndNoOptionConflicts() throws Exception {
     java("echo \"$*\"");
     script("tools/cli/target/lib/sandstore-cli-0.jar", "");

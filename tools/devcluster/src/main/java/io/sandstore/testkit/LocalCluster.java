@@ -322,7 +322,7 @@ public final class LocalCluster {
    * @param megabytes SANDSTORE_MEMORY_MB of the node; empty: as many as there are by default
    */
   public static String memory(String megabytes) {
-    return NodeMemory.direct(megabytes, "");
+    return NodeMemory.direct(megabytes, "", 0);
   }
 
   private void requireFree(String name) throws IOException {

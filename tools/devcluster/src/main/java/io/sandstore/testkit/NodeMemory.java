@@ -1,9 +1,13 @@
 package io.sandstore.testkit;
 
+import io.sandstore.testkit.internal.JvmOptions;
 import io.sandstore.text.Units;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Pattern;
 
 /** Derives the memory options of a node's JVM from its settings. */
 public final class NodeMemory {
@@ -26,6 +30,12 @@ public final class NodeMemory {
 
   private static final long OTHER_DIRECT_MB = 48;
 
+  /** From this size a heap gets G1 and extra buffers, as in {@code deploy/flows/memory.env}. */
+  private static final long LARGE_HEAP_MB = 768;
+
+  private static final long HEAP_MB_PER_BUFFER = 256;
+  private static final Pattern HEAP_OPTION = Pattern.compile("-Xmx(\\d{1,15})([kmgtKMGT]?)");
+
   private NodeMemory() {}
 
   /**
@@ -36,8 +46,9 @@ public final class NodeMemory {
   public static List<String> options(Map<String, String> settings) {
     List<String> options = new ArrayList<>();
     String heap = settings.getOrDefault(HEAP, "");
+    long mebibytes = 0;
     if (!heap.isBlank()) {
-      long mebibytes = heapMebibytes(HEAP, heap);
+      mebibytes = heapMebibytes(HEAP, heap);
       options.add("-Xmx" + mebibytes + "m");
       if (mebibytes < 256) {
         // The state must fit into the old generation, or every collection is a full one.
@@ -48,8 +59,29 @@ public final class NodeMemory {
             "-Xmx in _JAVA_OPTIONS would override the heap size " + heap + ": remove one of them");
       }
     }
-    options.add(direct(settings.getOrDefault(BLOCKS, ""), settings.getOrDefault(BUFFERS, "")));
+    long aboveLarge = overridingHeapMb(settings).orElse(mebibytes) - LARGE_HEAP_MB;
+    long extra = Math.max(0, aboveLarge / HEAP_MB_PER_BUFFER);
+    if (aboveLarge >= 0) {
+      options.addAll(JvmOptions.of("jvm_large_heap"));
+      options.add("-Dsandstore.extraBuffers=" + extra);
+    }
+    options.add(
+        direct(settings.getOrDefault(BLOCKS, ""), settings.getOrDefault(BUFFERS, ""), extra));
     return options;
+  }
+
+  /** Returns the last heap size in {@code _JAVA_OPTIONS}, which overrides the command line. */
+  private static Optional<Long> overridingHeapMb(Map<String, String> settings) {
+    String inherited = System.getenv().getOrDefault("_JAVA_OPTIONS", "");
+    return HEAP_OPTION
+        .matcher(settings.getOrDefault("_JAVA_OPTIONS", inherited))
+        .results()
+        .reduce((_, last) -> last)
+        .map(
+            size -> {
+              int shift = 10 * "bkmgt".indexOf(size.group(2).toLowerCase(Locale.ROOT));
+              return (Long.parseLong(size.group(1)) << shift) >> 20;
+            });
   }
 
   /** Returns true if the environment has a heap size that takes precedence over any option. */
@@ -63,11 +95,15 @@ public final class NodeMemory {
   }
 
   /** Returns the limit of memory outside the heap. An empty setting has its default. */
-  static String direct(String blocks, String buffers) {
+  static String direct(String blocks, String buffers, long extraBuffers) {
     long blocksMb =
         blocks.isBlank() ? DEFAULT_BLOCKS_MB : Units.MEBIBYTES.parse(BLOCKS, blocks, 1, MAX_MB);
     long count = buffers.isBlank() ? DEFAULT_BUFFERS : Units.COUNT.parse(BUFFERS, buffers, 2, 1024);
-    long total = OTHER_DIRECT_MB + MB_PER_BUFFER * Math.max(DEFAULT_BUFFERS, count) + blocksMb;
+    long total =
+        OTHER_DIRECT_MB
+            + MB_PER_BUFFER * Math.max(DEFAULT_BUFFERS, count)
+            + 4 * extraBuffers
+            + blocksMb;
     return "-XX:MaxDirectMemorySize=" + total + "m";
   }
 }

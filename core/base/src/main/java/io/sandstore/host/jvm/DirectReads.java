@@ -1,6 +1,7 @@
 package io.sandstore.host.jvm;
 
 import io.sandstore.host.DiskFile;
+import io.sandstore.host.internal.DiskCalls;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
@@ -56,6 +57,10 @@ final class DirectReads {
 
     @Override
     public int read(ByteBuffer into, long position) throws IOException {
+      return DiskCalls.read(() -> readAligned(into, position));
+    }
+
+    private int readAligned(ByteBuffer into, long position) throws IOException {
       int skipped = (int) (position % BLOCK_BYTES);
       int wanted = Math.min(into.remaining(), READ_BYTES_MAX - skipped);
       long span = (long) Math.ceilDiv(skipped + wanted, BLOCK_BYTES) * BLOCK_BYTES;

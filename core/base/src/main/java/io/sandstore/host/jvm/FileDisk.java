@@ -5,6 +5,7 @@ import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Logs;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.host.internal.DiskCalls;
 import io.sandstore.host.internal.SystemError;
 import java.io.File;
 import java.io.IOException;
@@ -34,6 +35,8 @@ public final class FileDisk implements Disk {
 
   /** In the JDK's jdk.unsupported module, which javac warns of and a runtime may lack. */
   private static final Optional<OpenOption> DIRECT = direct();
+
+  private static final int HEAP_PART_BYTES = 64 << 10;
 
   private final Path root;
   private final FileStore store;
@@ -98,6 +101,44 @@ public final class FileDisk implements Disk {
     return SystemError.isShortage(e) ? new NoRoomException(String.valueOf(e.getMessage()), e) : e;
   }
 
+  private interface Change {
+    void run() throws IOException;
+  }
+
+  private static void change(Change change) throws IOException {
+    DiskCalls.write(
+        () -> {
+          change.run();
+          return true;
+        });
+  }
+
+  private interface Transfer {
+    int at(ByteBuffer bytes, long position) throws IOException;
+  }
+
+  /**
+   * Reads or writes a buffer. The JDK copies a heap buffer through a direct one of the same size,
+   * which the thread then keeps, so the many I/O threads transfer it in parts.
+   */
+  private static int inParts(ByteBuffer bytes, long position, Transfer transfer)
+      throws IOException {
+    if (bytes.isDirect() || !DiskCalls.isIoThread()) {
+      return transfer.at(bytes, position);
+    }
+    int total = 0;
+    while (bytes.hasRemaining()) {
+      int length = Math.min(bytes.remaining(), HEAP_PART_BYTES);
+      int count = transfer.at(bytes.slice(bytes.position(), length), position + total);
+      if (count <= 0) {
+        return total == 0 ? count : total;
+      }
+      bytes.position(bytes.position() + count);
+      total += count;
+    }
+    return total;
+  }
+
   private DiskFile tracked(String path, DiskFile file) {
     return unsynced.isEmpty() ? file : unsynced.get().track(root.resolve(path), file);
   }
@@ -106,10 +147,11 @@ public final class FileDisk implements Disk {
     Path file = root.resolve(path);
     try {
       if (!create) {
-        return FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
+        return DiskCalls.read(
+            () -> FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE));
       }
       makeDirectory(path);
-      FileChannel channel = PrivateFiles.open(file);
+      FileChannel channel = DiskCalls.write(() -> PrivateFiles.open(file));
       if (unsynced.isPresent()) {
         unsynced.get().changed(file);
         unsynced.get().nameChanged(file);
@@ -147,7 +189,7 @@ public final class FileDisk implements Disk {
       return;
     }
     makeDirectory(directory);
-    PrivateFiles.createDirectory(root.resolve(directory));
+    change(() -> PrivateFiles.createDirectory(root.resolve(directory)));
     int parent = directory.lastIndexOf('/');
     forceDirectory(parent < 0 ? "" : directory.substring(0, parent));
     madeDirectories.add(directory);
@@ -168,7 +210,7 @@ public final class FileDisk implements Disk {
     channel(path, true).close();
     boolean allocated = false;
     try {
-      allocated = Native.allocate(root.resolve(path), bytes);
+      allocated = DiskCalls.write(() -> Native.allocate(root.resolve(path), bytes));
     } catch (IOException e) {
       delete(path);
       throw e;
@@ -180,6 +222,10 @@ public final class FileDisk implements Disk {
 
   @Override
   public List<String> list(String directory) throws IOException {
+    return DiskCalls.read(() -> names(directory));
+  }
+
+  private List<String> names(String directory) throws IOException {
     try (Stream<Path> entries = Files.list(root.resolve(directory))) {
       return entries.map(p -> p.getFileName().toString()).sorted().toList();
     } catch (NoSuchFileException | NotDirectoryException e) {
@@ -189,15 +235,15 @@ public final class FileDisk implements Disk {
 
   @Override
   public boolean exists(String path) {
-    return Files.exists(root.resolve(path));
+    return DiskCalls.read(() -> Files.exists(root.resolve(path)));
   }
 
   @Override
   public void delete(String path) throws IOException {
     if (unsynced.isPresent()) {
-      unsynced.get().delete(root.resolve(path), Files::deleteIfExists);
+      change(() -> unsynced.get().delete(root.resolve(path), Files::deleteIfExists));
     } else {
-      Files.deleteIfExists(root.resolve(path));
+      change(() -> Files.deleteIfExists(root.resolve(path)));
     }
   }
 
@@ -206,9 +252,10 @@ public final class FileDisk implements Disk {
     try {
       makeDirectory(to);
       if (unsynced.isPresent()) {
-        unsynced.get().beforeRename(root.resolve(from));
+        change(() -> unsynced.get().beforeRename(root.resolve(from)));
       }
-      Files.move(root.resolve(from), root.resolve(to), StandardCopyOption.ATOMIC_MOVE);
+      change(
+          () -> Files.move(root.resolve(from), root.resolve(to), StandardCopyOption.ATOMIC_MOVE));
       unsynced.ifPresent(files -> files.renamed(root.resolve(from), root.resolve(to)));
     } catch (IOException e) {
       throw classify(e);
@@ -218,7 +265,7 @@ public final class FileDisk implements Disk {
   @Override
   public void forceDirectory(String directory) throws IOException {
     try (FileChannel channel = FileChannel.open(root.resolve(directory), StandardOpenOption.READ)) {
-      channel.force(true);
+      change(() -> channel.force(true));
     }
   }
 
@@ -226,9 +273,9 @@ public final class FileDisk implements Disk {
   @Override
   public void forceAll() throws IOException {
     if (unsynced.isEmpty()) {
-      Native.syncfs(root);
+      change(() -> Native.syncfs(root));
     } else {
-      unsynced.get().syncAll();
+      change(unsynced.get()::syncAll);
       forceDirectory(""); // On macOS this is F_FULLFSYNC, which flushes the drive's whole cache.
     }
   }
@@ -275,13 +322,13 @@ public final class FileDisk implements Disk {
   record ChannelFile(FileChannel channel, Optional<FileChannel> direct) implements DiskFile {
     @Override
     public int read(ByteBuffer into, long position) throws IOException {
-      return channel.read(into, position);
+      return DiskCalls.read(() -> inParts(into, position, channel::read));
     }
 
     @Override
     public long transferTo(long position, long count, WritableByteChannel target)
         throws IOException {
-      return channel.transferTo(position, count, target);
+      return DiskCalls.read(() -> channel.transferTo(position, count, target));
     }
 
     @Override
@@ -289,7 +336,8 @@ public final class FileDisk implements Disk {
       FileChannel to = isWhole(from, position) ? direct.orElse(channel) : channel;
       try {
         while (from.hasRemaining()) {
-          position += to.write(from, position);
+          long at = position;
+          position += DiskCalls.write(() -> inParts(from, at, to::write));
         }
       } catch (IOException e) {
         throw classify(e);
@@ -305,7 +353,7 @@ public final class FileDisk implements Disk {
 
     @Override
     public void force() throws IOException {
-      channel.force(false);
+      change(() -> channel.force(false));
     }
 
     @Override
@@ -315,7 +363,7 @@ public final class FileDisk implements Disk {
 
     @Override
     public void truncate(long size) throws IOException {
-      channel.truncate(size);
+      change(() -> channel.truncate(size));
     }
 
     @Override

@@ -1,10 +1,9 @@
 package io.sandstore.host.jvm;
 
-import io.sandstore.host.BufferPool;
-import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Logs;
 import io.sandstore.host.Telemetry;
+import io.sandstore.host.internal.DiskCalls;
 import java.security.SecureRandom;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -57,17 +56,38 @@ public final class JvmHost {
       Telemetry telemetry,
       Optional<Certificates> certificates,
       String socketDirectory) {
-    BufferPool own = new BufferPool(buffers, Frame.PAYLOAD_BYTES_MAX);
-    telemetry.queue("own buffers", own::used);
+    return create(HostBuffers.ofClient(buffers), telemetry, certificates, socketDirectory);
+  }
+
+  private static Host create(
+      HostBuffers buffers,
+      Telemetry telemetry,
+      Optional<Certificates> certificates,
+      String socketDirectory) {
     return new Host(
         new JvmClock(),
         new SecureRandom(),
         new JvmThreads(),
         new TcpNetwork(new JvmThreads(), buffers, telemetry, certificates, socketDirectory),
-        own,
-        new JvmMemory(Runtime.getRuntime().maxMemory()),
+        buffers.own(),
+        JvmMemory.ofProcess(),
         telemetry,
         JvmHost::halt);
+  }
+
+  /**
+   * Creates the host of a node, and sizes the threads of this process for disk I/O. The launchers
+   * give a large heap more buffers with the property {@code sandstore.extraBuffers}.
+   */
+  public static Host forNode(
+      int buffers,
+      Telemetry telemetry,
+      Optional<Certificates> certificates,
+      String socketDirectory) {
+    DiskCalls.enable();
+    JvmMemory.collectorWarning().ifPresent(log::warn);
+    int extra = Math.clamp(Integer.getInteger("sandstore.extraBuffers", 0), 0, 1024);
+    return create(HostBuffers.ofNode(buffers, extra), telemetry, certificates, socketDirectory);
   }
 
   private static void halt(String reason, Throwable cause) {

@@ -27,6 +27,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -46,10 +47,15 @@ final class TcpLink implements Link {
   private static final int BUFFER_BYTES = 32 << 10;
 
   /**
-   * The buffers of the first frame each way, on the heap. Memory outside it is given back late, and
-   * a crowd of strangers would leave hundreds of megabytes there.
+   * The heap buffers with which a connection starts. An accepted one keeps them while it has no
+   * permit for full-size ones, so that thousands of connections take little memory.
    */
-  private static final int GREETING_BYTES = 512;
+  private static final int COMPACT_BYTES = 1024;
+
+  /** A connection is busy if it receives this many frames in a period. */
+  private static final int BUSY_FRAMES = 64;
+
+  private static final long PERIOD_NANOS = Duration.ofSeconds(30).toNanos();
 
   /** Fewer bytes than these are no sign that a frame goes on: it holds a buffer meanwhile. */
   private static final int PROGRESS_BYTES = 4 << 10;
@@ -78,10 +84,15 @@ final class TcpLink implements Link {
   private final Consumer<TcpLink> onClose;
   private final Telemetry telemetry;
   private final AtomicBoolean closed = new AtomicBoolean();
-  private final BufferPool peerPool;
+  private final HostBuffers buffers;
+  private final AtomicBoolean hasPermit = new AtomicBoolean();
+  private volatile boolean compact;
+  private IntFunction<Runnable> quota = _ -> () -> {};
   private BufferPool pool;
 
-  private ByteBuffer in = ByteBuffer.allocate(GREETING_BYTES).limit(0);
+  private ByteBuffer in = ByteBuffer.allocate(COMPACT_BYTES).limit(0);
+  private long periodStart = System.nanoTime();
+  private int framesInPeriod;
   private int sinceProgress;
   private boolean prefaceRead;
   private int nextMax = Integer.MAX_VALUE;
@@ -95,20 +106,21 @@ final class TcpLink implements Link {
 
   private final ReentrantLock writing = new ReentrantLock();
   private final AtomicInteger senders = new AtomicInteger();
-  private ByteBuffer out = ByteBuffer.allocate(GREETING_BYTES);
+  private ByteBuffer out = ByteBuffer.allocate(COMPACT_BYTES);
   private boolean sentBefore;
   private long flushedAt;
 
   /**
    * @param secured what speaks TLS over the socket, if anything does
+   * @param accepted false if this process dialed
    */
   TcpLink(
       ByteChannel socket,
       String remote,
       Optional<TlsChannel> secured,
       LocalRoute local,
-      BufferPool pool,
-      BufferPool peerPool,
+      HostBuffers buffers,
+      boolean accepted,
       Telemetry telemetry,
       Consumer<TcpLink> onClose) {
     assert secured.isPresent() || local == LocalRoute.NONE : "an offer's secret needs TLS";
@@ -117,8 +129,9 @@ final class TcpLink implements Link {
     this.channel = secured.isPresent() ? secured.get() : socket;
     this.direct = channel instanceof SocketChannel plain ? Optional.of(plain) : Optional.empty();
     this.remote = remote;
-    this.pool = pool;
-    this.peerPool = peerPool;
+    this.buffers = buffers;
+    this.pool = accepted ? buffers.fromClients() : buffers.answers();
+    this.compact = accepted;
     this.telemetry = telemetry;
     this.onClose = onClose;
     out.put(MAGIC).putShort(WIRE_VERSION);
@@ -188,6 +201,7 @@ final class TcpLink implements Link {
     direct = sendfile ? Optional.of(socket) : Optional.empty();
     channel = socket;
     close(tls);
+    secured.ifPresent(TlsChannel::trim);
     if (closed.get()) {
       close(socket); // A concurrent close() may have seen only the old channel.
     }
@@ -212,16 +226,31 @@ final class TcpLink implements Link {
   }
 
   @Override
+  public void chargePayloads(IntFunction<Runnable> quota) {
+    this.quota = quota;
+  }
+
+  @Override
   public void markNode() {
-    pool = peerPool;
+    pool = buffers.fromPeers();
+    compact = false;
+  }
+
+  /** On a busy connection, reads a cold region before taking the lock, so that reads overlap. */
+  @Override
+  public void send(Frame frame) throws IOException {
+    FileRegion region = frame.region();
+    try (BufferPool.Lease loaded =
+        region != null && senders.get() > 0 ? buffers.loadIfCold(region).orElse(null) : null) {
+      write(loaded == null ? frame : Frame.of(frame.header(), loaded.buffer()));
+    }
   }
 
   /**
    * Copies the frame into the output buffer and lets the last of the waiting senders write it out:
    * under load many frames share a system call, without a thread of its own.
    */
-  @Override
-  public void send(Frame frame) throws IOException {
+  private void write(Frame frame) throws IOException {
     int headerBytes = frame.header().getSerializedSize();
     int payloadBytes = frame.payloadBytes();
     FileRegion region = frame.region();
@@ -231,8 +260,10 @@ final class TcpLink implements Link {
     senders.incrementAndGet();
     writing.lock();
     try {
-      if (sentBefore && !out.isDirect()) {
+      if (sentBefore && !compact && !out.isDirect()) {
         out = ByteBuffer.allocateDirect(BUFFER_BYTES).put(out.flip());
+      } else if (compact && out.isDirect() && out.position() == 0) {
+        out = ByteBuffer.allocate(COMPACT_BYTES);
       }
       sentBefore = true;
       boolean inline = payloadBytes <= INLINE_BYTES && region == null;
@@ -252,7 +283,10 @@ final class TcpLink implements Link {
       ByteBuffer payload = frame.payload().duplicate();
       if (region != null) {
         flush();
+        ByteBuffer own = out;
+        out = own.isDirect() ? own : ByteBuffer.allocate(BUFFER_BYTES);
         transfer(region);
+        out = own;
       } else if (inline && payloadBytes <= out.remaining()) {
         out.put(payload);
       } else if (payloadBytes > 0) {
@@ -370,8 +404,8 @@ final class TcpLink implements Link {
     try {
       if (!prefaceRead) {
         readPreface();
-      } else if (!in.isDirect()) {
-        in = ByteBuffer.allocateDirect(BUFFER_BYTES).put(in).flip();
+      } else {
+        resizeBuffers();
       }
       while (!fill(8, true)) {
         if (!followPeer()) {
@@ -399,6 +433,41 @@ final class TcpLink implements Link {
       throw e;
     } finally {
       receiving = false;
+    }
+  }
+
+  /**
+   * Gives full-size buffers to a busy connection if a permit is free, and takes them from an idle
+   * one.
+   */
+  private void resizeBuffers() {
+    framesInPeriod++;
+    if (receivedAt - periodStart > PERIOD_NANOS) {
+      if (framesInPeriod < BUSY_FRAMES && hasPermit.get() && !in.hasRemaining()) {
+        compact = true;
+        in = ByteBuffer.allocate(COMPACT_BYTES).limit(0);
+        releasePermit();
+      }
+      periodStart = receivedAt;
+      framesInPeriod = 0;
+    }
+    if (compact && framesInPeriod >= BUSY_FRAMES && buffers.fullConnections().tryAcquire()) {
+      compact = false;
+      hasPermit.set(true);
+      if (closed.get()) {
+        releasePermit();
+      }
+    }
+    if (compact) {
+      secured.ifPresent(TlsChannel::trim);
+    } else if (!in.isDirect()) {
+      in = ByteBuffer.allocateDirect(BUFFER_BYTES).put(in).flip();
+    }
+  }
+
+  private void releasePermit() {
+    if (hasPermit.getAndSet(false)) {
+      buffers.fullConnections().release();
     }
   }
 
@@ -458,18 +527,34 @@ final class TcpLink implements Link {
       skip(bytes);
       return Frame.of(header);
     }
-    if (bytes <= SMALL_BYTES) {
-      ByteBuffer small = ByteBuffer.allocate(bytes);
-      readInto(small);
-      return Frame.of(header, small.flip());
+    BufferPool.Lease lease =
+        bytes > SMALL_BYTES && pool == buffers.fromClients()
+            ? buffers.slowUploads().receive(this::readSome, () -> awaitMemory(bytes))
+            : SlowUploads.fill(this::readSome, awaitMemory(bytes));
+    return new Frame(header, lease.buffer().flip(), lease.release());
+  }
+
+  private BufferPool.Lease awaitMemory(int bytes) {
+    if (compact) {
+      secured.ifPresent(TlsChannel::trim);
     }
-    BufferPool.Lease lease = pool.take(bytes);
-    receivedAt = System.nanoTime(); // the wait for memory was ours
+    receiving = false; // The sender is not stuck while it waits for this node.
+    Runnable refund = quota.apply(bytes);
     try {
-      readInto(lease.buffer());
-      return new Frame(header, lease.buffer().flip(), lease.release());
-    } catch (IOException | RuntimeException e) {
-      lease.close();
+      BufferPool.Lease lease =
+          bytes <= SMALL_BYTES
+              ? new BufferPool.Lease(ByteBuffer.allocate(bytes), () -> {})
+              : pool.take(bytes);
+      receivedAt = System.nanoTime();
+      receiving = true;
+      return new BufferPool.Lease(
+          lease.buffer(),
+          () -> {
+            lease.close();
+            refund.run();
+          });
+    } catch (OutOfMemoryError e) {
+      refund.run();
       throw e;
     }
   }
@@ -492,20 +577,27 @@ final class TcpLink implements Link {
     }
   }
 
-  /** Takes what is buffered, then reads the rest straight into the target. */
   private void readInto(ByteBuffer target) throws IOException {
-    int buffered = Math.min(in.remaining(), target.remaining());
-    target.put(in.slice(in.position(), buffered));
-    in.position(in.position() + buffered);
-    telemetry.network(0, target.remaining());
     while (target.hasRemaining()) {
-      int count =
-          channel instanceof TlsChannel tls ? tls.read(target) : PlainIo.read(channel, target);
-      if (count < 0) {
-        throw new EOFException(remote + " closed the connection in the middle of a frame");
-      }
-      received(count);
+      readSome(target);
     }
+  }
+
+  /** Takes what is buffered, or else reads straight into the target. */
+  private void readSome(ByteBuffer target) throws IOException {
+    if (in.hasRemaining()) {
+      int buffered = Math.min(in.remaining(), target.remaining());
+      target.put(in.slice(in.position(), buffered));
+      in.position(in.position() + buffered);
+      return;
+    }
+    int count =
+        channel instanceof TlsChannel tls ? tls.read(target) : PlainIo.read(channel, target);
+    if (count < 0) {
+      throw new EOFException(remote + " closed the connection in the middle of a frame");
+    }
+    telemetry.network(0, count);
+    received(count);
   }
 
   /** Makes sure that this many bytes are buffered; false at a clean end of the stream. */
@@ -541,6 +633,7 @@ final class TcpLink implements Link {
     if (closed.compareAndSet(false, true)) {
       withdrawOffer();
       close(channel);
+      releasePermit();
       onClose.accept(this);
     }
   }

@@ -1,7 +1,7 @@
 package io.sandstore.host.jvm;
 
 import com.sun.management.UnixOperatingSystemMXBean;
-import io.sandstore.host.BufferPool;
+import io.sandstore.host.Disk;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Link;
@@ -23,11 +23,11 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 
@@ -46,7 +46,17 @@ public final class TcpNetwork implements Network {
   public static final String SOCKETS_OFF = "off";
 
   private static final Logger log = Logs.of(TcpNetwork.class);
-  private static final int CONNECTIONS_MAX = 1024;
+  private static final int CONNECTIONS_STEP = 1024;
+  private static final int CONNECTION_STEPS_MAX = 32;
+  private static final long HEAP_BYTES_PER_STEP = 88 << 20;
+
+  /** The kernel lowers it to its own limit. */
+  private static final int BACKLOG = 4096;
+
+  private static final int QUEUED_HANDSHAKES_MAX = 16;
+
+  /** A client gives up after 5 s, so a later handshake would be wasted. */
+  private static final Duration DEFERRAL_MAX = Duration.ofSeconds(4);
 
   /** The rest of the descriptors is for the disk, without which a node ends itself. */
   private static final int DESCRIPTORS_PER_CONNECTION = 2;
@@ -68,13 +78,9 @@ public final class TcpNetwork implements Network {
   private final int capacity = allowed();
   private final Semaphore connections = new Semaphore(capacity);
 
-  // Three pools, because a node that waits for a peer to take a block must never wait for memory
-  // which only its own clients' requests, waiting themselves, could give back.
-  private final BufferPool fromClients;
-  private final BufferPool fromPeers;
-  private final BufferPool answers;
+  private final HostBuffers buffers;
 
-  private final Executor handshakes = handshakes();
+  private final ThreadPoolExecutor handshakes = handshakes();
   private final Optional<Certificates> certificates;
   private final String socketDirectory;
   private final LocalRoute dialer;
@@ -87,12 +93,17 @@ public final class TcpNetwork implements Network {
    */
   public TcpNetwork(
       Threads threads, int buffers, Telemetry telemetry, Optional<Certificates> certificates) {
-    this(threads, buffers, telemetry, certificates, socketDirectoryOfEnvironment());
+    this(
+        threads,
+        HostBuffers.ofClient(buffers),
+        telemetry,
+        certificates,
+        socketDirectoryOfEnvironment());
   }
 
   TcpNetwork(
       Threads threads,
-      int buffers,
+      HostBuffers buffers,
       Telemetry telemetry,
       Optional<Certificates> certificates,
       String socketDirectory) {
@@ -102,12 +113,8 @@ public final class TcpNetwork implements Network {
     this.certificates = certificates;
     this.threads = threads;
     this.telemetry = telemetry;
-    this.fromClients = new BufferPool(buffers, Frame.PAYLOAD_BYTES_MAX);
-    this.fromPeers = new BufferPool(buffers, Frame.PAYLOAD_BYTES_MAX);
-    this.answers = new BufferPool(buffers, Frame.PAYLOAD_BYTES_MAX);
-    telemetry.queue("buffers of clients", fromClients::used);
-    telemetry.queue("buffers of peers", fromPeers::used);
-    telemetry.queue("buffers of answers", answers::used);
+    this.buffers = buffers;
+    buffers.report(telemetry);
     telemetry.queue("local links", () -> (int) secured.stream().filter(TcpLink::isLocal).count());
   }
 
@@ -129,7 +136,7 @@ public final class TcpNetwork implements Network {
    * Threads of their own, which end when there is nothing to do. On the virtual ones, which share a
    * few, all requests would wait while strangers have them compute one handshake after the other.
    */
-  private static Executor handshakes() {
+  private static ThreadPoolExecutor handshakes() {
     ThreadPoolExecutor threads =
         new ThreadPoolExecutor(
             HANDSHAKES,
@@ -147,12 +154,28 @@ public final class TcpNetwork implements Network {
     return Duration.ofSeconds(certificates.isPresent() ? 3 : 0);
   }
 
-  /** What the process's limit of descriptors allows. */
   private static int allowed() {
-    return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
-        ? Math.clamp(
-            unix.getMaxFileDescriptorCount() / DESCRIPTORS_PER_CONNECTION, 1, CONNECTIONS_MAX)
-        : CONNECTIONS_MAX;
+    long descriptors =
+        ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
+            ? unix.getMaxFileDescriptorCount()
+            : Long.MAX_VALUE;
+    return allowed(Runtime.getRuntime().maxMemory(), descriptors);
+  }
+
+  /** Returns the number of connections that a process with these limits accepts. */
+  static int allowed(long heapBytes, long descriptors) {
+    int steps = Math.clamp(heapBytes / HEAP_BYTES_PER_STEP, 1, CONNECTION_STEPS_MAX);
+    return Math.clamp(descriptors / DESCRIPTORS_PER_CONNECTION, 1, steps * CONNECTIONS_STEP);
+  }
+
+  @Override
+  public void spillTo(Disk disk) {
+    buffers.slowUploads().useDisk(disk);
+  }
+
+  @Override
+  public long uploadBytes() {
+    return (long) buffers.fromClients().size() * Frame.PAYLOAD_BYTES_MAX;
   }
 
   @Override
@@ -165,7 +188,7 @@ public final class TcpNetwork implements Network {
     ServerSocketChannel server = ServerSocketChannel.open();
     try {
       server.setOption(StandardSocketOptions.SO_REUSEADDR, true);
-      server.bind(resolve(address), 512);
+      server.bind(resolve(address), BACKLOG);
     } catch (IOException e) {
       server.close();
       throw new IOException("cannot listen on " + address + ": " + e.getMessage(), e);
@@ -256,7 +279,7 @@ public final class TcpNetwork implements Network {
           certificates.map(own -> new TlsChannel(channel, own, true, target, Runnable::run));
       String remote = String.valueOf(channel.getRemoteAddress());
       return tracked(
-          new TcpLink(channel, remote, tls, dialer, answers, answers, telemetry, secured::remove));
+          new TcpLink(channel, remote, tls, dialer, buffers, false, telemetry, secured::remove));
     } catch (IOException | OutOfMemoryError e) {
       channel.close();
       throw new IOException("cannot reach " + address + ": " + e.getMessage(), e);
@@ -277,18 +300,71 @@ public final class TcpNetwork implements Network {
     }
   }
 
+  private record Deferred(SocketChannel channel, long since) {}
+
   private final class TcpListener implements Listener {
     private final ServerSocketChannel server;
     private final Optional<LocalListener> local;
     private final Consumer<Link> accept;
     private final AcceptLoop loop;
+    private final FairQueue<InetAddress, Deferred> deferred = new FairQueue<>();
+    private boolean resuming;
     private final LogLimit refusals = new LogLimit(AcceptLoop.SAY_EVERY, System::nanoTime);
 
     TcpListener(ServerSocketChannel server, Optional<LocalListener> local, Consumer<Link> accept) {
       this.server = server;
       this.local = local;
       this.accept = accept;
-      this.loop = new AcceptLoop(server::accept, this::take, Thread::sleep, System::nanoTime);
+      this.loop =
+          new AcceptLoop(server::accept, this::takeOrDefer, Thread::sleep, System::nanoTime);
+    }
+
+    /**
+     * Defers a connection while handshakes wait for a CPU. If a whole burst started at once, each
+     * connection would be evicted before its handshake completes.
+     */
+    private void takeOrDefer(SocketChannel channel) throws IOException {
+      synchronized (this) {
+        if (resuming || areHandshakesQueued()) {
+          deferred.add(channel.socket().getInetAddress(), new Deferred(channel, System.nanoTime()));
+          if (deferred.size() > capacity / 2) {
+            telemetry.rejected("connections");
+            deferred.evict().orElseThrow().channel.close();
+          }
+          if (!resuming) {
+            threads.start("deferred connections", this::resume);
+            resuming = true;
+          }
+          return;
+        }
+      }
+      take(channel);
+    }
+
+    private boolean areHandshakesQueued() {
+      return handshakes.getQueue().size() > QUEUED_HANDSHAKES_MAX;
+    }
+
+    private void resume() {
+      for (Optional<Deferred> next; (next = nextDeferred()).isPresent(); ) {
+        while (areHandshakesQueued()) {
+          LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
+        }
+        try {
+          if (server.isOpen() && System.nanoTime() - next.get().since < DEFERRAL_MAX.toNanos()) {
+            take(next.get().channel);
+          } else {
+            next.get().channel.close();
+          }
+        } catch (IOException | RuntimeException | Error e) { // The others must still be served.
+          refusals.say(more -> log.warn("accept failed: {}{}", Failures.describe(e), more));
+        }
+      }
+    }
+
+    private synchronized Optional<Deferred> nextDeferred() {
+      resuming = deferred.size() > 0;
+      return deferred.next();
     }
 
     private void take(SocketChannel channel) throws IOException {
@@ -314,8 +390,8 @@ public final class TcpNetwork implements Network {
                     String.valueOf(from),
                     tls,
                     local.isPresent() ? local.get() : LocalRoute.NONE,
-                    fromClients,
-                    fromPeers,
+                    buffers,
+                    true,
                     telemetry,
                     this::ended));
       } catch (IOException | RuntimeException e) {

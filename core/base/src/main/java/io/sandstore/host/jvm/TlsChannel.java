@@ -58,6 +58,9 @@ final class TlsChannel implements ByteChannel {
    */
   static final int EMPTY_RECORDS_MAX = 100;
 
+  /** The size of the input buffer until a read fills it. */
+  private static final int IDLE_BYTES = 1024;
+
   private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
   private static final byte HANDSHAKE = 22;
   private static final byte ALERT = 21;
@@ -70,8 +73,7 @@ final class TlsChannel implements ByteChannel {
   private final SSLEngine engine;
 
   // On the heap: it is what a node has more of, and gets back soon.
-  private ByteBuffer in = ByteBuffer.allocate(BUFFER_BYTES).limit(0);
-  private final ByteBuffer out = ByteBuffer.allocate(BUFFER_BYTES);
+  private ByteBuffer in = ByteBuffer.allocate(IDLE_BYTES).limit(0);
 
   /** What was deciphered and has not been read. */
   private ByteBuffer rest = NOTHING;
@@ -152,7 +154,8 @@ final class TlsChannel implements ByteChannel {
   /** The number that TLS has for it: who is not one of ours may understand it. */
   private void sayWhy() {
     try {
-      engine.wrap(NOTHING, out.clear());
+      ByteBuffer out = ByteBuffer.allocate(BUFFER_BYTES);
+      engine.wrap(NOTHING, out);
       send(out);
     } catch (IOException e) {
       // It is gone.
@@ -172,15 +175,16 @@ final class TlsChannel implements ByteChannel {
 
   /** Says what the handshake has to say to all that has come. */
   private void answer() throws IOException {
+    ByteBuffer out = ByteBuffer.allocate(BUFFER_BYTES);
     for (boolean more = true; more; ) {
       out.clear();
-      more = compute(this::advance);
+      more = compute(() -> advance(out));
       send(out);
     }
   }
 
   /** As far as the handshake gets without the socket; true: there is more to say than has room. */
-  private boolean advance() throws IOException {
+  private boolean advance(ByteBuffer out) throws IOException {
     while (!shaken) {
       switch (engine.getHandshakeStatus()) {
         case NEED_TASK -> runTasks();
@@ -271,6 +275,9 @@ final class TlsChannel implements ByteChannel {
 
   /** Waits for more from the other end; false: it ended. */
   private boolean more() throws IOException {
+    if (in.limit() == in.capacity()) {
+      growInput();
+    }
     in.compact();
     try {
       if (!in.hasRemaining()) {
@@ -280,6 +287,20 @@ final class TlsChannel implements ByteChannel {
     } finally {
       in.flip();
     }
+  }
+
+  private void growInput() {
+    if (in.capacity() < BUFFER_BYTES) {
+      in = ByteBuffer.allocate(BUFFER_BYTES).put(in).flip();
+    }
+  }
+
+  /** Shrinks the buffers to their unread bytes before a wait. For the thread that reads. */
+  void trim() {
+    if (in.capacity() > IDLE_BYTES) {
+      in = ByteBuffer.allocate(Math.max(IDLE_BYTES, in.remaining())).put(in).flip();
+    }
+    rest = ByteBuffer.allocate(rest.remaining()).put(rest).flip();
   }
 
   private IOException overTheLimit() {
@@ -309,8 +330,8 @@ final class TlsChannel implements ByteChannel {
       return channel.write(head.hasRemaining() ? head : body);
     }
     // Also for a short message: a heap buffer would be copied after the engine and again to send.
-    try (BufferPool.Lease large = LARGE.takeOr(out)) {
-      return write(head, body, large.buffer());
+    try (BufferPool.Lease large = LARGE.tryTake().orElse(null)) {
+      return write(head, body, large == null ? ByteBuffer.allocate(BUFFER_BYTES) : large.buffer());
     }
   }
 
@@ -347,7 +368,7 @@ final class TlsChannel implements ByteChannel {
       if (!roomy && into.position() > before) {
         return into.position() - before;
       }
-      if (!decipher(in, roomy ? into : emptied())) {
+      if (!in.hasRemaining() || !decipher(in, roomy ? into : emptied())) {
         if (into.position() > before) {
           return into.position() - before;
         }
@@ -375,6 +396,7 @@ final class TlsChannel implements ByteChannel {
 
   /** As {@link #more}, for one who has much room: all whole records go there at once. */
   private boolean muchMore(ByteBuffer into) throws IOException {
+    growInput();
     try (BufferPool.Lease large = LARGE.takeOr(in)) {
       ByteBuffer records = large.buffer();
       if (records == in) {
@@ -416,7 +438,7 @@ final class TlsChannel implements ByteChannel {
   }
 
   private ByteBuffer emptied() {
-    if (rest.capacity() == 0) {
+    if (rest.capacity() < CLEAR_BYTES) {
       rest = ByteBuffer.allocate(CLEAR_BYTES);
     }
     return rest.clear();

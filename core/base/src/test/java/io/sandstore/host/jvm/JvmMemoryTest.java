@@ -11,14 +11,21 @@ class JvmMemoryTest {
    */
   @Test
   void theStateIsRefusedByItsOwnSizeAndNotByGarbage() {
-    JvmMemory memory = new JvmMemory(1_000_000_000);
+    JvmMemory memory = new JvmMemory(1_000_000_000, true);
     assertThat(memory.hasRoom(699_999_999)).isTrue();
     assertThat(memory.hasRoom(700_000_000)).isFalse();
     assertThat(memory.hasRoom(699_999_999)).isTrue();
   }
 
   @Test
+  void uncompressedReferencesLeaveTwoThirdsOfTheLimit() {
+    assertThat(new JvmMemory(64L << 20, false).stateBytesMax()).isEqualTo(28L << 20);
+    assertThat(JvmMemory.ofProcess().stateBytesMax())
+        .isEqualTo(new JvmMemory(Runtime.getRuntime().maxMemory(), true).stateBytesMax());
+  }
+
+  @Test
   void smallHeapKeepsAFixedAmountForRequests() {
-    assertThat(new JvmMemory(64L << 20).stateBytesMax()).isEqualTo(42L << 20);
+    assertThat(new JvmMemory(64L << 20, true).stateBytesMax()).isEqualTo(42L << 20);
   }
 }

@@ -17,6 +17,8 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
@@ -59,6 +61,28 @@ class TcpLinkTest {
     send(headerBytes, payloadBytes);
     assertThatThrownBy(link::receive).isInstanceOf(IOException.class);
     assertThat(host.buffers().used()).isZero();
+  }
+
+  @Test
+  void connectionLimitFollowsTheHeapAndTheDescriptors() {
+    assertThat(TcpNetwork.allowed(64L << 20, 65_536)).isEqualTo(1024);
+    assertThat(TcpNetwork.allowed(360L << 20, 65_536)).isEqualTo(4096);
+    assertThat(TcpNetwork.allowed(360L << 20, 1024)).isEqualTo(512);
+    assertThat(TcpNetwork.allowed(64L << 30, 1 << 20)).isEqualTo(32_768);
+  }
+
+  @Test
+  void senderThatWaitsForMemoryIsNotStuck() throws IOException {
+    List<Boolean> stuck = new ArrayList<>();
+    link.chargePayloads(
+        _ -> {
+          stuck.add(link.isStuck(Duration.ZERO));
+          return () -> {};
+        });
+    send(0, 1);
+    other.getOutputStream().write(7);
+    assertThat(link.receive()).isNotNull();
+    assertThat(stuck).containsExactly(false);
   }
 
   @Test

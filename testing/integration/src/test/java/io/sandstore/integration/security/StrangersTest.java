@@ -34,7 +34,7 @@ class StrangersTest {
 
   private static final String NAME = "sandstore-0";
   private static final int CROWD = 10_000;
-  private static final int PLACES = 128;
+  private static final int PLACES = 256;
   private static final int LIMIT_MS = (int) TestCluster.LIMIT.toMillis();
 
   /** How a record of TLS of 16 KiB begins. */

@@ -26,7 +26,8 @@ class LinkMutantsTest {
 
   private static final Path CERTIFICATES =
       Path.of("../../core/base/src/test/resources/certificates");
-  private static final BufferPool POOL = new BufferPool(1, Frame.PAYLOAD_BYTES_MAX);
+  private static final HostBuffers BUFFERS = HostBuffers.ofClient(1);
+  private static final BufferPool POOL = BUFFERS.answers();
 
   /** Says its bytes, a few at a time, and ends. */
   private static final class Other implements ByteChannel {
@@ -68,7 +69,14 @@ class LinkMutantsTest {
 
   private static TcpLink link(Other other) {
     return new TcpLink(
-        other, "other", Optional.empty(), LocalRoute.NONE, POOL, POOL, Telemetry.NONE, link -> {});
+        other,
+        "other",
+        Optional.empty(),
+        LocalRoute.NONE,
+        BUFFERS,
+        false,
+        Telemetry.NONE,
+        link -> {});
   }
 
   @Test

@@ -25,6 +25,9 @@ public final class JvmOptions {
   private static final Pattern CLASS_SHARING =
       Pattern.compile("-Xshare|-XX:(SharedArchive|SharedClassList|DumpLoadedClassList)");
 
+  private static final Pattern COLLECTOR =
+      Pattern.compile("-XX:\\+Use(Serial|Parallel|G1|Z|Shenandoah)GC");
+
   private static final Properties SETS = new Properties();
 
   static {
@@ -68,6 +71,7 @@ public final class JvmOptions {
     command.addFirst(java());
     command.addAll(longLived());
     command.addAll(overrides);
+    deferToNamedCollector(command, System.getenv());
     List<String> entries = new ArrayList<>(List.of(classPath.split(File.pathSeparator, -1)));
     Optional<String> jar =
         entries.stream().filter(entry -> entry.matches(".*sandstore-cli-[^/]*\\.jar")).findFirst();
@@ -83,14 +87,24 @@ public final class JvmOptions {
     return command;
   }
 
+  /** Removes our collector if the environment names one: the JVM does not start with two. */
+  static void deferToNamedCollector(List<String> command, Map<String, String> environment) {
+    if (hasOption(environment, COLLECTOR)) {
+      command.removeIf(option -> option.matches("-XX:[+-]Use\\w+GC"));
+    }
+  }
+
+  private static boolean hasOption(Map<String, String> environment, Pattern option) {
+    return Stream.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
+        .anyMatch(name -> option.matcher(environment.getOrDefault(name, "")).find());
+  }
+
   /** Returns the AOT cache of long-lived processes, under the conditions of bin/sandstore. */
   static Optional<Path> serverCache(Path jar, Map<String, String> environment) {
     File inImage = jar.resolveSibling("servers.aot").toFile();
     File cache = inImage.isFile() ? inImage : jar.resolveSibling("../servers.aot").toFile();
     File[] jars = jar.resolveSibling(".").toFile().listFiles((_, name) -> name.endsWith(".jar"));
-    boolean conflicts =
-        Stream.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
-            .anyMatch(name -> CLASS_SHARING.matcher(environment.getOrDefault(name, "")).find());
+    boolean conflicts = hasOption(environment, CLASS_SHARING);
     boolean current =
         cache.isFile()
             && jars != null

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.NodeMemory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -93,6 +94,31 @@ class JvmOptionsTest {
     Path jar = Files.createFile(home.resolve("sandstore-cli-current.jar"));
     Path cache = Files.createFile(home.resolve("servers.aot"));
     assertThat(JvmOptions.serverCache(jar, Map.of())).contains(cache);
+  }
+
+  @Test
+  void largeHeapGetsG1AsOnKubernetes() throws IOException {
+    List<String> large = JvmOptions.of("jvm_large_heap");
+    assertThat(NodeMemory.options(Map.of(NodeMemory.HEAP, "767MiB")))
+        .doesNotContainAnyElementsOf(large);
+    assertThat(NodeMemory.options(Map.of(NodeMemory.HEAP, "768MiB"))).containsSequence(large);
+    assertThat(NodeMemory.options(Map.of("_JAVA_OPTIONS", "-Xmx100m -Xmx1G")))
+        .containsSequence(large)
+        .contains("-Dsandstore.extraBuffers=1", "-XX:MaxDirectMemorySize=404m");
+    assertThat(Files.readAllLines(Path.of("../../deploy/flows/memory.env")))
+        .contains(
+            "LARGE_HEAP_MB=768",
+            "HEAP_MB_PER_BUFFER=256",
+            "LARGE_OPTIONS='" + String.join(" ", large) + "'");
+  }
+
+  @Test
+  void collectorInTheEnvironmentReplacesOurs() {
+    List<String> command = JvmOptions.of("jvm_common", "jvm_large_heap");
+    JvmOptions.deferToNamedCollector(command, Map.of("JAVA_TOOL_OPTIONS", "-XX:+PrintGC"));
+    assertThat(command).contains("-XX:+UseG1GC");
+    JvmOptions.deferToNamedCollector(command, Map.of("JAVA_TOOL_OPTIONS", "-XX:+UseZGC"));
+    assertThat(command).noneMatch(option -> option.endsWith("GC"));
   }
 
   @Test

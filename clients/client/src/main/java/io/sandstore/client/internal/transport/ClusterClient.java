@@ -522,7 +522,8 @@ public final class ClusterClient implements Closeable {
   }
 
   private HedgedRead begin(Header read, Route first, Deadline deadline) {
-    Deadline limit = clock.deadline(deadline.leftAtMost(downloads.patience(requestedBytes(read))));
+    Duration patience = first.peer().patience(downloads.patience(requestedBytes(read)));
+    Deadline limit = clock.deadline(deadline.leftAtMost(patience));
     return new HedgedRead(host, hedges, downloads, read, first, limit);
   }
 
@@ -577,7 +578,9 @@ public final class ClusterClient implements Closeable {
         Frame answer =
             bulk
                 ? transfer(peer, request, payload, deadline)
-                : peer.call(request.clone(), clock.deadline(deadline.leftAtMost(ATTEMPT_LIMIT)));
+                : peer.call(
+                    request.clone(),
+                    clock.deadline(deadline.leftAtMost(peer.patience(ATTEMPT_LIMIT))));
         boolean anyone = request.hasKeepLeases() || (request.hasAsk() && Readers.answers(peer));
         remember(peer, bulk || anyone);
         return answer;
@@ -621,6 +624,7 @@ public final class ClusterClient implements Closeable {
         if (untrusted == order.size()) {
           throw mayHaveHappened ? timeout(last) : last; // nobody's matter of time
         }
+        routes.requireAdmission();
         untrusted = 0;
         long jitter = host.random().nextLong(pause.toNanos());
         clock.sleep(pause.plusNanos(jitter));
@@ -639,7 +643,7 @@ public final class ClusterClient implements Closeable {
     Duration patience = transfers.patience(payload.remaining() + requestedBytes(request));
     long begin = clock.nanos();
     try {
-      Deadline limit = clock.deadline(deadline.leftAtMost(patience));
+      Deadline limit = clock.deadline(deadline.leftAtMost(peer.patience(patience)));
       return peer.call(peer.bulkLane(), request.clone(), payload.duplicate(), limit);
     } finally {
       transfers.attempted(begin);

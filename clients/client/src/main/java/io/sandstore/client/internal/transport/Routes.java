@@ -4,8 +4,10 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.Addresses;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.NodeAddresses;
@@ -112,6 +114,25 @@ final class Routes implements Closeable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       failed.complete(true);
+    }
+  }
+
+  /**
+   * Fails with EAGAIN if no node has ever admitted this client, and one is at a connection limit. A
+   * client that was admitted before may have work to finish, so it keeps retrying.
+   */
+  void requireAdmission() throws PosixException {
+    if (peers.stream().anyMatch(peer -> peer.greeting() != null)) {
+      return;
+    }
+    for (RpcClient peer : peers) {
+      Optional<String> limit = peer.connectionLimit();
+      if (limit.isPresent()) {
+        throw new PosixException(
+            Errno.EAGAIN,
+            "too many clients at %s: %s; close some, or give the nodes more memory"
+                .formatted(peer.address(), limit.get()));
+      }
     }
   }
 

@@ -16,6 +16,7 @@ import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Sessions;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.CancelLock;
 import io.sandstore.wire.CloseSession;
@@ -70,7 +71,11 @@ final class SessionOperations {
     public Outcome apply(Effects effects) {
       NamespaceState state = effects.state();
       int owner = Callers.sessionOwner(state, command);
-      long session = state.sessions.open(op.getNonce(), owner, state.time.ageMs());
+      int limit =
+          state.level.includes(FeatureLevel.RELEASE_0_5)
+              ? Sessions.OF_ONE_MAX
+              : Sessions.OF_ONE_MAX_BEFORE_0_5;
+      long session = state.sessions.open(op.getNonce(), owner, limit, state.time.ageMs());
       effects.locks().reclaim(session, op.getNonce());
       return Outcomes.value(session);
     }

@@ -17,7 +17,7 @@ import java.util.Optional;
 public final class JournalTable {
 
   public static final int ROWS_MAX = 8192;
-  public static final int ROWS_PER_USER_MAX = 256;
+  public static final int ROWS_PER_USER_MAX = 2048;
 
   /** A row is not displaced for this long. Clients add steps to one for at most an hour. */
   public static final long PROTECTED_MS = 25 * 3_600_000L;

@@ -35,7 +35,10 @@ public final class Sessions {
   static final int OUTCOMES_MAX = 1024;
 
   /** Of one user or reader: it keeps nobody else out, least of all who comes to revoke it. */
-  public static final int OF_ONE_MAX = 256;
+  public static final int OF_ONE_MAX = 2048;
+
+  /** The same limit below feature level 12. */
+  public static final int OF_ONE_MAX_BEFORE_0_5 = 256;
 
   /** Of the cluster's age. Clients repeat a request for less, see client.Session. */
   public static final long IDLE_MS = 60_000;
@@ -68,7 +71,7 @@ public final class Sessions {
     }
   }
 
-  public long open(long nonce, int owner, long nowMs) {
+  public long open(long nonce, int owner, int ownerMax, long nowMs) {
     for (Map.Entry<Long, Keys.Session> entry :
         sessions.live.tailMap(Math.max(0, next - OUTCOMES_MAX), true).entrySet()) {
       if (entry.getValue().nonce() == nonce && entry.getValue().owner() == owner) {
@@ -76,7 +79,7 @@ public final class Sessions {
       }
     }
     if (owner != 0) {
-      makeRoomFor(owner, nowMs);
+      makeRoomFor(owner, ownerMax, nowMs);
     }
     if (sessions.live.size() >= SESSIONS_MAX) {
       makeRoom(nowMs);
@@ -89,16 +92,15 @@ public final class Sessions {
     return id;
   }
 
-  private void makeRoomFor(int owner, long nowMs) {
+  private void makeRoomFor(int owner, int ownerMax, long nowMs) {
     List<Map.Entry<Long, Keys.Session>> its =
         sessions.live.entrySet().stream().filter(e -> e.getValue().owner() == owner).toList();
-    if (its.size() >= OF_ONE_MAX) {
+    if (its.size() >= ownerMax) {
       end(
           its.stream()
               .filter(e -> e.getValue().usedMs() + IDLE_MS <= nowMs)
               .findFirst()
-              .orElseThrow(
-                  () -> new Refused(Errno.EAGAIN, Reason.TOO_MANY_USER_SESSIONS, OF_ONE_MAX))
+              .orElseThrow(() -> new Refused(Errno.EAGAIN, Reason.TOO_MANY_USER_SESSIONS, ownerMax))
               .getKey());
     }
   }

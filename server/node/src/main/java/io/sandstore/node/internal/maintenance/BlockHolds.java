@@ -24,7 +24,7 @@ public final class BlockHolds {
   static final Duration LIFE = Duration.ofSeconds(60);
 
   /** Further clients of a user must commit their blocks within the grace. */
-  static final int HOLDERS_PER_USER_MAX = 256;
+  static final int HOLDERS_PER_USER_MAX = 2048;
 
   /** The holds of users delay the floor by at most this many times the grace. */
   static final int USER_GRACES_MAX = 5;

@@ -32,7 +32,7 @@ final class RangeReads {
   private static final Duration BUFFER_POLL = Duration.ofMillis(2);
 
   /** Not the host's pool, from which reading a range may take a second buffer. */
-  private final BufferPool responses = new BufferPool(6, BYTES_MAX);
+  private final BufferPool responses = BufferPool.paged(6, BYTES_MAX);
 
   private final Clock clock;
 
@@ -47,8 +47,7 @@ final class RangeReads {
   Reply read(
       ReadRanges request, Optional<Capabilities> capabilities, BlockPlane blocks, Deadline deadline)
       throws PosixException, InterruptedException {
-    checkLimits(request);
-    BufferPool.Lease response = awaitBuffer();
+    BufferPool.Lease response = awaitBuffer(checkedBytes(request));
     try {
       ByteBuffer payload = response.buffer();
       List<Part> parts = permitted(request, capabilities);
@@ -111,9 +110,9 @@ final class RangeReads {
   }
 
   /** Stalled clients may hold all buffers. EAGAIN then sends the caller to another node. */
-  private BufferPool.Lease awaitBuffer() throws PosixException, InterruptedException {
+  private BufferPool.Lease awaitBuffer(int bytes) throws PosixException, InterruptedException {
     for (Deadline limit = clock.deadline(BUFFER_WAIT); !limit.passed(); clock.sleep(BUFFER_POLL)) {
-      Optional<BufferPool.Lease> free = responses.tryTake();
+      Optional<BufferPool.Lease> free = responses.tryTake(bytes);
       if (free.isPresent()) {
         return free.get();
       }
@@ -121,7 +120,7 @@ final class RangeReads {
     throw new PosixException(Errno.EAGAIN, "all buffers for batch reads are in use");
   }
 
-  private static void checkLimits(ReadRanges request) throws PosixException {
+  private static int checkedBytes(ReadRanges request) throws PosixException {
     long bytes =
         request.getRangesList().stream()
             .mapToLong(range -> Integer.toUnsignedLong(range.getLength()))
@@ -132,5 +131,6 @@ final class RangeReads {
           "cannot read %d ranges with %d bytes: the limits are %d and %d"
               .formatted(request.getRangesCount(), bytes, RANGES_MAX, BYTES_MAX));
     }
+    return (int) bytes;
   }
 }

@@ -18,7 +18,7 @@ class JournalTableTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0, 8192", "501, 256"})
+  @CsvSource({"0, 8192", "501, 2048"})
   void atTheLimitOnlyAnOldRowIsDisplaced(int owner, int limit) {
     for (int id = 1; id <= limit; id++) {
       add(id, owner, 0);

@@ -242,7 +242,7 @@ public final class NodeCommand implements Callable<Integer> {
       Telemetry telemetry = config.operations().metrics() ? metrics : Telemetry.NONE;
       CountDownLatch leftOut = new CountDownLatch(1);
       Host machine =
-          JvmHost.create(
+          JvmHost.forNode(
               config.buffers(),
               telemetry,
               certificates(config, TlsFiles.of(settings).keyFile()),

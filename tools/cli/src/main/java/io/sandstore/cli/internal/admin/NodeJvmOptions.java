@@ -18,7 +18,9 @@ public final class NodeJvmOptions {
 
   public static void main(String[] args) {
     try {
-      Map<String, String> settings = NodeConfigFile.settings(System.getenv(), configFile(args));
+      Map<String, String> settings =
+          new HashMap<>(NodeConfigFile.settings(System.getenv(), configFile(args)));
+      settings.put("_JAVA_OPTIONS", System.getProperty("sandstore.javaOptions", ""));
       System.out.println(String.join(" ", of(settings)) + logProperties(settings));
     } catch (IllegalArgumentException | IOException e) {
       System.err.println("sandstore: " + ErrorText.of(e));

@@ -46,7 +46,7 @@ class LocalNodesTest {
     Map<String, String> environment = LocalNodes.environment("chain", 0, caller);
     assertThat(environment).containsAllEntriesOf(caller);
     assertThat(NodeJvmOptions.of(environment))
-        .containsExactly("-Xmx2048m", "-XX:MaxDirectMemorySize=1168m");
+        .contains("-Xmx2048m", "-XX:+UseG1GC", "-XX:MaxDirectMemorySize=1188m");
   }
 
   @Test
