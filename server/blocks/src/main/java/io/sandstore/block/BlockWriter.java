@@ -1,5 +1,7 @@
 package io.sandstore.block;
 
+import io.sandstore.rpc.LostException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
@@ -81,9 +83,9 @@ public final class BlockWriter {
     this.ids = new BlockIds(clock, cluster);
   }
 
-  private record Copy(Member member, CompletableFuture<Boolean> stored) {
+  private record Copy(Member member, CompletableFuture<Boolean> stored, AtomicBoolean sent) {
     Copy(Member member) {
-      this(member, new CompletableFuture<>());
+      this(member, new CompletableFuture<>(), new AtomicBoolean());
     }
   }
 
@@ -349,7 +351,17 @@ public final class BlockWriter {
                 .setChunkBytes(block.sums.chunkBytes())
                 .addAllChunkCrcs(block.sums.crcs());
         RpcClient peer = cluster.peer(name);
-        peer.call(peer.bulkLane(), request, block.data.duplicate(), limit).close();
+        int lane = peer.bulkLane();
+ RpcClient.Call sent = peer.begin(lane, request, block.data.duplicate(), limit);
+ copy.sent.set(true);
+ try {
+   sent.await().close();
+ } catch (LostException e) {
+   if (limit.passed()) {
+     peer.drop(lane); // Its other end may be gone.
+   }
+   throw e;
+ }
       } else if (block.compacted) {
         store.putCompacted(block.id, block.data.duplicate(), block.sums);
       } else {
@@ -461,7 +473,8 @@ public final class BlockWriter {
   /** The caller takes the data's memory back: no copy may still be reading it. */
   private void release(List<Copy> copies, Deadline limit) throws InterruptedException {
     for (Copy copy : copies) {
-      if (copy.stored.isDone()) {
+      // Closing the connections for a block that has left would only fail other writers.
+ if (copy.stored.isDone() || copy.sent.get()) {
         continue;
       }
       try {
