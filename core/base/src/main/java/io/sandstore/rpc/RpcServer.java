@@ -405,9 +405,9 @@ public final class RpcServer implements Closeable {
   }
 
   private void serveRequests(Guest guest, Caller caller, Requests requests) {
- Shares.Use share = shares.of(caller);
+    Shares.Use share = shares.of(caller);
     guest.link.takePayloads(header -> header.getId() != 0 && requests.mayAsk(header));
- guest.link.chargePayloads(share::awaitPayload);
+    guest.link.chargePayloads(share::awaitPayload);
     read(guest, share, requests);
   }
 
@@ -416,7 +416,7 @@ public final class RpcServer implements Closeable {
     AtomicBoolean handedOff = new AtomicBoolean();
     try {
       takeRequests(guest, share, requests, handedOff);
-} catch (IOException e) {
+    } catch (IOException e) {
       log.debug("connection {} closed: {}", guest.link.remote(), e.toString());
     } finally {
       if (!handedOff.get()) {

@@ -1,7 +1,5 @@
 package io.sandstore.block;
 
-import io.sandstore.rpc.LostException;
-import java.util.concurrent.atomic.AtomicBoolean;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
@@ -9,6 +7,7 @@ import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
+import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.internal.Waits;
@@ -31,6 +30,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -352,16 +352,16 @@ public final class BlockWriter {
                 .addAllChunkCrcs(block.sums.crcs());
         RpcClient peer = cluster.peer(name);
         int lane = peer.bulkLane();
- RpcClient.Call sent = peer.begin(lane, request, block.data.duplicate(), limit);
- copy.sent.set(true);
- try {
-   sent.await().close();
- } catch (LostException e) {
-   if (limit.passed()) {
-     peer.drop(lane); // Its other end may be gone.
-   }
-   throw e;
- }
+        RpcClient.Call sent = peer.begin(lane, request, block.data.duplicate(), limit);
+        copy.sent.set(true);
+        try {
+          sent.await().close();
+        } catch (LostException e) {
+          if (limit.passed()) {
+            peer.drop(lane); // Its other end may be gone.
+          }
+          throw e;
+        }
       } else if (block.compacted) {
         store.putCompacted(block.id, block.data.duplicate(), block.sums);
       } else {
@@ -474,7 +474,7 @@ public final class BlockWriter {
   private void release(List<Copy> copies, Deadline limit) throws InterruptedException {
     for (Copy copy : copies) {
       // Closing the connections for a block that has left would only fail other writers.
- if (copy.stored.isDone() || copy.sent.get()) {
+      if (copy.stored.isDone() || copy.sent.get()) {
         continue;
       }
       try {

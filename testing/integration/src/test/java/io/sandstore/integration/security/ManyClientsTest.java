@@ -104,7 +104,11 @@ class ManyClientsTest {
   private SandstoreClient client(Host user, String address) {
     open.add(
         new SandstoreClient(
-            user, ClientConfig.of(address).withSeedsOnly().withTimeout(TestCluster.LIMIT).withBlockBytes(128 << 10)));
+            user,
+            ClientConfig.of(address)
+                .withSeedsOnly()
+                .withTimeout(TestCluster.LIMIT)
+                .withBlockBytes(128 << 10)));
     return open.getLast();
   }
 
