@@ -55,6 +55,7 @@ class FragmentedReadTest {
         test -> {
           host = test;
           cluster.awaitAll(host);
+          cluster.hurryMessages(); // The reads must end before the first merge changes the layout.
           client =
               new SandstoreClient(cluster.begin("reader"), ClientConfig.of(CalmCluster.seeds()));
           file = client.open("/f", Set.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT), 0644);
