@@ -188,6 +188,7 @@ class BadDayTest {
             "lock.sh", 2, // the lock is given back on the way out: best effort
             "explain.sh", 2, // logs: that they cannot be had is said
             "config.sh", 1, // kustomize, which asks no cluster
+            "space.sh", 1, // a kubelet that cannot be read counts as having the default thresholds
             "deploy.sh", 1, // a table for people
             "logs.sh", 3); // repeated; what fails is said
     Pattern call =

@@ -43,7 +43,7 @@ class PreflightTest {
     here.cluster.denied.addAll(List.of("create pods/exec", "delete persistentvolumeclaims/"));
     assertThat(refused())
         .contains("create pods/exec", "delete persistentvolumeclaims\n")
-        .doesNotContain("proxy");
+        .doesNotContain("pods/proxy");
   }
 
   @Test

@@ -95,6 +95,8 @@ class NodeConfigTest {
             "SANDSTORE_ELECTION_MS", "777",
             "SANDSTORE_RESERVE_MB", "300",
             "SANDSTORE_BLOCK_GRACE_S", "120",
+            "SANDSTORE_CAPACITY_MB", "1024",
+            "SANDSTORE_EVICTION", "5%",
             "SANDSTORE_SQUASH", "root",
             "SANDSTORE_CACHE_FULL", "evict",
             "SANDSTORE_CLIENT_ADDRESS", "outside:1,[::1]:2");
@@ -127,7 +129,10 @@ class NodeConfigTest {
 
   private static Object parsed(Map<String, String> environment) {
     return List.of(
-        NodeConfig.of(environment), TlsFiles.of(environment), MemberSettings.of(environment));
+        NodeConfig.of(environment),
+        TlsFiles.of(environment),
+        MemberSettings.of(environment),
+        SpaceLimits.of(environment));
   }
 
   @Test
