@@ -34,7 +34,8 @@ class SilentNodeTest {
     cluster = new StandIn(3);
     client =
         new SandstoreClient(
-            JvmHost.create(16), ClientConfig.of(cluster.seeds()).withBlockBytes(BLOCK_BYTES));
+            JvmHost.create(16),
+            ClientConfig.of(cluster.seeds()).withBlockBytes(BLOCK_BYTES).withBlocksInFlight(4));
   }
 
   @AfterEach

@@ -326,6 +326,7 @@ public final class ReadAhead {
     boolean quick =
         window.chunkBytes() == STREAMING_CHUNK_BYTES
             && !window.interleaved()
+            && cluster.cachedReads().isEmpty() // Whole blocks would overrun its queue.
             && cluster.hasQuickReads();
     int chunkBytes = quick ? QUICK_CHUNK_BYTES : window.chunkBytes();
     int whole = quick ? QUICK_BYTES : Math.min(CHUNKS_MAX * chunkBytes, STREAMING_BYTES);

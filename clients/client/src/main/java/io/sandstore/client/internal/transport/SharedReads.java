@@ -38,7 +38,8 @@ final class SharedReads {
   Share begin(ReadBlock range, Supplier<? extends PendingRead> send) {
     Entry created = new Entry();
     try (var _ = created.receiving.hold()) {
-      if (join(range, created) instanceof Share joined) {
+      Share joined = join(range, created);
+      if (joined != null) {
         return joined;
       }
       Share first = new Share(range, created);

@@ -22,8 +22,9 @@ class ObjectBuffersTest {
     assertThat(leases.stream().filter(lease -> lease.buffer().isDirect())).hasSize(pooled);
     assertThat(leases.stream().filter(lease -> lease.buffer().capacity() > 128 << 10))
         .hasSize(ObjectBuffers.LARGE_BUFFERS);
+    leases.getFirst().buffer().putInt(0, 42);
     leases.getFirst().close();
-    assertThat(buffers.forResponse(1 << 30).buffer()).isSameAs(leases.getFirst().buffer());
+    assertThat(buffers.forResponse(1 << 30).buffer().getInt(0)).as("the same memory").isEqualTo(42);
   }
 
   @Test
