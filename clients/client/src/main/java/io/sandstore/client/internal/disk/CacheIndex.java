@@ -51,7 +51,7 @@ record CacheIndex(DiskFile file) {
   Optional<Header> header() throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES);
     boolean valid =
-        file.read(bytes, 0) == HEADER_BYTES
+        BadSectors.read(file, bytes, 0) == HEADER_BYTES
             && bytes.getLong(0) == MAGIC
             && bytes.getInt(8) == VERSION
             && bytes.getInt(12) <= SEGMENT_MAX
@@ -142,7 +142,7 @@ record CacheIndex(DiskFile file) {
   }
 
   private boolean read(int number, ByteBuffer page) throws IOException {
-    return number != 0 && file.read(page.clear(), position(number)) == PAGE_BYTES;
+    return number != 0 && BadSectors.read(file, page.clear(), position(number)) == PAGE_BYTES;
   }
 
   private static int linkAt(BlockRange range, int depth) {

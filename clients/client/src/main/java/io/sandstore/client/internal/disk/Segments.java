@@ -158,7 +158,7 @@ final class Segments implements Closeable {
   void exchangeUsage(long latest) throws IOException {
     try (DiskFile file = directory.open(USAGE, true)) {
       ByteBuffer stored = ByteBuffer.allocate(2 * COUNT_MAX * USAGE_RECORD_BYTES);
-      file.read(stored, 0);
+      BadSectors.read(file, stored, 0);
       for (int at = 0; at + USAGE_RECORD_BYTES <= stored.position(); at += USAGE_RECORD_BYTES) {
         Segment segment = open.get(stored.getInt(at));
         long usedAt = stored.getLong(at + Integer.BYTES);
