@@ -168,6 +168,10 @@ public final class RpcServer implements Closeable {
     final Semaphore inFlight = new Semaphore(IN_FLIGHT_PER_LINK);
     volatile Kind kind = Kind.STRANGER;
     boolean overLimit;
+
+    /** True while a payload arrives or waits for memory. */
+    volatile boolean uploading;
+
     volatile long heardAt = host.clock().nanos();
 
     /** A node forwards the long polls of all its clients on one connection. */
@@ -179,7 +183,7 @@ public final class RpcServer implements Closeable {
 
     /** Without a word for so long, and without a question of its own that waits for an answer. */
     boolean isSilentFor(Duration time) {
-      return answering.get() == 0 && host.clock().nanos() - heardAt >= time.toNanos();
+      return !uploading && answering.get() == 0 && host.clock().nanos() - heardAt >= time.toNanos();
     }
   }
 
@@ -407,7 +411,11 @@ public final class RpcServer implements Closeable {
   private void serveRequests(Guest guest, Caller caller, Requests requests) {
     Shares.Use share = shares.of(caller);
     guest.link.takePayloads(header -> header.getId() != 0 && requests.mayAsk(header));
-    guest.link.chargePayloads(share::awaitPayload);
+    guest.link.chargePayloads(
+        bytes -> {
+          guest.uploading = true;
+          return share.awaitPayload(bytes);
+        });
     read(guest, share, requests);
   }
 
@@ -442,6 +450,7 @@ public final class RpcServer implements Closeable {
       if (frame.header().getId() != 0 || guest.kind == Kind.NODE) { // nobody judges the others
         guest.heardAt = host.clock().nanos();
       }
+      guest.uploading = false;
       if (frame.header().getId() == 0) {
         requests.receive(frame.header(), handOff);
         frame.close();

@@ -17,8 +17,10 @@ import io.sandstore.host.jvm.TcpNetwork;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
+import io.sandstore.testkit.NodeMemory;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -44,30 +46,32 @@ class ManyClientsTest {
   private final List<SandstoreClient> open = new ArrayList<>();
 
   @Test
-  void thousandClientsWorkAndOneBeyondTheLimitIsRejectedWhileAnotherUserIsServed()
-      throws Exception {
-    TestCluster.certify(directory);
-    try (TestCluster cluster =
-        new TestCluster(directory, Map.of(TcpNetwork.SOCKET_DIR, TcpNetwork.SOCKETS_OFF))) {
+  void thousandClientsThatStartTogetherWriteAndRead() throws Exception {
+    try (TestCluster cluster = start("364MiB");
+        Closeable _ = this::closeAll) {
+      writeAndRead(addUser(cluster, "ann"), cluster.nodes.address(cluster.awaitAll()));
+    }
+  }
+
+  @Test
+  void clientBeyondTheLimitIsRejectedWithoutATimeoutWhileAnotherUserIsServed() throws Exception {
+    try (TestCluster cluster = start("128MiB");
+        Closeable _ = this::closeAll) {
       String address = cluster.nodes.address(cluster.awaitAll());
       Host ann = addUser(cluster, "ann");
       Host bob = addUser(cluster, "bob");
-      try {
-        writeAndRead(ann, address);
-      } finally {
-        closeAll();
-      }
-      try {
-        assertThatThrownBy(() -> connectUntilRejected(ann, address))
-            .isInstanceOfSatisfying(
-                PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EAGAIN))
-            .hasMessageContainingAll("too many clients", "'ann' has reached its limit");
-        assertThat(open).hasSizeGreaterThan(2 * CLIENTS);
-        assertThat(client(bob, address).readdir("/")).hasSize(CLIENTS);
-      } finally {
-        closeAll();
-      }
+      assertThatThrownBy(() -> connectUntilRejected(ann, address))
+          .isInstanceOfSatisfying(
+              PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EAGAIN))
+          .hasMessageContainingAll("too many clients", "'ann' has reached its limit of 612");
+      assertThat(client(bob, address).readdir("/")).isEmpty();
     }
+  }
+
+  private TestCluster start(String heap) throws Exception {
+    TestCluster.certify(directory);
+    return new TestCluster(
+        directory, Map.of(TcpNetwork.SOCKET_DIR, TcpNetwork.SOCKETS_OFF, NodeMemory.HEAP, heap));
   }
 
   private void writeAndRead(Host user, String address) throws Exception {
@@ -93,9 +97,9 @@ class ManyClientsTest {
 
   /** Keeps the earlier clients active, because an idle one would give up its place. */
   private void connectUntilRejected(Host user, String address) throws IOException {
-    for (int i = 0; i < 5 * CLIENTS; i++) {
+    for (int i = 0; i < CLIENTS; i++) {
       client(user, address).ping();
-      for (int earlier = i % 500; earlier < i; earlier += 500) {
+      for (int earlier = i % 100; earlier < i; earlier += 100) {
         open.get(earlier).ping();
       }
     }
