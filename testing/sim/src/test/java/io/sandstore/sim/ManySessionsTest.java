@@ -81,14 +81,16 @@ class ManySessionsTest {
           full.awaitAll(host);
           Node node = full.node("sandstore-0");
           List<RpcClient> links = new ArrayList<>();
-          List<Host> machines = List.of(full.begin("a"), full.begin("b"), full.begin("c"));
+          // Only many addresses together can take all places.
 
           assertThatThrownBy(
                   () -> {
                     for (int i = 0; i <= host.network().capacity(); i++) {
                       links.add(
                           new RpcClient(
-                              machines.get(i % 3), "sandstore-0:9070", Hello::getDefaultInstance));
+                              full.begin("client-" + i),
+                              "sandstore-0:9070",
+                              Hello::getDefaultInstance));
                       links.getLast().greet(host.clock().deadline(Duration.ofSeconds(1)));
                     }
                   })

@@ -24,10 +24,12 @@ import org.junit.jupiter.api.Test;
 /** The responses to ReadRanges, and the bound on their buffers in simulated time. */
 class RangeReadsTest {
 
-  private static final int BUFFERS = 6;
-  private static final int BROKEN_BLOCK = 99;
+  /** A response of one byte takes one of the 64 pages of six buffers. */
+  private static final int BUFFERS = 6 * 64;
 
-  private static final int ABSENT_BLOCK = 98;
+  private static final int BROKEN_BLOCK = 999;
+
+  private static final int ABSENT_BLOCK = 998;
   private static final int CHUNK = ChunkSums.CHUNK_BYTES;
 
   private final List<ReadBlock> storeReads = new ArrayList<>();
