@@ -4,12 +4,15 @@ import io.sandstore.block.SegmentFormat.Batch;
 import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentFormat.Label;
 import io.sandstore.block.SegmentSpace.Found;
+import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.host.Telemetry;
+import io.sandstore.host.internal.CrcPolynomial;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -17,7 +20,6 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -382,23 +384,32 @@ final class SegmentWriter {
     int position = segment.size - bytes;
     ByteBuffer piece = ByteBuffer.allocate(Math.min(bytes, PIECE_BYTES));
     piece.position(bytes - SegmentFormat.LABEL_BYTES - blocks * SegmentFormat.FOOTER_ENTRY_BYTES);
-    CRC32C crc = new CRC32C();
+    int start = piece.position();
+    long crc = 0;
     for (List<Found> some = space.in(segment, segment.lowestId);
         !some.isEmpty();
         some = space.in(segment, some.getLast().id() + 1)) {
       for (Found block : some) {
-        int at = piece.position();
         piece.putLong(block.id()).putInt(block.place().entry()).putInt(block.place().length());
-        crc.update(piece.slice(at, SegmentFormat.FOOTER_ENTRY_BYTES));
         if (!piece.hasRemaining()) {
+          crc = extend(crc, piece, start);
+          start = 0;
           rewrite(segment, position, piece.flip());
           position += piece.clear().capacity();
         }
       }
     }
     Label label =
-        new Label(nextSequence++, segment.salt, segment.end, blocks, (int) crc.getValue());
+        new Label(
+            nextSequence++, segment.salt, segment.end, blocks, (int) extend(crc, piece, start));
     rewrite(segment, position, piece.put(label.encoded()).flip());
+  }
+
+  /** Extends an unsigned checksum by a buffer's bytes from an offset up to its position. */
+  private static long extend(long crc, ByteBuffer piece, int start) {
+    int length = piece.position() - start;
+    long added = Integer.toUnsignedLong(Crc32c.of(piece.slice(start, length), Telemetry.NONE));
+    return CrcPolynomial.CRC32C.combine(crc, added, CrcPolynomial.CRC32C.shift(length));
   }
 
   /** Writes whole pages, piece by piece. */

@@ -84,7 +84,7 @@ public final class RecursiveDelete {
     var _ = check();
     TreeDeletion deletion = TreeDeletion.unchecked(state, names);
     deletion.add(place.directory(), top);
-    if (deletion.isDeferred() && TreeDeletion.mayCountTowardOuterQuota(state, top.inode())) {
+    if (deletion.isDeferred() && TreeWalk.mayCountTowardOuterQuota(state, top.inode())) {
       throw new Refused(Errno.E2BIG, Reason.DELETE_UNDER_QUOTA, place.name());
     }
     deletion.apply();

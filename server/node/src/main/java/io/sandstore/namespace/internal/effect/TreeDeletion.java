@@ -98,14 +98,6 @@ final class TreeDeletion {
     return !detached.isEmpty();
   }
 
-  /** A detached tree counts until it is reaped, but users delete in order to write again. */
-  static boolean mayCountTowardOuterQuota(NamespaceState state, Inode top) {
-    Set<Long> ancestors = new HashSet<>(state.tree.scopes(top.parent(), Integer.MAX_VALUE));
-    return state.quotas.records.live.values().stream()
-        .filter(QuotaTable::isLimited)
-        .anyMatch(quota -> quota.getDirectory() == 0 || ancestors.contains(quota.getDirectory()));
-  }
-
   void add(Inode directory, TreeWalk.Entry top) {
     boolean isDirectory = top.inode().isDirectory();
     saving.ignoreSnapshotsOf(top.inode().id());

@@ -5,6 +5,7 @@ import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.History;
 import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
@@ -13,9 +14,11 @@ import io.sandstore.wire.Location;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.function.BiConsumer;
@@ -120,9 +123,15 @@ public final class TreeWalk {
   public static boolean isReapedClone(NamespaceState state, Inode top) {
     TreeRecord clone = state.copies.get(top.id());
     return isLargeClone(state, top)
-        || (clone != null
-            && isSlowToWalk(state, clone)
-            && !TreeDeletion.mayCountTowardOuterQuota(state, top));
+        || (clone != null && isSlowToWalk(state, clone) && !mayCountTowardOuterQuota(state, top));
+  }
+
+  /** A detached tree counts until it is reaped, but users delete in order to write again. */
+  static boolean mayCountTowardOuterQuota(NamespaceState state, Inode top) {
+    Set<Long> ancestors = new HashSet<>(state.tree.scopes(top.parent(), Integer.MAX_VALUE));
+    return state.quotas.records.live.values().stream()
+        .filter(QuotaTable::isLimited)
+        .anyMatch(quota -> quota.getDirectory() == 0 || ancestors.contains(quota.getDirectory()));
   }
 
   /** An owner needs no permission bits, because it could set them. */
