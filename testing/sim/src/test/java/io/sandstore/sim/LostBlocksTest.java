@@ -169,6 +169,8 @@ class LostBlocksTest {
         () -> {
           for (String name : SimCluster.NAMES) {
             cluster.disks.get(name).delete("blocks/%02x/%016x".formatted(block & 0xff, block));
+            // Otherwise the power loss below may restore the file.
+            cluster.disks.get(name).forceDirectory("blocks/%02x".formatted(block & 0xff));
             cluster.restart(name, false);
           }
           await("readiness", 30, () -> areReady(3));

@@ -404,6 +404,8 @@ class ProfileChangeTest {
         () -> {
           fill();
           prepare();
+          convert("n-0");
+          // Just before its restart, or the scrubber could repair the files first.
           SimDisk disk = cluster.disks.get("n-1");
           for (String shard : disk.list("blocks")) {
             for (String name : disk.list("blocks/" + shard)) {
@@ -412,7 +414,8 @@ class ProfileChangeTest {
               }
             }
           }
-          SimCluster.NAMES.forEach(this::convert);
+          convert("n-1");
+          convert("n-2");
         });
     assertConverted();
     assertThat(status("n-1").getCorruptRepaired()).isGreaterThanOrEqualTo(FILES);
