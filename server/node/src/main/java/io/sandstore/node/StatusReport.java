@@ -232,7 +232,8 @@ public final class StatusReport {
     }
     // Deleting files needs a ready primary, and the update that raises a limit needs ready nodes.
     boolean needed = status.getPrimary().equals(config.name()) || !status.getDiskLimits().isEmpty();
-    boolean lacksSpace = config.profile().survivesRestart() && !parts.blocks().degraded().isEmpty();
+    boolean lacksSpace =
+        config.profile().survivesRestart() && parts.blocks().degraded().startsWith("no space left");
     if (!health.complete() && !(needed && lacksSpace)) {
       reasons.add("blocks are missing on this disk");
     }
