@@ -18,9 +18,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 class BackgroundBudgetTest {
 
   private static final Duration TURN = Duration.ofMillis(20);
-  private static final BiConsumer<Clock, BackgroundBudget> IDLE = (_, _) -> {};
-  private static final BiConsumer<Clock, BackgroundBudget> BUSY =
-      (_, budget) -> budget.recordClientActivity();
 
   /** Counts the turns of each kind in the time of 1,000. Calls {@code load} every 100 ms. */
   private static Map<Work, Integer> turns(BiConsumer<Clock, BackgroundBudget> load, Work... kinds)
@@ -56,13 +53,14 @@ class BackgroundBudgetTest {
   @ParameterizedTest
   @CsvSource({"REPAIR,500", "RECLAIM,500", "MOVE,250", "COMPACT,125", "SCRUB,125"})
   void workUsesAllIdleTimeAndItsShareOfBusyTime(Work work, int share) throws Exception {
-    assertThat(turns(IDLE, work).get(work)).isGreaterThan(980);
-    assertThat(turns(BUSY, work).get(work)).isBetween(share - 10, share + 10);
+    assertThat(turns((_, _) -> {}, work).get(work)).isGreaterThan(980);
+    assertThat(turns((_, busy) -> busy.recordClientActivity(), work).get(work))
+        .isBetween(share - 10, share + 10);
   }
 
   @Test
   void concurrentKindsShareOneBudgetAndNoneStarves() throws Exception {
-    Map<Work, Integer> all = turns(BUSY, Work.values());
+    Map<Work, Integer> all = turns((_, busy) -> busy.recordClientActivity(), Work.values());
     assertThat(all.values().stream().mapToInt(n -> n).sum()).isBetween(470, 520);
     assertThat(all.get(Work.REPAIR)).isGreaterThan(150);
     assertThat(all.get(Work.RECLAIM)).isGreaterThan(150);
@@ -77,7 +75,7 @@ class BackgroundBudgetTest {
 
   @Test
   void scrubbingYieldsToRepairOnAnIdleNode() throws Exception {
-    Map<Work, Integer> both = turns(IDLE, Work.REPAIR, Work.SCRUB);
+    Map<Work, Integer> both = turns((_, _) -> {}, Work.REPAIR, Work.SCRUB);
     assertThat(both.get(Work.REPAIR)).isGreaterThan(980);
     assertThat(both.get(Work.SCRUB)).isBetween(80, 125);
   }
