@@ -10,5 +10,5 @@ trap 'exit 130' INT TERM HUP # With a trap, the shell waits until Java has unmou
 classes="tools/cli/target/lib/*:tools/experiment/target/classes:$work/classes"
 # Maven would also fetch the clients of the systems that the module compares.
 "$(bin/find-jdk)/bin/javac" -proc:none -d "$work/classes" -cp "$classes" \
-  testing/compare/src/main/java/io/sandstore/compare/{FullDisk,NumberedFiles,Rig,Volume}.java
+  testing/compare/src/main/java/io/sandstore/compare/{FullDisk,MemoryGroup,NumberedFiles,Rig,Volume}.java
 bin/tool-java -Xmx1g -cp "$classes" io.sandstore.compare.FullDisk "$work/run" "${GB:-15}" "${PROFILE:-large}" "${MEMORY_MB:-832}"

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -50,6 +51,7 @@ public final class FullDisk {
   private final LocalCluster nodes;
   private final long dataBytes;
   private final int memoryMb;
+  private final Map<String, MemoryGroup> groups = new HashMap<>();
 
   /** The acknowledged length of each file. */
   private final NavigableMap<Integer, Long> acknowledged = new ConcurrentSkipListMap<>();
@@ -86,7 +88,11 @@ public final class FullDisk {
 
   private void run() throws IOException, InterruptedException {
     nodes.secure();
-    rig.setUp(nodes::startAll, this::killAll);
+    for (String name : nodes.names()) {
+      MemoryGroup.create(rig, name, memoryMb).ifPresent(group -> groups.put(name, group));
+    }
+    report("page cache: %s", groups.isEmpty() ? "not limited" : "within each node's memory limit");
+    rig.setUp(this::startAll, this::killAll);
     try (SandstoreClient client = connect()) {
       nodes.awaitPrimary(NODES, LIMIT);
       long emptyBytes = volume.usedBytes();
@@ -108,6 +114,16 @@ public final class FullDisk {
         report("%s:%n%s", name, Rig.end(nodes.log(name)));
       }
       throw e;
+    }
+  }
+
+  private void startAll() throws IOException {
+    for (String name : nodes.names()) {
+      nodes.start(name);
+      MemoryGroup group = groups.get(name);
+      if (group != null) {
+        group.add(nodes.process(name).orElseThrow());
+      }
     }
   }
 
@@ -185,7 +201,7 @@ public final class FullDisk {
 
   private void restart() throws IOException, InterruptedException {
     long started = System.nanoTime();
-    nodes.startAll();
+    startAll();
     try (SandstoreClient client = connect()) {
       rig.await(() -> client.stat("/"));
     }
