@@ -37,7 +37,9 @@ class ManyBlocksTest {
     cluster.rowsScanned = 0;
     node.start(Duration.ZERO);
     cluster.world.run(Duration.ofSeconds(5).toNanos(), () -> node.plane.health().complete());
-    assertThat(cluster.rowsScanned).isEqualTo(16_384);
+    assertThat(cluster.rowsScanned)
+        .as("one step, and a page of the scrubber")
+        .isEqualTo(16_384 + 256);
     cluster.await("the missing block", 5, () -> node.plane.has(uploaded));
   }
 
