@@ -33,8 +33,8 @@ class PlantedInTestsTest {
         edit(
             "client",
             "client/internal/io/LockDelegation",
-            "locks = changed;\n    record.write(slot, returning);",
-            "if (locks == FileLocks.NONE) { record.write(slot, returning); } locks = changed;")),
+            "locks = changed;\n    record.write(slot, next.bytes);",
+            "if (locks == FileLocks.NONE) { record.write(slot, next.bytes); } locks = changed;")),
     LOCK_IS_GRANTED_AGAINST_A_DELEGATION(
         "sim.LockDelegationFaultsTest",
         edit(

@@ -12,7 +12,9 @@ import io.sandstore.wire.LockState;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.ReturnLocks;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -30,6 +32,14 @@ final class LockDelegation {
    * therefore survives as long a pause as any other.
    */
   private static final Duration TERM = Duration.ofSeconds(10);
+
+  private static final int RECENT_MAX = 8;
+
+  @SuppressWarnings("ArrayRecordComponent") // Never compared or changed.
+  private record Serialized(Command command, byte[] bytes) {}
+
+  /** The commands for recent sets of locks. A database cycles through a few in each transaction. */
+  private final Map<List<Held>, Serialized> recent = new HashMap<>();
 
   final long session;
   final int slot;
@@ -75,7 +85,7 @@ final class LockDelegation {
             .setSession(session)
             .setReturnLocks(ReturnLocks.newBuilder().setInode(inode))
             .build();
-    record.write(slot, returning);
+    record.write(slot, returning.toByteArray());
     return new LockDelegation(record, slot, returning, now, epoch, shared);
   }
 
@@ -90,16 +100,26 @@ final class LockDelegation {
     hasAllLocks = true;
     usedNanos = requested.clock().nanos();
     List<Held> held = grant.getLocksList().stream().map(LockMessages::held).toList();
+    recent.clear();
     store(grant.getValue(), new FileLocks(held, List.of(), List.of()));
   }
 
   private void store(long id, FileLocks changed) {
+    if (recent.size() >= RECENT_MAX) {
+      recent.clear();
+    }
+    Serialized next = recent.computeIfAbsent(changed.held(), held -> serialize(id, held));
+    returning = next.command;
+    locks = changed;
+    record.write(slot, next.bytes);
+  }
+
+  private Serialized serialize(long id, List<Held> held) {
     ReturnLocks.Builder op =
         ReturnLocks.newBuilder().setInode(returning().getInode()).setDelegation(id);
-    changed.held().forEach(lock -> op.addLocks(LockMessages.message(lock).clearSession()));
-    returning = Command.newBuilder().setSession(session).setReturnLocks(op).build();
-    locks = changed;
-    record.write(slot, returning);
+    held.forEach(lock -> op.addLocks(LockMessages.message(lock).clearSession()));
+    Command command = Command.newBuilder().setSession(session).setReturnLocks(op).build();
+    return new Serialized(command, command.toByteArray());
   }
 
   ReturnLocks returning() {

@@ -3,7 +3,9 @@ package io.sandstore.client.internal.io;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -30,6 +32,7 @@ public final class WriteBuffers {
   private long smallBytes;
   private int blocks;
   private final Set<ByteBuffer> uploading = Collections.newSetFromMap(new IdentityHashMap<>());
+  private final Map<Integer, ByteBuffer> smallSpares = new HashMap<>();
   private final ArrayDeque<ByteBuffer> spare = new ArrayDeque<>();
   private final ArrayDeque<CompletableFuture<ByteBuffer>> waiting = new ArrayDeque<>();
 
@@ -54,7 +57,8 @@ public final class WriteBuffers {
           return Optional.empty();
         }
         smallBytes += size;
-        return Optional.of(ByteBuffer.allocate(size));
+        ByteBuffer used = smallSpares.remove(size);
+        return Optional.of(used == null ? ByteBuffer.allocate(size) : used.clear());
       }
     }
     return Optional.empty();
@@ -88,6 +92,7 @@ public final class WriteBuffers {
     if (buffer.capacity() < blockBytes) {
       synchronized (this) {
         smallBytes -= buffer.capacity();
+        smallSpares.put(buffer.capacity(), buffer);
       }
       return;
     }

@@ -60,11 +60,11 @@ public final class LockRecord {
     }
   }
 
-  public synchronized void write(int slot, Command command) {
+  /** Stores a serialized {@link Command}. */
+  public synchronized void write(int slot, byte[] bytes) {
     if (memory == null) {
       return;
     }
-    byte[] bytes = command.toByteArray();
     assert Integer.BYTES + bytes.length <= COPY_BYTES : bytes.length;
     byte copy = (byte) (memory.get(slot * SLOT_BYTES) == 1 ? 2 : 1);
     memory.putInt(offset(slot, copy), bytes.length).put(offset(slot, copy) + Integer.BYTES, bytes);
