@@ -88,6 +88,11 @@ public final class CompoundPacker {
     return count;
   }
 
+  /** Concatenates the items' data. */
+  public static ByteString data(List<Item> items) {
+    return ByteString.copyFrom(items.stream().map(Item::data).toList());
+  }
+
   /** Stores the data, and returns the command. */
   public Compound.Builder upload(List<Item> items) throws IOException {
     Compound.Builder compound = Compound.newBuilder();
@@ -99,7 +104,7 @@ public final class CompoundPacker {
     if (bytes == 0
         || (bytes <= inlineBytes
             && bytes + compound.build().getSerializedSize() <= COMMAND_BYTES_MAX)) {
-      return compound.setData(ByteString.copyFrom(items.stream().map(Item::data).toList()));
+      return compound.setData(data(items));
     }
     if (!directBuffers.tryAcquire()) {
       return compound.setBlock(store(items, ByteBuffer.allocate(bytes)));

@@ -397,7 +397,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     collectUntil = behind.isEmpty() ? host.clock().deadline(DELAY) : collectUntil;
     // With a backlog, the next upload overlaps this one.
     boolean overlaps = !behind.isEmpty() && !peek(behind.size(), 1).isEmpty() && !isPaused();
-    return sender.commit(header, items(entries), overlaps ? items(behind) : List.of());
+    return sender.commit(header, items(entries), overlaps ? items(behind) : List.of(), isPaused());
   }
 
   @Override

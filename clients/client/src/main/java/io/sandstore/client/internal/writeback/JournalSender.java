@@ -48,7 +48,9 @@ public final class JournalSender {
 
   /** Steps whose data is being uploaded. */
   private record Upload(
-      List<CompoundPacker.Item> items, CompletableFuture<Compound.Builder> command) {}
+      List<CompoundPacker.Item> items,
+      JoinedWrites joined,
+      CompletableFuture<Compound.Builder> command) {}
 
   private final Host host;
   private final ClusterClient cluster;
@@ -76,23 +78,32 @@ public final class JournalSender {
    * Commits a batch.
    *
    * @param next the following batch if its upload should overlap this commit; otherwise empty
+   * @param mayRepeat whether the cluster may have received some of the changes before
    */
   Outcome commit(
-      JournalHeader journal, List<CompoundPacker.Item> batch, List<CompoundPacker.Item> next)
+      JournalHeader journal,
+      List<CompoundPacker.Item> batch,
+      List<CompoundPacker.Item> next,
+      boolean mayRepeat)
       throws IOException {
     requireCluster(journal.getCluster());
-    Upload current = ahead == null ? upload(batch) : ahead;
+    boolean mayJoin = !mayRepeat && journal.getRow() != 0;
+    Upload current = ahead == null ? upload(batch, mayJoin) : ahead;
     assert current.items.equals(batch) : "the uploaded data belongs to other changes";
     ahead = null;
-    Upload following = next.isEmpty() ? null : upload(next);
+    Upload following = next.isEmpty() ? null : upload(next, mayJoin);
     Compound.Builder steps = current.command.join().setReserved(true).setJournal(journal.getRow());
-    Outcome outcome = send(batch.getFirst().caller(), Command.newBuilder().setCompound(steps));
+    Outcome outcome =
+        current.joined.inChanges(
+            send(batch.getFirst().caller(), Command.newBuilder().setCompound(steps)));
     ahead = outcome.getValue() == batch.size() ? following : null;
     return outcome;
   }
 
-  private Upload upload(List<CompoundPacker.Item> items) {
-    return new Upload(items, Uninterrupted.start(host, "upload", () -> packer.upload(items)));
+  private Upload upload(List<CompoundPacker.Item> items, boolean mayJoin) {
+    JoinedWrites joined = new JoinedWrites(items, mayJoin);
+    return new Upload(
+        items, joined, Uninterrupted.start(host, "upload", () -> packer.upload(joined.steps)));
   }
 
   private Outcome send(Requester caller, Command.Builder command) throws IOException {

@@ -54,6 +54,7 @@ public record CompoundCommands(
     BiConsumer<Command, Confined> scopeCheck) {
 
   private static final long NO_BLOCK = -1;
+  private static final int JOINED_MAX = 512;
 
   Outcome reserveInodes(Command command) {
     ReserveInodes op = command.getReserveInodes();
@@ -323,13 +324,19 @@ public record CompoundCommands(
       Keys.Run data = new Keys.Run(step.getBlockLength(), block, step.getBlockOffset());
       return step.hasPublish()
           ? names.publish(step.getPublish(), size(step), made -> fill(made, step, data))
-          : contents.writeShared(step.getWrite(), data);
+          : contents.writeShared(step.getWrite(), data, joinedOverwrites(step));
     }
     List<Location> changed = step.hasLink() ? List.of() : names(step); // A link replaces nothing.
     for (int i = 0; i < changed.size(); i++) {
       requireUnchanged(changed.get(i), i == 0 ? step.getInode() : step.getReplaced());
     }
     return executor.apply(command.build());
+  }
+
+  private int joinedOverwrites(Compound.Step step) {
+    return state.level.includes(FeatureLevel.RELEASE_0_5)
+        ? Math.clamp(Integer.toUnsignedLong(step.getJoinedOverwrites()), 0, JOINED_MAX)
+        : 0;
   }
 
   private static int size(Compound.Step step) {

@@ -156,7 +156,7 @@ public final class Contents {
   private Inode changed(Inode inode, long from, long size, long timeMs) {
     Inode changed = resized(inode, size, timeMs);
     if (from < inode.size() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
-      changed = changed.overwritten();
+      changed = changed.overwritten(1);
     }
     if (namespace.isPosix()) {
       changed = withoutPrivileges(changed, namespace.caller.modeOfWritten(inode));
@@ -296,7 +296,7 @@ public final class Contents {
   }
 
   /** Writes a range of a block that several files share. */
-  public Outcome writeShared(Write op, Keys.Run data) {
+  public Outcome writeShared(Write op, Keys.Run data, int joinedOverwrites) {
     Inode inode = namespace.tree.open(op.getInode());
     requireRegular(inode);
     long offset = (op.getAppend() ? inode.size() : 0) + op.getInlineOffset();
@@ -305,7 +305,10 @@ public final class Contents {
     namespace.blocks.reference(data.block());
     namespace.extents.insert(inode.id(), offset, data);
     return Outcomes.attributes(
-        changed(inode, offset, Math.max(inode.size(), offset + data.length())));
+        changed(
+            inode.overwritten(joinedOverwrites),
+            offset,
+            Math.max(inode.size(), offset + data.length())));
   }
 
   /** Stores inline data as a block with one reference, and returns its ID. */

@@ -191,9 +191,9 @@ public record Inode(
     return isRegular() ? device & ~ARRIVED_LATER : 0;
   }
 
-  /** Returns this regular file with one more overwrite. */
-  public Inode overwritten() {
-    return withDevice(device + 1);
+  /** Returns this regular file with more overwrites. */
+  public Inode overwritten(int times) {
+    return withDevice(device + times);
   }
 
   /**
