@@ -104,6 +104,12 @@ final class StandIns implements AutoCloseable {
   /** The digest's number of the image that the next build pushes, and that the registry has. */
   int pushed = 1;
 
+  /** The release in the label of the registry's images. */
+  String release = "0.5.0";
+
+  /** Tags that the registry does not have. */
+  final Set<String> missingTags = new HashSet<>();
+
   /** How long a sleep of a second is in reality, where a test has parts that run by themselves. */
   long realMillisPerSecond;
 
@@ -405,6 +411,12 @@ final class StandIns implements AutoCloseable {
     String verb = arguments.getFirst();
     if (broken.contains("docker " + verb)) {
       return new Answer(1, verb.equals("build") ? "COMPILATION ERROR\n" : "denied\n", "");
+    }
+    if (missingTags.stream().anyMatch(arguments.getLast()::endsWith)) {
+      return new Answer(1, "", "ERROR: " + arguments.getLast() + ": not found\n");
+    }
+    if (arguments.contains("{{json .Image}}")) {
+      return Answer.of("  \"org.opencontainers.image.version\": \"" + release + "\"\n");
     }
     String digest = DIGEST.formatted(pushed);
     return switch (verb) {

@@ -60,6 +60,10 @@ class DiskLimitsTest {
     }
   }
 
+  private void awaitPolls() {
+    cluster.world.run(Duration.ofSeconds(10).toNanos(), () -> false);
+  }
+
   private void write(int bytes) throws IOException {
     try (SandFile file =
         cluster.client.open("/f" + files, Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
@@ -193,6 +197,45 @@ class DiskLimitsTest {
   }
 
   @Test
+  void smallFilesStopAtTheHeadroomOfANonVoterUntilItIsDrained() {
+    start("raft", KUBELET, DISK);
+    cluster.add("n-3");
+    resize(DISK);
+    cluster.awaitWhole();
+    cluster.disks.get("n-3").capacityBytes = HEADROOM - GIB / 2;
+    awaitPolls();
+    assertFullWithin(1, 4000);
+    assertThat(reported(Code.DISK_FULL)).contains("n-3 has reached its disk limit");
+    cluster.inClient(() -> cluster.client.members().drain(List.of("n-3")));
+    awaitPolls();
+    cluster.inClient(() -> write(4000));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void replacedNodeRefillsWhileTheHeadroomIsDeferred(String profile) {
+    start(profile, SpaceLimits.NONE, 2 * GIB);
+    cluster.inClient(() -> write(FILE_BYTES));
+    restart(KUBELET);
+    cluster.kill("n-2");
+    cluster.disks.get("n-2").wipe();
+    resize(5 * GIB); // On a shared disk, the lost replicas are free space until the refill.
+    cluster.restart("n-0", false);
+    awaitPolls();
+    resize(2 * GIB);
+    cluster.restart("n-2", false);
+    cluster.awaitWhole();
+    awaitPolls();
+    assertThat(reported(Code.DISK_FILLING))
+        .contains("n-0 does not enforce", "n-1 does not enforce", "n-2 does not enforce");
+    cluster.inClient(() -> write(FILE_BYTES));
+
+    resize(5 * GIB);
+    awaitPolls();
+    assertThat(reported(Code.DISK_FILLING)).isEmpty();
+  }
+
+  @Test
   void warningPrecedesTheLimit() {
     start("raft", KUBELET, DISK);
     assertThat(reported(Code.DISK_FILLING)).isEmpty();
@@ -218,6 +261,7 @@ class DiskLimitsTest {
     cluster.inClient(() -> write(FILE_BYTES));
     assertThat(reported(Code.DISK_FILLING)).contains("does not enforce a headroom");
     resize(5 * GIB);
+    awaitPolls();
     assertThat(reported(Code.DISK_FILLING)).isEmpty();
     resize(2 * GIB);
     assertFullWithin(1, FILE_BYTES);
