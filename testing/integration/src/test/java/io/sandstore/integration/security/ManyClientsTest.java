@@ -74,6 +74,7 @@ class ManyClientsTest {
         directory, Map.of(TcpNetwork.SOCKET_DIR, TcpNetwork.SOCKETS_OFF, NodeMemory.HEAP, heap));
   }
 
+  /** Most files fit a small write buffer, since a block buffer for each client would take 4 GiB. */
   private void writeAndRead(Host user, String address) throws Exception {
     List<Future<?>> results = new ArrayList<>();
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -84,7 +85,7 @@ class ManyClientsTest {
             threads.submit(
                 () -> {
                   byte[] content =
-                      TestCluster.content(number, number % 100 == 0 ? 5 << 20 : 1 + number * 100);
+                      TestCluster.content(number, number % 100 == 0 ? 5 << 20 : 40_000 + number);
                   TestCluster.write(client, "/" + number, content);
                   return assertThat(TestCluster.read(client, "/" + number)).isEqualTo(content);
                 }));
@@ -106,13 +107,7 @@ class ManyClientsTest {
   }
 
   private SandstoreClient client(Host user, String address) {
-    open.add(
-        new SandstoreClient(
-            user,
-            ClientConfig.of(address)
-                .withSeedsOnly()
-                .withTimeout(TestCluster.LIMIT)
-                .withBlockBytes(128 << 10)));
+    open.add(new SandstoreClient(user, ClientConfig.of(address).withSeedsOnly()));
     return open.getLast();
   }
 
