@@ -20,6 +20,7 @@ import io.sandstore.node.internal.extent.ExtentRewriter;
 import io.sandstore.node.internal.extent.ExtentView;
 import io.sandstore.node.internal.lease.Leases;
 import io.sandstore.node.internal.maintenance.BlockHolds;
+import io.sandstore.node.internal.maintenance.DeferredLimits;
 import io.sandstore.node.internal.maintenance.FullMembers;
 import io.sandstore.node.internal.maintenance.HeapMemberPoll;
 import io.sandstore.node.internal.maintenance.Housekeeping;
@@ -243,10 +244,22 @@ public final class Node implements Closeable {
       profile.setAside(disk); // the process may have ended after it forgot its cluster
     }
     awaitCluster();
+    deferLimitsWithTheCluster();
     Planes planes = wire();
     founding.logBegun();
     serve(planes.log(), planes.namespace(), planes.blocks());
     log.info("{} is listening on {}", config.name(), config.listen());
+  }
+
+  /** A joining node that enforced a limit alone might have no space for its replicas. */
+  private void deferLimitsWithTheCluster() throws IOException, InterruptedException {
+    Identity self = founding.identity();
+    if (blockDisk.enforcesAll()
+        && !self.getLogBegun()
+        && Configurations.byId(self.getFounders(), self.getMemberId()).isEmpty()
+        && !DeferredLimits.areEnforcedBy(StatusReport.responses(status.ofAll()))) {
+      blockDisk.deferAll();
+    }
   }
 
   private void serve(CommandLog commands, Namespace namespace, BlockPlane blocks) {
@@ -329,8 +342,9 @@ public final class Node implements Closeable {
             clock(), config.squash(), router, namespace, blocks, evictor, writeBack, space.get());
     Optional<MetadataScrub> scrub =
         metadata.map(store -> new MetadataScrub(clock(), store, blocks.scrubPeriod(), background));
+    DeferredLimits limits = new DeferredLimits(clock(), blockDisk, all);
     jobs =
-        Stream.concat(Stream.of(heapPoll, full, rewriter, evictor, chores), scrub.stream())
+        Stream.concat(Stream.of(heapPoll, full, limits, rewriter, evictor, chores), scrub.stream())
             .toList();
     state.publish(
         new Parts(
@@ -357,6 +371,9 @@ public final class Node implements Closeable {
     }
     if (profile.survivesRestart() && !discovery.spaceLimits().equals(SpaceLimits.NONE)) {
       host.threads().start("full members", full::run);
+    }
+    if (blockDisk.defers()) {
+      host.threads().start("deferred limits", limits::run);
     }
     scrub.ifPresent(job -> host.threads().start("scrub metadata", job::run));
     host.threads().start("chores", chores::run);

@@ -47,9 +47,10 @@ record SpaceChecks(Reports reports, List<Condition> found) {
 
   private void addDeferred(NodeStatus node) {
     String summary =
-        "%s does not enforce %s yet, because writes would stop."
+        "%s does not enforce %s yet, because writes could stop."
             .formatted(node.getName(), node.getDiskLimitsDeferred());
-    String help = FREE_DISK + ", and the limit takes effect; or correct the setting";
+    String help =
+        FREE_DISK + ", and the limit takes effect once all nodes are ready; or correct the setting";
     found.add(new Condition(Code.DISK_FILLING, node.getName(), summary, help));
   }
 

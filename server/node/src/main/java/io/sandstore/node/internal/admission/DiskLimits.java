@@ -83,6 +83,14 @@ record DiskLimits(long headroomBytes, long headroomFiles, long capacityBytes) {
     disk.forceDirectory("");
   }
 
+  /** Returns the looser of each pair of limits. */
+  DiskLimits loosenedTo(DiskLimits other) {
+    return new DiskLimits(
+        Math.min(headroomBytes, other.headroomBytes),
+        Math.min(headroomFiles, other.headroomFiles),
+        Math.max(capacityBytes, other.capacityBytes));
+  }
+
   boolean hasCapacity() {
     return capacityBytes != Long.MAX_VALUE;
   }

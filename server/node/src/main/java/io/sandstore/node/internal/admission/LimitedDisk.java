@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,8 +22,8 @@ import org.slf4j.LoggerFactory;
  * node's capacity. It rejects nothing itself; the block store's reserve does, from these figures.
  * The log and the metadata use the real disk, so deletes work beyond the limits.
  *
- * <p>On a directory that has data, a stricter limit is deferred until it leaves space for writes.
- * Thread-safe.
+ * <p>On a directory that has data, a stricter limit is deferred until {@link #tighten} finds that
+ * it leaves space for writes. Thread-safe, if one thread at a time changes the limits.
  */
 public final class LimitedDisk implements Disk {
 
@@ -39,7 +38,6 @@ public final class LimitedDisk implements Disk {
   private final long reserveBytes;
   private final DiskLimits wanted;
   private final Optional<DirectoryUsage> usage;
-  private final ReentrantLock adopting = new ReentrantLock();
   private volatile DiskLimits inEffect;
 
   /**
@@ -60,8 +58,8 @@ public final class LimitedDisk implements Disk {
     if (lastRelease.filter(release -> release.matches("0\\.[0-4]\\..*")).isPresent()) {
       adopt(DiskLimits.NONE); // After a rollback: that release did not enforce what is recorded.
     }
-    adopt(lastRelease.isEmpty() ? wanted : adoptable());
-    if (!inEffect.equals(wanted)) {
+    adopt(lastRelease.isEmpty() ? wanted : inEffect.loosenedTo(wanted));
+    if (!adoptable().equals(wanted)) {
       log.warn(
           "not enforcing {} yet: writes would stop; delete files or change the setting",
           deferred());
@@ -73,15 +71,29 @@ public final class LimitedDisk implements Disk {
     }
   }
 
-  private DiskLimits limits() throws IOException {
-    if (!inEffect.equals(wanted) && adopting.tryLock()) {
-      try {
-        adopt(adoptable());
-      } finally {
-        adopting.unlock();
-      }
-    }
-    return inEffect;
+  /** Returns true if a configured limit is not in effect. */
+  public boolean defers() {
+    return !inEffect.equals(wanted);
+  }
+
+  /** Returns true if limits are configured and all are in effect. */
+  public boolean enforcesAll() {
+    return !defers() && !wanted.equals(DiskLimits.NONE);
+  }
+
+  /** Defers all limits, also across a restart. */
+  public void deferAll() {
+    adopt(DiskLimits.NONE);
+  }
+
+  /** Returns true if a deferred limit would leave space for writes. */
+  public boolean canTighten() throws IOException {
+    return !adoptable().equals(inEffect);
+  }
+
+  /** Puts the deferred limits that leave space for writes into effect. */
+  public void tighten() throws IOException {
+    adopt(adoptable());
   }
 
   /** Returns each wanted limit that is looser than the current one or leaves space for writes. */
@@ -154,7 +166,7 @@ public final class LimitedDisk implements Disk {
   /** Adds the limits, and this node's part of the disk, to its status. */
   public void describe(NodeStatus.Builder status, BlockPlane.Capacity blocks) throws IOException {
     status
-        .setDiskLimits(difference(limits(), DiskLimits.NONE))
+        .setDiskLimits(difference(inEffect, DiskLimits.NONE))
         .setDiskLimitsDeferred(deferred())
         .setDiskShare(share(blocks));
   }
@@ -175,12 +187,12 @@ public final class LimitedDisk implements Disk {
   }
 
   private long sharedFreeBytes() throws IOException {
-    return Math.max(0, disk.freeBytes() - limits().headroomBytes());
+    return Math.max(0, disk.freeBytes() - inEffect.headroomBytes());
   }
 
   /** At least 1, because a total of 0 marks a node that has not joined. */
   private long sharedTotalBytes() throws IOException {
-    return Math.max(1, disk.totalBytes() - limits().headroomBytes());
+    return Math.max(1, disk.totalBytes() - inEffect.headroomBytes());
   }
 
   private long withinCapacity(long freeBytes) throws IOException {
@@ -205,7 +217,7 @@ public final class LimitedDisk implements Disk {
 
   @Override
   public long freeFiles() throws IOException {
-    return Math.max(0, disk.freeFiles() - limits().headroomFiles());
+    return Math.max(0, disk.freeFiles() - inEffect.headroomFiles());
   }
 
   @Override

@@ -59,12 +59,15 @@ class LimitedDiskTest {
                       case String name when figures.containsKey(name) -> figures.get(name);
                       default -> method.invoke(real, arguments);
                     });
-    return new LimitedDisk(
-        CLOCK,
-        disk,
-        SpaceLimits.of(Map.of("SANDSTORE_" + setting, value)),
-        0,
-        blank ? Optional.empty() : Optional.of(lastRelease));
+    LimitedDisk limited =
+        new LimitedDisk(
+            CLOCK,
+            disk,
+            SpaceLimits.of(Map.of("SANDSTORE_" + setting, value)),
+            0,
+            blank ? Optional.empty() : Optional.of(lastRelease));
+    limited.tighten();
+    return limited;
   }
 
   @ParameterizedTest
