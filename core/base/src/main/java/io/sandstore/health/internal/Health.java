@@ -63,15 +63,11 @@ public record Health(List<Condition> conditions, String redundancy) {
             : ": data survives a power loss, and the loss of any one node or disk");
   }
 
-  /** Returns true for a voter that has reached its disk limits, unless it is being drained. */
+  /** Returns true for a member that has reached its disk limits, unless it is being drained. */
   public static boolean stopsGrowth(NodeStatus node) {
     return !node.getDiskLimits().isEmpty()
         && !node.getDiskShortage().isEmpty()
         && node.getMembersList().stream()
-            .anyMatch(
-                member ->
-                    member.getId() == node.getMemberId()
-                        && !member.getLearner()
-                        && !member.getDraining());
+            .anyMatch(member -> member.getId() == node.getMemberId() && !member.getDraining());
   }
 }

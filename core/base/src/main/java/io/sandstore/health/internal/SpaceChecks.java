@@ -88,9 +88,7 @@ record SpaceChecks(Reports reports, List<Condition> found) {
     found.add(new Condition(heap.isFull() ? full : filling, "", summary, help));
   }
 
-  /**
-   * One full node among others stops no write, unless it is the primary or a voter at its limits.
-   */
+  /** One full node among others stops no write, unless it is the primary or at its limits. */
   private void checkWritable() {
     NodeStatus source = reports.source();
     List<NodeStatus> active =
