@@ -14,6 +14,7 @@ find_manifests_sum() {
 }
 
 render_into='' # another folder than the namespace's
+unknown_settings='' # left out of the ConfigMap: see release.sh
 policy_api=policy/v1 cron_api=batch/v1
 
 # render INSTANCE IMAGE: the manifests as the deploy applies them, in the folder that render_config names.
@@ -146,7 +147,8 @@ render_config() {
     }
     { print }
     END { for (i = 1; i <= n; i++) if (!(keys[i] in there)) printf "  %s: \"%s\"\n", keys[i], value[keys[i]] }
-    ' - deploy/k8s/configmap.yaml | sed "s|$MARK: by-hand|$MARK: $1|" >"$rendered/configmap.yaml"
+    ' - deploy/k8s/configmap.yaml | grep -vE "^  SANDSTORE_(${unknown_settings:--}):" |
+    sed "s|$MARK: by-hand|$MARK: $1|" >"$rendered/configmap.yaml"
 }
 
 wants_ssd_node() { grep -q nodeAffinity "$rendered/statefulset-sandstore.yaml"; }

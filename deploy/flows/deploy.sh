@@ -13,6 +13,7 @@ source "$flows/gateway.sh"
 source "$flows/rollout.sh"
 source "$flows/scaling.sh"
 source "$flows/space.sh"
+source "$flows/release.sh"
 names_its_end=yes
 : "${DEPLOY_TIMEOUT:=180}"
 
@@ -79,6 +80,8 @@ choose_profile() {
   [ -z "$set_config" ] || ask deployed get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
   if [ "$deployed" = raft ]; then
     say "the deployment keeps the profile raft; PROFILE=large holds more files"
+  elif only_raft_is_pushed; then
+    say "using the profile raft: the registry has no current image of large, which holds more files; 'make k8s-build' pushes one"
   else
     use_profile "$(default_profile)"
   fi
@@ -95,11 +98,12 @@ choose_limits
 node_count=$REPLICAS
 [ -z "$S3" ] || require_gateway
 find_pushed_image
+adapt_to_release
 require_context
 require_architecture
 require_storage_class
 refuse_disk_pressure
-learn_thresholds
+[ -n "$unknown_settings" ] || learn_thresholds
 provide_namespace restricted
 lock k8s-deploy
 find_kept_size
