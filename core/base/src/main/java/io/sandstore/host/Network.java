@@ -23,6 +23,11 @@ public interface Network {
     return 1024;
   }
 
+  /** Returns true while a burst of accepted connections waits for handshakes. */
+  default boolean isBacklogged() {
+    return false;
+  }
+
   /** Lets payloads that arrive slowly wait in temporary files on this disk. */
   default void spillTo(Disk disk) {}
 

@@ -59,6 +59,9 @@ public final class RpcClient implements Closeable {
   private static final Duration REJECTION_LIFE = Duration.ofSeconds(10);
   private static final Duration DIAL_LIMIT = Duration.ofSeconds(2);
 
+  /** A client may be one of a burst, whose handshakes queue for this many times the usual limit. */
+  private static final int CLIENT_HANDSHAKE_FACTOR = 4;
+
   private static final Duration PROBE_LIMIT = Duration.ofSeconds(1);
 
   /** Of one that answered before: a node that is only busy must not be taken for a silent one. */
@@ -168,7 +171,7 @@ public final class RpcClient implements Closeable {
       call(ping, host.clock().deadline(patience(limit))).close();
       answered = true;
     } catch (LostException e) {
-      drop(); // a link that says nothing may be one that nobody holds the other end of
+      dropUnresponsive();
     } catch (IOException e) {
       // Not back yet.
     } catch (InterruptedException e) {
@@ -191,7 +194,7 @@ public final class RpcClient implements Closeable {
         Waits.succeeds(host.clock(), closed, KEEP_ALIVE);
         for (int lane = 0; lane < lanes.length; lane++) {
           Optional<Connection> open = lanes[lane].open();
-          if (open.isPresent() && open.get().isSilent()) {
+          if (open.isPresent() && open.get().isSilentFor(KEEP_ALIVE.dividedBy(2))) {
             ask(lane);
           }
         }
@@ -287,6 +290,11 @@ public final class RpcClient implements Closeable {
     return crowded && usual.compareTo(CROWDED_PATIENCE) < 0 ? CROWDED_PATIENCE : usual;
   }
 
+  /** Returns true if the node is connected and last reported that it has many clients. */
+  public boolean isCrowded() {
+    return crowded && isOpen(CONTROL);
+  }
+
   /** Returns the limit at which the node rejected a connection in the last 10 s, if it did. */
   public Optional<String> connectionLimit() {
     return Optional.ofNullable(rejection)
@@ -340,6 +348,18 @@ public final class RpcClient implements Closeable {
   public void drop() {
     for (Lane lane : lanes) {
       lane.drop();
+    }
+  }
+
+  /**
+   * Closes the connections after a timeout, since their other end may be gone. At a crowded node,
+   * those that received something recently stay open: a slow handshake may have used up the time.
+   */
+  public void dropUnresponsive() {
+    for (Lane lane : lanes) {
+      lane.open()
+          .filter(connection -> !crowded || connection.isSilentFor(CROWDED_PATIENCE))
+          .ifPresent(connection -> connection.link.close());
     }
   }
 
@@ -426,11 +446,11 @@ public final class RpcClient implements Closeable {
 
     /** A greeting that was lost would otherwise be waited for, for ever, by every later call. */
     private void giveUp(CompletableFuture<Connection> attempt, IOException cause) {
+      int factor = hello.get().getFrom().isEmpty() ? CLIENT_HANDSHAKE_FACTOR : 1;
+      Duration limit = DIAL_LIMIT.plus(host.network().handshake().multipliedBy(factor));
       Link silent;
       synchronized (this) {
-        boolean longEnough =
-            host.clock().nanos() - dialedAtNanos
-                >= DIAL_LIMIT.plus(host.network().handshake()).toNanos();
+        boolean longEnough = host.clock().nanos() - dialedAtNanos >= limit.toNanos();
         if (attempt != current || attempt.isDone() || !longEnough) {
           return;
         }
@@ -614,13 +634,14 @@ public final class RpcClient implements Closeable {
       }
     }
 
-    boolean isSilent() {
-      return host.clock().nanos() - heardAt >= KEEP_ALIVE.toNanos() / 2;
+    boolean isSilentFor(Duration time) {
+      return host.clock().nanos() - heardAt >= time.toNanos();
     }
 
     void receiveLoop() {
       try (link) {
         greet();
+        heardAt = host.clock().nanos();
         ready.complete(this);
         if (closed.isDone()) {
           throw new IOException("closed"); // close() skips a connection that is not ready.

@@ -350,7 +350,7 @@ public final class RpcServer implements Closeable {
       }
       guest.heardAt = host.clock().nanos();
       Header.Builder accepted =
-          Header.newBuilder().setHelloReply(reply).setCrowded(crowded && kind != Kind.NODE);
+          Header.newBuilder().setHelloReply(reply).setCrowded(isCrowdedFor(kind));
       link.offerSocket().ifPresent(accepted::setSocketOffer);
       link.send(Frame.of(accepted.build()));
       guest.kind = kind;
@@ -369,6 +369,11 @@ public final class RpcServer implements Closeable {
           Frame.of(Header.newBuilder().setFault(e.fault()).setCrowded(guest.overLimit).build()));
       return Optional.empty();
     }
+  }
+
+  /** Includes waiting connections, so that the first clients of a burst are notified too. */
+  private boolean isCrowdedFor(Kind kind) {
+    return kind != Kind.NODE && (crowded || host.network().isBacklogged());
   }
 
   /** What a stranger says, for the log. */
@@ -493,8 +498,7 @@ public final class RpcServer implements Closeable {
     long id = request.header().getId();
     try (request;
         Reply answer = handle(link, request, requests)) {
-      Header.Builder header =
-          answer.header().setId(id).setCrowded(crowded && guest.kind != Kind.NODE);
+      Header.Builder header = answer.header().setId(id).setCrowded(isCrowdedFor(guest.kind));
       Header sealed = Payloads.seal(header, answer.payload(), host.telemetry()).build();
       guest.heardAt = host.clock().nanos(); // before the caller can know, and go on from there
       link.send(new Frame(sealed, answer.payload(), answer.region(), () -> {}));

@@ -55,8 +55,8 @@ public final class TcpNetwork implements Network {
 
   private static final int QUEUED_HANDSHAKES_MAX = 16;
 
-  /** A client gives up after 5 s, so a later handshake would be wasted. */
-  private static final Duration DEFERRAL_MAX = Duration.ofSeconds(4);
+  /** A client gives up after 14 s, so a later handshake would be wasted. */
+  private static final Duration DEFERRAL_MAX = Duration.ofSeconds(12);
 
   /** The rest of the descriptors is for the disk, without which a node ends itself. */
   private static final int DESCRIPTORS_PER_CONNECTION = 2;
@@ -84,6 +84,7 @@ public final class TcpNetwork implements Network {
   private final Optional<Certificates> certificates;
   private final String socketDirectory;
   private final LocalRoute dialer;
+  private volatile int deferredConnections;
 
   /** Those by TLS, of both directions. */
   private final Set<TcpLink> secured = ConcurrentHashMap.newKeySet();
@@ -181,6 +182,11 @@ public final class TcpNetwork implements Network {
   @Override
   public int capacity() {
     return capacity;
+  }
+
+  @Override
+  public boolean isBacklogged() {
+    return deferredConnections > capacity / 16;
   }
 
   @Override
@@ -363,6 +369,7 @@ public final class TcpNetwork implements Network {
     }
 
     private synchronized Optional<Deferred> nextDeferred() {
+      deferredConnections = deferred.size();
       resuming = deferred.size() > 0;
       return deferred.next();
     }

@@ -184,8 +184,8 @@ public final class ClusterClient implements Closeable {
     List<RpcClient> peers = routes.peers();
     try {
       for (RpcClient peer : order(peers.get(Math.floorMod(round, peers.size())))) {
-        try (Frame response =
-            peer.call(Header.newBuilder().setPing(ping), clock.deadline(ATTEMPT_LIMIT))) {
+        Deadline limit = clock.deadline(peer.patience(ATTEMPT_LIMIT));
+        try (Frame response = peer.call(Header.newBuilder().setPing(ping), limit)) {
           HelloReply nodes = response.header().getHelloReply();
           if (nodes.getClusterId().equals(clusterId)) {
             replaced = false;
@@ -216,6 +216,11 @@ public final class ClusterClient implements Closeable {
     } finally {
       routes.seek();
     }
+  }
+
+  /** See {@link Routes#mayDelayPoll}. */
+  boolean mayDelayPoll() {
+    return routes.mayDelayPoll();
   }
 
   /** Returns true if the cluster may still exist although another one has this address. */
@@ -340,7 +345,7 @@ public final class ClusterClient implements Closeable {
   }
 
   private RpcClient next(List<RpcClient> peers) {
-    return peers.get((int) Math.floorMod(turn.getAndIncrement(), (long) peers.size()));
+    return peers.get(Math.floorMod(routes.position(turn.getAndIncrement()), peers.size()));
   }
 
   /** Makes {@link #fetch}, {@link #read} and {@link #begin} use a disk cache for single ranges. */
@@ -606,7 +611,7 @@ public final class ClusterClient implements Closeable {
         last = e;
       } catch (LostException e) {
         peer.failed(); // where only the cluster was slow, the next probe says so
-        peer.drop(); // a link that says nothing may be one that nobody holds the other end of
+        peer.dropUnresponsive();
         routes.failed(peer);
         mayHaveHappened |= request.hasMutate();
         last = e;

@@ -23,6 +23,9 @@ public final class ClusterWatch {
   /** During an outage, so that a replacement is usually known before the next request. */
   private static final Duration RETRY = Duration.ofMillis(250);
 
+  /** The intervals between two polls of a crowded cluster. */
+  private static final int CROWDED_INTERVALS = 10;
+
   private final Host host;
   private final ClientConfig config;
   private final ClusterClient cluster;
@@ -52,7 +55,7 @@ public final class ClusterWatch {
     try {
       Duration pause = INTERVAL;
       boolean logged = false;
-      for (int round = 0; !Waits.succeeds(host.clock(), closed, pause); round++) {
+      for (int round = 0; awaitNextPoll(pause); round++) {
         try {
           boolean reached = cluster.clusterId().isEmpty() || cluster.pollNodes(round);
           Optional<IOException> rejection = cluster.takeRejection();
@@ -72,6 +75,16 @@ public final class ClusterWatch {
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Returns false if this watch was closed. */
+  private boolean awaitNextPoll(Duration pause) throws InterruptedException {
+    for (int i = 1; !Waits.succeeds(host.clock(), closed, i == 1 ? pause : INTERVAL); i++) {
+      if (i == CROWDED_INTERVALS || !cluster.mayDelayPoll()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** See {@code SandstoreClient.onRejection}. */

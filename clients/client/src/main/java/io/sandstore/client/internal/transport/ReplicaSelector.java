@@ -88,7 +88,7 @@ public final class ReplicaSelector {
 
   private RpcClient best(List<String> holders, Optional<RpcClient> avoided) {
     List<RpcClient> peers = routes.peers();
-    int start = Math.floorMod(turn.getAndIncrement(), peers.size());
+    int start = Math.floorMod(routes.position(turn.getAndIncrement()), peers.size());
     RpcClient best = peers.get(start);
     int bestRank = Integer.MAX_VALUE;
     for (int i = 0; i < peers.size(); i++) {

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +39,9 @@ final class Routes implements Closeable {
   private static final Duration PAUSE_MIN = Duration.ofSeconds(1);
   private static final Duration PAUSE_MAX = Duration.ofSeconds(60);
   private static final Duration REFRESH = Duration.ofSeconds(10);
+
+  private static final Duration CROWDED_GREET_LIMIT = Duration.ofSeconds(14);
+  private static final int CROWDED_TRANSFERS_PER_NODE = 16;
 
   private record Learned(String name, RpcClient peer) {}
 
@@ -61,6 +65,7 @@ final class Routes implements Closeable {
   private boolean everPolled;
   private boolean seeking;
   private boolean closed;
+  private int crowdedStart = -1;
   private long pausedAt;
   private Duration pause = Duration.ZERO;
 
@@ -76,6 +81,36 @@ final class Routes implements Closeable {
   /** The nodes to ask, seeds first; never empty. */
   List<RpcClient> peers() {
     return peers;
+  }
+
+  /**
+   * Returns the position in {@link #peers}, modulo their number, for a client's nth transfer. In a
+   * crowded cluster consecutive transfers share a node, since each node costs a handshake.
+   */
+  long position(long transfer) {
+    return isCrowded() ? crowdedStart() + transfer / CROWDED_TRANSFERS_PER_NODE : transfer;
+  }
+
+  /** Random, so that clients that start together use different nodes. */
+  private synchronized int crowdedStart() {
+    if (crowdedStart < 0) {
+      crowdedStart = host.random().nextInt(Integer.MAX_VALUE);
+    }
+    return crowdedStart;
+  }
+
+  /** Returns true if a poll has listed the nodes, and a connected one is crowded. */
+  boolean mayDelayPoll() {
+    return polled && isCrowded();
+  }
+
+  private boolean isCrowded() {
+    for (RpcClient peer : peers) {
+      if (peer.isCrowded()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /**
@@ -272,7 +307,7 @@ final class Routes implements Closeable {
   private HelloReply askedAgain(HelloReply said) throws InterruptedException {
     for (RpcClient peer : peers) {
       try (RpcClient anew = new RpcClient(host, peer.address(), hello)) {
-        HelloReply now = anew.greet(host.clock().deadline(GREET_LIMIT));
+        HelloReply now = awaitHandshake(anew);
         if (now.getNodesCount() > 0) {
           return now;
         }
@@ -302,7 +337,7 @@ final class Routes implements Closeable {
     for (String address : Addresses.valid(node.getAddressesList())) {
       RpcClient peer = new RpcClient(host, address, hello);
       try {
-        HelloReply greeting = peer.greet(host.clock().deadline(GREET_LIMIT));
+        HelloReply greeting = awaitHandshake(peer);
         if (!clusterId.isEmpty()
             && greeting.getName().equals(node.getName())
             && greeting.getClusterId().equals(clusterId)
@@ -315,6 +350,20 @@ final class Routes implements Closeable {
       peer.close();
     }
     return false;
+  }
+
+  /** Waits longer in a crowded cluster, where a new connection would only join the same queue. */
+  private HelloReply awaitHandshake(RpcClient peer) throws IOException, InterruptedException {
+    Deadline limit = host.clock().deadline(CROWDED_GREET_LIMIT);
+    while (true) {
+      try {
+        return peer.greet(host.clock().deadline(GREET_LIMIT));
+      } catch (IOException e) {
+        if (!(e.getCause() instanceof TimeoutException) || !isCrowded() || limit.passed()) {
+          throw e;
+        }
+      }
+    }
   }
 
   private synchronized boolean add(String name, RpcClient peer) {
