@@ -95,6 +95,18 @@ class ChartOptionsTest {
         .isEqualTo("{\"memory\":\"1024Mi\"}");
   }
 
+  @ParameterizedTest
+  @CsvSource({"1069, 767, 1069", "1070, 768, 1134", "2048, 1684, 2162", "32768, 30484, 34534"})
+  void podWithALargeHeapHasMemoryForTheCollectorAndExtraBuffers(int node, int heap, int pod)
+      throws Exception {
+    String fields =
+        "{@.resources.requests.memory} {@.resources.limits.memory} {@.env}"
+            .replace("@", ".spec.template.spec.containers[0]");
+    assertThat(print(objects("profile=raft nodeMb=" + node), "StatefulSet", "sandstore", fields))
+        .startsWith(pod + "Mi " + pod + "Mi ")
+        .contains("-Xmx" + heap + "m");
+  }
+
   @Test
   void gatewaysInCloudHaveALoadBalancerOrAnIngress() throws Exception {
     String service = "{.spec.type} {.spec.loadBalancerSourceRanges[*]}{.spec.ports[0].nodePort}";
