@@ -58,7 +58,7 @@ override() { settings=$(grep -v "^$1=" <<<"$settings")$'\n'$1=$2; }
 
 # Sets pod_mb, and java_options where those of the image do not fit.
 divide_memory() {
-  local blocks buffers_mb=$BUFFERS_MB jvm_mb=$((JVM_MB + NODE_MB / JVM_DIVISOR)) tuning='' heap_mb extra=0
+  local blocks buffers_mb=$BUFFERS_MB jvm_mb=$((JVM_MB + NODE_MB / JVM_DIVISOR)) tuning='' heap_mb extra=0 large_mb=0
   blocks=$(setting SANDSTORE_MEMORY_MB) # those of a profile that keeps them in memory, on top of all else
   if [ -n "$blocks" ] && [ -n "$CACHE_MB" ]; then
     blocks=$CACHE_MB
@@ -71,9 +71,10 @@ divide_memory() {
   heap_mb=$((NODE_MB - buffers_mb - jvm_mb))
   if [ "$heap_mb" -ge "$LARGE_HEAP_MB" ]; then
     extra=$(((heap_mb - LARGE_HEAP_MB) / HEAP_MB_PER_BUFFER))
+    large_mb=$((COLLECTOR_MB + heap_mb / COLLECTOR_DIVISOR + 4 * extra))
     tuning=" $LARGE_OPTIONS -Dsandstore.extraBuffers=$extra"
   fi
-  pod_mb=$((NODE_MB + ${blocks:-0} + $(rocksdb_mb))) java_options=''
+  pod_mb=$((NODE_MB + large_mb + ${blocks:-0} + $(rocksdb_mb))) java_options=''
   if [ "$NODE_MB" != "$IMAGE_NODE_MB" ] || [ "${blocks:-0}" -gt "$IMAGE_CACHE_MB" ]; then
     java_options="-Xmx${heap_mb}m -Xmn$((NODE_MB / YOUNG_DIVISOR))m -XX:MaxDirectMemorySize=$((BUFFERS_MB + 4 * extra + ${blocks:-0}))m$tuning"
   fi

@@ -22,6 +22,7 @@ shrinkAfter: null
 # The number of nodes that vote, 3 or 5. Default: unchanged, at first 3.
 voters: null
 # Memory per node in MiB: 640, 256 or 2048 by environment. The profile large needs at least 512.
+# From 1070, a pod takes about 6% more, for the G1 collector and extra buffers.
 nodeMb: null
 # Memory for blocks in MiB, for profiles that keep them in memory: 256, 64 or 2048. Set it for a custom one.
 cacheMb: null

@@ -30,7 +30,14 @@ app: sandstore, sandstore.io/instance: helm
 {{- $memory := include "sandstore.variables" (.Files.Get "files/memory.env") | fromYaml }}
 memory: {{ toJson $memory }}
 {{- $inMemory := or (has (include "sandstore.baseProfile" .) (list "chain" "relay" "kvcache")) (and .Values.cacheMb (not (has (include "sandstore.baseProfile" .) (list "raft" "flash" "read" "training" "large")))) }}
-nodeMb: {{ .Values.nodeMb | default $defaults.NODE_MB | int }}
+{{- $node := .Values.nodeMb | default $defaults.NODE_MB | int }}
+{{- $small := lt $node (int $memory.SMALL_BELOW_MB) }}
+{{- $heap := sub $node (add (ternary $memory.SMALL_BUFFERS_MB $memory.BUFFERS_MB $small) $memory.JVM_MB (div $node $memory.JVM_DIVISOR)) }}
+{{- $extra := max 0 (div (sub $heap $memory.LARGE_HEAP_MB) $memory.HEAP_MB_PER_BUFFER) }}
+nodeMb: {{ $node }}
+heapMb: {{ $heap }}
+extraBuffers: {{ $extra }}
+largeHeapOverheadMb: {{ if ge (int $heap) (int $memory.LARGE_HEAP_MB) }}{{ add $memory.COLLECTOR_MB (div $heap $memory.COLLECTOR_DIVISOR) (mul 4 $extra) }}{{ else }}0{{ end }}
 cacheMb: {{ if $inMemory }}{{ .Values.cacheMb | default $defaults.CACHE_MB | default $memory.IMAGE_CACHE_MB | int }}{{ else }}0{{ end }}
 {{- $metadata := dig "SANDSTORE_METADATA_MB" (ternary 128 0 (eq (include "sandstore.baseProfile" .) "large")) (default dict .Values.settings) }}
 {{- if and $metadata (not (int $metadata)) }}{{ fail "settings.SANDSTORE_METADATA_MB must be a number of MiB, without a unit" }}{{ end }}
@@ -46,13 +53,11 @@ nodePort: {{ .Values.nodePort | default (ternary "30080" "any" (and (eq .Release
 {{- $node := int .nodeMb }}
 {{- $memory := .memory }}
 {{- $small := lt $node (int $memory.SMALL_BELOW_MB) }}
-{{- $heap := sub $node (add (ternary $memory.SMALL_BUFFERS_MB $memory.BUFFERS_MB $small) $memory.JVM_MB (div $node $memory.JVM_DIVISOR)) }}
-{{- $extra := max 0 (div (sub $heap $memory.LARGE_HEAP_MB) $memory.HEAP_MB_PER_BUFFER) }}
 {{- if or (ne $node (int $memory.IMAGE_NODE_MB)) (gt (int .cacheMb) (int $memory.IMAGE_CACHE_MB)) -}}
--Xmx{{ $heap }}m
-{{- printf " -Xmn%dm -XX:MaxDirectMemorySize=%dm" (div $node $memory.YOUNG_DIVISOR) (add $memory.BUFFERS_MB (mul 4 $extra) .cacheMb) }}
+-Xmx{{ int .heapMb }}m
+{{- printf " -Xmn%dm -XX:MaxDirectMemorySize=%dm" (div $node $memory.YOUNG_DIVISOR) (add $memory.BUFFERS_MB (mul 4 .extraBuffers) .cacheMb) }}
 {{- if $small }} {{ $memory.SMALL_OPTIONS }}{{ end }}
-{{- if ge (int $heap) (int $memory.LARGE_HEAP_MB) }} {{ $memory.LARGE_OPTIONS }} -Dsandstore.extraBuffers={{ $extra }}{{ end }}
+{{- if ge (int .heapMb) (int $memory.LARGE_HEAP_MB) }} {{ $memory.LARGE_OPTIONS }} -Dsandstore.extraBuffers={{ int .extraBuffers }}{{ end }}
 {{- end }}
 {{- end }}
 

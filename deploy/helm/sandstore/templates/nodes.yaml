@@ -157,8 +157,8 @@ spec:
         timeoutSeconds: 2
         failureThreshold: 8
       resources:
-        requests: {cpu: {{ mul $sizes.cpus 125 }}m, memory: {{ add $sizes.nodeMb $sizes.cacheMb $sizes.metadataMb }}Mi}
-        limits: {cpu: {{ quote $sizes.cpus }}, memory: {{ add $sizes.nodeMb $sizes.cacheMb $sizes.metadataMb }}Mi}
+        requests: {cpu: {{ mul $sizes.cpus 125 }}m, memory: {{ add $sizes.nodeMb $sizes.largeHeapOverheadMb $sizes.cacheMb $sizes.metadataMb }}Mi}
+        limits: {cpu: {{ quote $sizes.cpus }}, memory: {{ add $sizes.nodeMb $sizes.largeHeapOverheadMb $sizes.cacheMb $sizes.metadataMb }}Mi}
       securityContext: {{ include "sandstore.restricted" $ }}
       volumeMounts:
         - {name: data, mountPath: /data}
