@@ -22,7 +22,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -72,15 +71,7 @@ public final class RpcClient implements Closeable {
 
   private static final Duration KEEP_ALIVE_LIMIT = Duration.ofSeconds(10);
 
-  /** How often somebody looks whether a send hangs, which may so much outlast its deadline. */
-  private static final Duration LOOK_EVERY = Duration.ofMillis(100);
-
   private static final Duration SAY_EVERY = Duration.ofSeconds(10);
-
-  private static final int LOOKS_WITHOUT_SENDING = 50;
-
-  /** Larger payloads may not fit into the socket's buffer: sending them can hang. */
-  private static final int WATCHED_BYTES = 16 << 10;
 
   private final Host host;
   private final String address;
@@ -94,11 +85,7 @@ public final class RpcClient implements Closeable {
   private final RpcHealth health = new RpcHealth();
   private final AtomicBoolean keepingAlive = new AtomicBoolean();
   private final LogLimit distrust;
-
-  /** Large frames that are being sent. */
-  private final Set<Sending> sending = ConcurrentHashMap.newKeySet();
-
-  private final AtomicBoolean watching = new AtomicBoolean();
+  private final SendWatchdog watchdog;
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
   private volatile @Nullable HelloReply greeting;
   private volatile boolean crowded;
@@ -124,6 +111,7 @@ public final class RpcClient implements Closeable {
     this.host = host;
     this.address = address;
     this.hello = hello;
+    this.watchdog = new SendWatchdog(host, address, closed);
     for (int i = 0; i < lanes.length; i++) {
       lanes[i] = new Lane();
     }
@@ -203,46 +191,6 @@ public final class RpcClient implements Closeable {
       Thread.currentThread().interrupt();
     } finally {
       keepingAlive.set(false);
-    }
-  }
-
-  /** A frame on its way, equal to no other one. */
-  private static final class Sending {
-    final Link link;
-    final Deadline deadline;
-
-    Sending(Link link, Deadline deadline) {
-      this.link = link;
-      this.deadline = deadline;
-    }
-  }
-
-  /** One thread looks after all that are sending, so that each can send for itself. */
-  private void watch() {
-    if (watching.compareAndSet(false, true)) {
-      host.threads().start("sending to " + address, this::watchLoop);
-    }
-  }
-
-  /** Breaks links that hang in a send; ends when nothing was sent for a while. */
-  private void watchLoop() {
-    try {
-      for (int idle = 0; idle < LOOKS_WITHOUT_SENDING && !closed.isDone(); idle++) {
-        host.clock().sleep(LOOK_EVERY);
-        idle = sending.isEmpty() ? idle : 0;
-        for (Sending late : sending) {
-          if (late.deadline.passed()) {
-            late.link.close();
-          }
-        }
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    } finally {
-      watching.set(false);
-    }
-    if (!sending.isEmpty() && !closed.isDone()) {
-      watch(); // it began while this one ended
     }
   }
 
@@ -602,7 +550,7 @@ public final class RpcClient implements Closeable {
         long leftMs = deadline.left().toMillis();
         request.setId(call.id).setDeadlineMs((int) Math.min(Integer.MAX_VALUE, leftMs));
         Header sealed = Payloads.seal(request, payload, host.telemetry()).build();
-        send(Frame.of(sealed, payload), deadline);
+        watchdog.send(link, Frame.of(sealed, payload), deadline);
         return call;
       } catch (IOException e) {
         call.giveUp();
@@ -610,27 +558,6 @@ public final class RpcClient implements Closeable {
       } catch (InterruptedException e) {
         call.giveUp();
         throw e;
-      }
-    }
-
-    /** A peer that does not read must not hold up its caller: the link breaks at the deadline. */
-    private void send(Frame frame, Deadline deadline) throws IOException, InterruptedException {
-      if (frame.payloadBytes() <= WATCHED_BYTES) {
-        link.send(frame);
-        return;
-      }
-      Sending own = new Sending(link, deadline);
-      sending.add(own);
-      watch();
-      try {
-        link.send(frame);
-      } catch (IOException e) {
-        if (Thread.interrupted()) {
-          throw new InterruptedException(e.getMessage()); // which is why the link broke
-        }
-        throw e;
-      } finally {
-        sending.remove(own);
       }
     }
 
