@@ -1,5 +1,8 @@
 package io.sandstore.client.internal.transport;
 
+import static io.sandstore.client.internal.transport.ReplicaReads.request;
+import static io.sandstore.client.internal.transport.ReplicaReads.requestedBytes;
+
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.internal.disk.BlockCache;
 import io.sandstore.client.internal.transport.ReplicaSelector.Route;
@@ -23,7 +26,6 @@ import io.sandstore.wire.Ask;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Header;
-import io.sandstore.wire.HeaderOrBuilder;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.NewExtent;
@@ -63,7 +65,7 @@ public final class ClusterClient implements Closeable {
   private static final Duration RETRY_MAX = Duration.ofMillis(250);
 
   /** A node that hangs must not use up the time in which another one would answer. */
-  private static final Duration ATTEMPT_LIMIT = Duration.ofSeconds(3);
+  static final Duration ATTEMPT_LIMIT = Duration.ofSeconds(3);
 
   private final Host host;
   private final Clock clock;
@@ -72,7 +74,7 @@ public final class ClusterClient implements Closeable {
   private final Routes routes;
   private final HedgeDelay hedges = new HedgeDelay();
   private final ReplicaSelector replicas;
-  private final AtomicInteger readsInFlight = new AtomicInteger();
+  private final ReplicaReads reads;
   private final AtomicLong turn = new AtomicLong();
   private final Readers readers;
   private final Transfers uploads;
@@ -101,6 +103,7 @@ public final class ClusterClient implements Closeable {
     this.readers = new Readers(host);
     this.uploads = new Transfers(clock, config.timeout());
     this.downloads = new Transfers(clock, config.timeout());
+    this.reads = new ReplicaReads(host, this, replicas, hedges, downloads);
     this.preferred = routes.peers().getFirst();
     this.record = record;
     HelloReply inherited = record.read();
@@ -389,7 +392,7 @@ public final class ClusterClient implements Closeable {
    */
   public Frame fetchFromCluster(ReadBlock part, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
-    Frame answer = fetched(request(part), route(holders), holders, deadline);
+    Frame answer = reads.fetched(request(part), route(holders), holders, deadline);
     if (asked(answer, part).remaining() != part.getLength()) {
       answer.close();
       throw new PosixException(Errno.EIO, "short read of block " + part.getBlock());
@@ -426,7 +429,7 @@ public final class ClusterClient implements Closeable {
 
   /** Returns the connection on which a read that the caller waits for should start. */
   public Route route(List<String> holders) {
-    return readsInFlight.get() == 0 ? replicas.inSeries(holders) : replicas.inTurn(holders);
+    return reads.route(holders);
   }
 
   /**
@@ -436,24 +439,14 @@ public final class ClusterClient implements Closeable {
   public Frame fetch(ReadRanges ranges, Route first, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
     Header request = Header.newBuilder().setReadRanges(ranges).build();
-    return fetched(request, first, holders, deadline);
-  }
-
-  private static Header request(ReadBlock part) {
-    return Header.newBuilder().setReadBlock(part).build();
-  }
-
-  private static int requestedBytes(HeaderOrBuilder request) {
-    return request.hasReadRanges()
-        ? request.getReadRanges().getRangesList().stream().mapToInt(ReadBlock::getLength).sum()
-        : request.getReadBlock().getLength();
+    return reads.fetched(request, first, holders, deadline);
   }
 
   /** Returns the CRC32C of a range. A node that returns the bytes instead is understood too. */
   public int checksum(ReadBlock range, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
     try (Frame answer =
-        fromAny(request(range.toBuilder().setChecksumOnly(true).build()), holders, deadline)) {
+        reads.fromAny(request(range.toBuilder().setChecksumOnly(true).build()), holders, deadline)) {
       ReadBlockReply reply = answer.header().getReadBlockReply();
       return reply.hasRangeCrc()
           ? reply.getRangeCrc()
@@ -461,75 +454,13 @@ public final class ClusterClient implements Closeable {
     }
   }
 
-  private Frame fetched(Header read, Route first, List<String> holders, Deadline deadline)
-      throws IOException, InterruptedException {
-    long since = clock.nanos();
-    Duration limit = deadline.left();
-    readsInFlight.incrementAndGet();
-    try {
-      return downloads.run(
-          requestedBytes(read), deadline, putOff -> hedged(read, first, holders, putOff));
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EAGAIN && e.errno() != Errno.MISMATCH) {
-        throw e;
-      }
-      // Who waits for a holder to come back takes no room on the link.
-      return fromAny(read, holders, downloads.withoutProgress(since, limit));
-    } finally {
-      readsInFlight.decrementAndGet();
-    }
-  }
-
-  private Frame hedged(Header read, Route first, List<String> holders, Deadline deadline)
-      throws IOException, InterruptedException {
-    long begin = clock.nanos();
-    try {
-      return await(begin(read, first, deadline), holders);
-    } catch (PosixException e) {
-      throw isTransient(e.errno())
-          ? new PosixException(Errno.EAGAIN, String.valueOf(e.getMessage()))
-          : e;
-    } catch (DamagedException e) {
-      return fromAny(verifiedByNode(read), holders, deadline);
-    } catch (IOException e) {
-      if (clock.nanos() - begin < ATTEMPT_LIMIT.toNanos() && !deadline.passed()) {
-        throw new PosixException(Errno.EAGAIN, String.valueOf(e.getMessage())); // gone, not slow
-      }
-      return fromAny(read, holders, deadline);
-    }
-  }
-
-  private static Header verifiedByNode(Header read) {
-    return read.hasReadBlock()
-        ? request(read.getReadBlock().toBuilder().clearUnchecked().build())
-        : read;
-  }
-
-  /** Of one node after the other. */
-  private Frame fromAny(Header read, List<String> holders, Deadline deadline)
-      throws IOException, InterruptedException {
-    try {
-      return call(
-          read.toBuilder(), Frame.NO_PAYLOAD, deadline, replicas.inTurn(holders).peer(), true);
-    } catch (DamagedException e) {
-      Header.Builder again = verifiedByNode(read).toBuilder();
-      return call(again, Frame.NO_PAYLOAD, deadline, replicas.inTurn(holders).peer(), true);
-    }
-  }
-
   /** Asks for a part of a block, to be waited for later; if it fails: {@link #fetch}. */
   public PendingRead begin(ReadBlock part, List<String> holders, Deadline deadline) {
-    Supplier<HedgedRead> send = () -> begin(request(part), replicas.inTurn(holders), deadline);
+    Supplier<HedgedRead> send = () -> reads.begin(request(part), replicas.inTurn(holders), deadline);
     if (cachedReads.isPresent()) {
       return cachedReads.get().begin(part, holders, () -> await(send.get(), holders));
     }
     return sharedReads.isEmpty() ? send.get() : sharedReads.get().begin(part, send);
-  }
-
-  private HedgedRead begin(Header read, Route first, Deadline deadline) {
-    Duration patience = first.peer().patience(downloads.patience(requestedBytes(read)));
-    Deadline limit = clock.deadline(deadline.leftAtMost(patience));
-    return new HedgedRead(host, hedges, downloads, read, first, limit);
   }
 
   /** Waits for a part that was asked for; if it is late, asks another holder, too. */
@@ -567,7 +498,7 @@ public final class ClusterClient implements Closeable {
         .toList();
   }
 
-  private Frame call(
+  Frame call(
       Header.Builder request, ByteBuffer payload, Deadline deadline, RpcClient first, boolean bulk)
       throws IOException, InterruptedException {
     Duration pause = RETRY_MIN;
@@ -671,7 +602,7 @@ public final class ClusterClient implements Closeable {
     }
   }
 
-  private static boolean isTransient(Errno errno) {
+  static boolean isTransient(Errno errno) {
     return switch (errno) {
       case EAGAIN, ETIMEDOUT, NOT_PRIMARY -> true;
       default -> false;
