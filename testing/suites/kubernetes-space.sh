@@ -20,7 +20,7 @@ store() { bin/sandstore "$@" --context "$context"; }
 available_mb() { echo $(($(store df --json | sed -n 's/.*"available_bytes" *: *\([0-9]*\).*/\1/p') >> 20)); }
 has_space() { [ "$(available_mb)" -gt "$1" ]; }
 pods() { kube get pods -l app=sandstore -o 'jsonpath={.items[*].metadata.uid} {.items[*].status.containerStatuses[*].restartCount}'; }
-is_pending() { [[ $(kube get pods -l component=node -o 'jsonpath={.items[*].status.phase}') = *Pending* ]]; }
+all_are_pending() { [[ $(kube get pods -l component=node -o 'jsonpath={.items[*].status.phase}') = 'Pending Pending Pending' ]]; }
 is_ready() { [ "$(kube get statefulset sandstore -o 'jsonpath={.status.readyReplicas}')" = 3 ]; }
 
 await() { # COMMAND...
@@ -76,11 +76,13 @@ store put "$scratch/large" /again
 echo "== an update with too high a threshold leaves the cluster writable, and warns"
 make k8s-update EVICTION=99% | tee "$scratch/output"
 grep -q 'does not enforce a headroom' "$scratch/output" || fail "the update did not warn"
-store put "$scratch/large" /updated
+# Small, because deleted blocks can take space again for some minutes after a restart.
+head -c 8M "$scratch/large" >"$scratch/medium"
+store put "$scratch/medium" /updated
 
 echo "== k8s-status names disk pressure, and its advice works"
 testing/kubernetes/cluster threshold 99.9%
-await is_pending
+await all_are_pending
 fails_with 'disk pressure on' make k8s-status
 testing/kubernetes/cluster threshold 1%
 await is_ready
@@ -89,4 +91,3 @@ store cat /kept | cmp - "$scratch/large"
 
 echo "== a deployment without space says so"
 fails_with 'no disk space for files' make k8s-deploy EVICTION=99%
-make k8s-destroy
