@@ -41,6 +41,9 @@ final class Segment {
   /** No more is written to it. */
   boolean full;
 
+  /** The file has bad sectors. It is never written, and stays so that no other file gets them. */
+  boolean retired;
+
   /** Bytes of blocks that are found here. */
   long living;
 
@@ -88,18 +91,27 @@ final class Segment {
   /**
    * The newer of the labels that a file has, the first and the last one.
    *
-   * @throws IOException if there is none and the disk gives nothing: that is no empty segment
+   * @throws IOException if a later release wrote it
    */
   static Optional<Label> label(DiskFile file, int size) throws IOException {
     Optional<Label> first = Label.of(read(file, 0, SegmentFormat.LABEL_BYTES));
     Optional<Label> last =
         Label.of(read(file, size - SegmentFormat.LABEL_BYTES, SegmentFormat.LABEL_BYTES));
-    if (first.isEmpty() && last.isEmpty()) {
-      file.readFully(ByteBuffer.allocate(SegmentFormat.LABEL_BYTES), 0);
-    }
     boolean newer =
         first.isEmpty() || (last.isPresent() && last.get().sequence() >= first.get().sequence());
     return newer ? last : first;
+  }
+
+  /** Returns false if a label may exist that the disk does not return. Tries each only once. */
+  boolean hasReadableLabels() {
+    int bytes = SegmentFormat.LABEL_BYTES;
+    try {
+      file.readFully(ByteBuffer.allocate(bytes), 0);
+      file.readFully(ByteBuffer.allocate(bytes), (long) size - bytes);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** The same as {@link #readInto}, into new memory. */
@@ -123,7 +135,8 @@ final class Segment {
     int limit = into.limit();
     while (into.position() < limit) {
       int at = into.position();
-      into.limit(Math.min(limit, at + pieceBytes));
+      // Ends at a page boundary, so that a bad page costs no bytes of its neighbors.
+      into.limit(Math.min(limit, at + pieceBytes - (position + at - begin) % SegmentFormat.PAGE));
       if (isRead(file, position + at - begin, into)) {
         continue;
       }

@@ -88,6 +88,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     this.budget = new BackgroundBudget(host.clock());
     this.quietAt = host.clock().deadline(QUIET);
     new SegmentRecovery(disk, space, writer).run();
+    cleaner.evacuateRetired();
   }
 
   // --- Room ---
@@ -253,7 +254,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     try {
       List<Put> puts = new ArrayList<>();
       for (Adopted block : blocks) {
-        if (!isWhole(block.id)) {
+        if (!isWhole(block.id) || space.isInRetired(block.id)) {
           puts.add(new Put(space, block.id, block.data, block.sums));
         }
       }
@@ -270,13 +271,31 @@ public final class SegmentBlockStore extends DiskBlockStore {
   /** A block with the checksums that it was first stored with. */
   record Adopted(long id, ByteBuffer data, ChunkSums sums) {}
 
-  /** What a start found was made durable then. */
+  /** Recovery has synced the blocks that it found, except those in retired segments. */
   @Override
   public void makeDurable(long id) throws IOException {
     if (staged.has(id)) {
       writeAllStaged();
     }
+    if (space.isInRetired(id)) {
+      evacuate(id);
+    }
     forceSegments();
+  }
+
+  private void evacuate(long id) throws IOException {
+    writing.lock();
+    try {
+      cleaner.evacuateRetired();
+    } finally {
+      writing.unlock();
+    }
+    if (space.isInRetired(id)) {
+      throw new NoRoomException("no space to move block " + id + " out of a damaged segment");
+    }
+    if (!isWhole(id)) {
+      throw new CorruptBlockException("block " + id + " was lost in a damaged segment");
+    }
   }
 
   private void forceSegments() {
@@ -313,7 +332,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     List<Put> puts = new ArrayList<>();
     for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
       ByteBuffer bytes = ByteBuffer.wrap(block.getValue());
-      if (!isWhole(block.getKey(), bytes::equals)) {
+      if (!isWhole(block.getKey(), bytes::equals) || space.isInRetired(block.getKey())) {
         ChunkSums sums = ChunkSums.of(bytes, host.telemetry());
         puts.add(new Put(space, block.getKey(), bytes, sums));
       }

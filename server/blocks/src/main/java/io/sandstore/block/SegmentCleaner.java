@@ -38,12 +38,13 @@ final class SegmentCleaner {
    */
   long step() throws IOException {
     Optional<Segment> emptiest = space.emptiest();
-    if (emptiest.isEmpty()) {
-      return 0;
-    }
+    return emptiest.isEmpty() ? 0 : step(emptiest.get());
+  }
+
+  private long step(Segment segment) throws IOException {
     List<Put> blocks = new ArrayList<>();
     long bytes = 0;
-    for (Found found : nextBlocks(emptiest.get())) {
+    for (Found found : nextBlocks(segment)) {
       if (bytes >= STEP_BYTES) {
         break;
       }
@@ -58,6 +59,15 @@ final class SegmentCleaner {
     }
     int moved = writer.write(Kind.COLD, blocks, true);
     return blocks.subList(0, moved).stream().mapToLong(put -> put.length).sum();
+  }
+
+  /** Moves the blocks out of retired segments, as far as there is space. */
+  void evacuateRetired() throws IOException {
+    for (Segment segment : space.retired()) {
+      for (boolean progress = true; progress; ) {
+        progress = step(segment) > 0;
+      }
+    }
   }
 
   /** Returns a bounded number of a segment's blocks, in their order on the disk. */

@@ -81,6 +81,12 @@ final class SegmentRecovery {
       } else if (!readFooter(segment, label.get())) {
         scan(segment, false);
       }
+    } else if (!segment.hasReadableLabels()) {
+      writer.retire(segment, "its labels are unreadable");
+      return Optional.empty();
+    }
+    if (!writer.testIfSuspect(segment)) {
+      return Optional.empty();
     }
     if (segment.blocks > 0 && !label.map(Label::isFull).orElse(false)) {
       return Optional.of(segment);
@@ -147,6 +153,9 @@ final class SegmentRecovery {
     for (int at = PAGE; at < limit && at - end < SEARCHED_BYTES; ) {
       ByteBuffer header = Segment.read(segment.file, at, SegmentFormat.BATCH_HEADER_BYTES);
       Optional<Batch> batch = Batch.of(header, segment.salt, at);
+      if (batch.isEmpty() && at == end) {
+        batch = withoutHeader(segment, at);
+      }
       if (batch.isPresent() && batch.get().sequence() > last && batch.get().bytes() <= limit - at) {
         batches.add(new Begun(at, batch.get()));
         last = batch.get().sequence();
@@ -159,6 +168,31 @@ final class SegmentRecovery {
     }
     segment.end = Math.max(segment.end, end);
     return batches;
+  }
+
+  /** Reconstructs a batch whose first page is lost from the entries in its further pages. */
+  private static Optional<Batch> withoutHeader(Segment segment, int position) {
+    Optional<Batch> batch = Optional.empty();
+    boolean found = true;
+    for (int page = position + PAGE; found && page < segment.size - PAGE; page += PAGE) {
+      found = false;
+      ByteBuffer bytes = Segment.read(segment.file, page, 2 * PAGE); // An entry can span pages.
+      if (Batch.of(bytes.slice(0, SegmentFormat.BATCH_HEADER_BYTES), segment.salt, page)
+          .isPresent()) {
+        break;
+      }
+      for (int at = 0; at < PAGE; at += Place.ALIGNMENT) {
+        Entry entry = Entry.of(bytes.slice(at, PAGE), segment.salt, page + at).orElse(null);
+        if (entry != null && (batch.isEmpty() || batch.get().sequence() == entry.sequence())) {
+          int entriesEnd = page + at + SegmentFormat.entryBytes(entry.length());
+          int entries = entriesEnd - position - SegmentFormat.BATCH_HEADER_BYTES;
+          int length = SegmentFormat.toPages(entry.data() + entry.length() - position);
+          batch = Optional.of(new Batch(entries, length, entry.sequence()));
+          found = true;
+        }
+      }
+    }
+    return batch.filter(each -> each.bytes() > each.entries());
   }
 
   private static boolean isWhole(Segment segment, Entry entry) {

@@ -174,6 +174,21 @@ final class SegmentSpace {
     segment.full = true;
   }
 
+  /** Excludes a segment from reuse, deletion and the free space. */
+  synchronized void retire(Segment segment) {
+    segment.retired = true;
+    segment.full = false;
+  }
+
+  synchronized List<Segment> retired() {
+    return segments.values().stream().filter(segment -> segment.retired).toList();
+  }
+
+  /** Returns true if a block is in a retired segment, where it may be in the page cache only. */
+  synchronized boolean isInRetired(long id) {
+    return find(id).filter(block -> block.segment.retired).isPresent();
+  }
+
   private static boolean isFree(Segment segment) {
     return segment.full && segment.living == 0 && segment.readers == 0;
   }

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Appends batches of blocks to segments, in whole pages and through the page cache. The index gets
  * a block's new place after the write, and a segment is full only when all of it is durable. Used
- * by one thread at a time. A failed fsync halts the process.
+ * by one thread at a time. A failed fsync halts the process, and the next start tests that segment.
  */
 final class SegmentWriter {
 
@@ -240,7 +240,21 @@ final class SegmentWriter {
       segment.file.force();
       segment.unforced = 0;
     } catch (IOException e) {
+      markSuspect(segment);
       throw halted(path(segment.number), e);
+    }
+  }
+
+  private static String suspectMarker(Segment segment) {
+    return path(segment.number) + ".suspect";
+  }
+
+  /** The marker needs no fsync: if it is lost, the next failure creates it again. */
+  private void markSuspect(Segment segment) {
+    try {
+      disk.open(suspectMarker(segment), true).close();
+    } catch (IOException e) {
+      log.warn("cannot create {}: {}", suspectMarker(segment), Failures.describe(e));
     }
   }
 
@@ -428,20 +442,58 @@ final class SegmentWriter {
    * durable from now on, but that process may have ended before it forced it, or because it could
    * not; then the system may take its pages for clean. Written again, they are not.
    */
-  void resume(Segment segment) throws IOException {
-    writeLabels(segment);
-    for (int at = Math.max(PAGE, segment.end - DOUBTFUL_BYTES); at < segment.end; ) {
-      int length = Math.min(PIECE_BYTES, segment.end - at);
-      rewrite(segment, at, Segment.read(segment.file, at, length));
-      at += length;
+  void resume(Segment segment) {
+    try {
+      writeLabels(segment);
+      syncTail(segment, segment.end);
+    } catch (IOException e) {
+      markSuspect(segment);
+      retire(segment, Failures.describe(e));
+      return;
     }
-    force(segment);
     for (Kind kind : Kind.values()) {
       if (open.putIfAbsent(kind, segment) == null) {
         return;
       }
     }
     finish(segment);
+  }
+
+  /**
+   * If a segment's fsync has failed before, rewrites every page that may have been the cause.
+   *
+   * @return false if that failed too, and the segment is now retired
+   */
+  boolean testIfSuspect(Segment segment) throws IOException {
+    if (!disk.exists(suspectMarker(segment))) {
+      return true;
+    }
+    try {
+      rewrite(segment, 0, Segment.read(segment.file, 0, PAGE));
+      syncTail(segment, segment.size);
+    } catch (IOException e) {
+      retire(segment, Failures.describe(e));
+      return false;
+    }
+    disk.delete(suspectMarker(segment));
+    return true;
+  }
+
+  /** Rewrites and syncs the pages from the first that may not be durable up to an offset. */
+  private void syncTail(Segment segment, int end) throws IOException {
+    for (int at = Math.max(PAGE, segment.end - DOUBTFUL_BYTES); at < end; ) {
+      int length = Math.min(PIECE_BYTES, end - at);
+      rewrite(segment, at, Segment.read(segment.file, at, length));
+      at += length;
+    }
+    segment.file.force();
+    segment.unforced = 0;
+  }
+
+  /** Stops using a segment for writes until the next start. */
+  void retire(Segment segment, String reason) {
+    log.warn("no longer writing to {}: {}; check the disk", path(segment.number), reason);
+    space.retire(segment);
   }
 
   /**
