@@ -95,6 +95,27 @@ class DiskTableTest {
   }
 
   @Test
+  void sequentialLookupsReadEachPageOnce(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      AtomicInteger reads = new AtomicInteger();
+      DiskTables tables = new DiskTables(counting(store, reads));
+      Table<Long, Keys.Block> disk = tables.tables.blocks();
+      Keys.Block block = new Keys.Block(1, 1, 1);
+      for (long id = 0; id < 6400; id++) {
+        disk.put(id, block);
+      }
+      tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+      reads.set(0);
+
+      for (long id = 0; id < 6400; id++) {
+        assertThat(disk.get(id)).isEqualTo(block);
+      }
+
+      assertThat(reads).hasValueLessThan(110); // There are 100 pages.
+    }
+  }
+
+  @Test
   void aWalkReadsPagesAndSeesLaterCommits(@TempDir Path directory) throws IOException {
     try (RocksStore store = DiskNamespace.store(directory)) {
       AtomicInteger reads = new AtomicInteger();

@@ -79,6 +79,9 @@ final class StoredPages<K extends Comparable<K>, V> {
   /** A moving average of the rows per page. A lost update is harmless. */
   private int usualRows;
 
+  /** The page that a sequential walk reads next. A lost update is harmless. */
+  private volatile long expectedPage = Long.MIN_VALUE;
+
   StoredPages(
       SortedStore store,
       RowFormat<K, V> format,
@@ -186,11 +189,14 @@ final class StoredPages<K extends Comparable<K>, V> {
       spent += page.spent;
     }
     page =
-        spent + FREE_ROWS < SCAN_COST + usualRows
+        spent + FREE_ROWS < SCAN_COST + usualRows && number != expectedPage
             ? new Page<>(number, spent, null, 0)
             : load(number);
     for (int i = 0; i < slots.length() && bytes.get() + page.bytes > BYTES_MAX; i++) {
       replace(nextVictim.getAndIncrement() & (slots.length() - 1), null);
+    }
+    if (page.rows != null && paging.bits > 0) {
+      expectedPage = number + 1;
     }
     replace(slot, page);
     return page.rows;
