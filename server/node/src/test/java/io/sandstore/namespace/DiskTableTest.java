@@ -72,6 +72,27 @@ class DiskTableTest {
   }
 
   @Test
+  void sparsePagesShareTheirReads(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      AtomicInteger reads = new AtomicInteger();
+      DiskTables tables = new DiskTables(counting(store, reads));
+      Table<Long, Keys.Block> disk = tables.tables.blocks();
+      Keys.Block block = new Keys.Block(1, 1, 1);
+      for (long id = 0; id < 6400; id += 100) {
+        disk.put(id, block);
+      }
+      tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+      reads.set(0);
+
+      for (long id = 0; id < 6400; id++) {
+        assertThat(disk.get(id)).isEqualTo(id % 100 == 0 ? block : null);
+      }
+
+      assertThat(reads).hasValueLessThan(15); // There are 100 pages.
+    }
+  }
+
+  @Test
   void loadedRowsStayCachedAndCurrentWhileNewRowsArrive(@TempDir Path directory)
       throws IOException {
     Keys.Dentry read = new Keys.Dentry(1, "read");

@@ -42,6 +42,10 @@ final class StoredPages<K extends Comparable<K>, V> {
   /** So few further rows are worth reading with any scan. */
   private static final int FREE_ROWS = 24;
 
+  // One scan of a walk reads small pages with about so many rows in all.
+  private static final int AHEAD_ROWS = 64;
+  private static final int AHEAD_PAGES_MAX = 16;
+
   /**
    * Divides a table into pages.
    *
@@ -160,7 +164,10 @@ final class StoredPages<K extends Comparable<K>, V> {
   }
 
   boolean hasPageOf(K key) {
-    long number = paging.pageOf(key);
+    return isLoaded(paging.pageOf(key));
+  }
+
+  private boolean isLoaded(long number) {
     Page<K, V> page = slots.getAcquire(slot(number));
     return page != null && page.number == number && page.rows != null;
   }
@@ -188,18 +195,34 @@ final class StoredPages<K extends Comparable<K>, V> {
       }
       spent += page.spent;
     }
-    page =
-        spent + FREE_ROWS < SCAN_COST + usualRows && number != expectedPage
-            ? new Page<>(number, spent, null, 0)
-            : load(number);
+    if (spent + FREE_ROWS < SCAN_COST + usualRows && number != expectedPage) {
+      replace(slot, new Page<>(number, spent, null, 0));
+      return null;
+    }
+    List<Page<K, V>> loaded = load(number, pagesToLoad(number));
+    loaded.forEach(this::cache);
+    return loaded.getFirst().rows;
+  }
+
+  /** Reads ahead only after a loaded page, and stops at the next one. */
+  private int pagesToLoad(long number) {
+    boolean walks = isLoaded(number - 1) || isLoaded(number - 2);
+    int most = walks ? Math.min(AHEAD_PAGES_MAX, AHEAD_ROWS / Math.max(1, usualRows)) : 1;
+    int count = 1;
+    while (count < most && !isLoaded(number + count)) {
+      count++;
+    }
+    return count;
+  }
+
+  private void cache(Page<K, V> page) {
     for (int i = 0; i < slots.length() && bytes.get() + page.bytes > BYTES_MAX; i++) {
       replace(nextVictim.getAndIncrement() & (slots.length() - 1), null);
     }
     if (page.rows != null && paging.bits > 0) {
-      expectedPage = number + 1;
+      expectedPage = page.number + 1;
     }
-    replace(slot, page);
-    return page.rows;
+    replace(slot(page.number), page);
   }
 
   private void replace(int slot, @Nullable Page<K, V> page) {
@@ -207,12 +230,30 @@ final class StoredPages<K extends Comparable<K>, V> {
     bytes.addAndGet((page == null ? 0 : page.bytes) - (old == null ? 0 : old.bytes));
   }
 
-  private Page<K, V> load(long number) {
-    Page<K, V> uncached = new Page<>(number, -1, null, 0);
-    if (number == Long.MAX_VALUE >> paging.bits) {
-      return uncached; // No key follows it.
+  /** Reads up to {@code count} consecutive pages with one scan. Returns at least the first. */
+  private List<Page<K, V>> load(long first, int count) {
+    if (first > (Long.MAX_VALUE >> paging.bits) - count) {
+      return List.of(new Page<>(first, -1, null, 0)); // No key follows them.
     }
-    List<Row> stored = store.scan(start(number), start(number + 1), ROWS_MAX + 1);
+    List<Row> stored = store.scan(start(first), start(first + count), ROWS_MAX + 1);
+    List<Page<K, V>> pages = new ArrayList<>(count);
+    int end = 0;
+    for (long number = first; number < first + count && end <= ROWS_MAX; number++) {
+      int start = end;
+      while (end < stored.size()
+          && (RowFormat.number(stored.get(end).key()) >> paging.bits) == number) {
+        end++;
+      }
+      // The page that reaches the scan's limit may be incomplete. Alone, it is too large.
+      if (end <= ROWS_MAX || start == 0) {
+        pages.add(decode(number, stored.subList(start, end)));
+      }
+    }
+    return pages;
+  }
+
+  private Page<K, V> decode(long number, List<Row> stored) {
+    Page<K, V> uncached = new Page<>(number, -1, null, 0);
     usualRows += (stored.size() - usualRows) / 4;
     if (stored.size() > ROWS_MAX) {
       return uncached;
