@@ -13,5 +13,9 @@ jdk=$(bin/find-jdk)
 for phase in ${PHASES:-fill compare}; do
   if [ "$phase" = single ]; then files=3000000; else files=10000000; fi
   bin/tool-java -Xmx512m -cp "tools/cli/target/lib/*:tools/experiment/target/classes:$work/classes" \
-    io.sandstore.compare.ClusterScale "$work" "${FILES:-$files}" "$phase"
+    io.sandstore.compare.ClusterScale "$work" "${FILES:-$files}" "$phase" || {
+    trap - EXIT
+    echo "the nodes' logs and data remain in $work" >&2
+    exit 1
+  }
 done

@@ -6,6 +6,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
+import io.sandstore.client.Snapshots;
 import io.sandstore.experiment.internal.runner.Range;
 import io.sandstore.experiment.internal.runner.ResidentMemory;
 import io.sandstore.experiment.internal.runner.Run;
@@ -28,6 +29,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.NullMarked;
@@ -44,6 +46,7 @@ final class ClusterScale implements AutoCloseable {
   private static final int FILLERS = 3;
   private static final int CREATORS = 64;
   private static final Rounds ROUNDS = new Rounds(1, 5);
+  private static final int PROGRESS_FILES = 25_000;
   private static final int STATS = 4000;
   private static final Duration WARM_UP = Duration.ofSeconds(25);
   private static final Duration ROUND = Duration.ofSeconds(8);
@@ -111,15 +114,27 @@ final class ClusterScale implements AutoCloseable {
           Rounds.ONE,
           full.label,
           (_, run) -> {
-            full.fillOneByOne(run);
-            full.restart("restart", run);
+            double resident = full.fillOneByOne(run);
+            // A client's timeout would not cover a slow start.
+            full.kill();
+            long start = System.nanoTime();
+            full.nodes.startAll();
+            full.nodes.awaitPrimary(3, START_LIMIT);
+            run.record("restart: all nodes ready", "s", (double) (System.nanoTime() - start) / 1e9);
             full.verifySample();
+            full.client.mkdir("/after-restart", 0755);
+            resident = Math.max(resident, full.report("verified", run));
+            if (resident > POD_MIB) {
+              throw new IOException(
+                  "a node took %.0f MiB, but its pod has %d".formatted(resident, POD_MIB));
+            }
           });
     }
     System.out.print(runner.tables());
   }
 
-  private void fillOneByOne(Run run) throws Exception {
+  /** Returns the peak memory of a node in MiB. */
+  private double fillOneByOne(Run run) throws Exception {
     nodes.startAll();
     nodes.awaitPrimary(3, START_LIMIT);
     for (int directory = 0; directory < directories; directory++) {
@@ -129,7 +144,16 @@ final class ClusterScale implements AutoCloseable {
     new Schedules(client).set("/", Duration.ofSeconds(10), Duration.ofMinutes(5));
     report("empty", run);
     AtomicInteger next = new AtomicInteger();
-    run.record("fill", "files/s", repeat(CREATORS, _ -> addFile(next.getAndIncrement())));
+    long start = System.nanoTime();
+    Step add =
+        _ -> {
+          int number = next.getAndIncrement();
+          if (number > 0 && number % PROGRESS_FILES == 0) {
+            printProgress(number, Duration.ofNanos(System.nanoTime() - start));
+          }
+          return addFile(number);
+        };
+    run.record("fill", "files/s", repeat(CREATORS, add));
     double resident = report("filled", run);
     var status = client.status().getNodesList().getFirst().getStatus();
     run.record(
@@ -137,10 +161,13 @@ final class ClusterScale implements AutoCloseable {
         "kB",
         (double) status.getHeapUsedBytes() / 1e3);
     run.record("filled: limit of those", "kB", (double) status.getHeapLimitBytes() / 1e3);
-    if (resident > POD_MIB) {
-      throw new IOException(
-          "a node took %.0f MiB, but its pod has %d".formatted(resident, POD_MIB));
-    }
+    return resident;
+  }
+
+  private void printProgress(int files, Duration elapsed) throws IOException {
+    System.out.printf(
+        "%,d files after %d s: %d snapshots, term %d, peak memory %.0f MiB%n",
+        files, elapsed.toSeconds(), new Snapshots(client).list("/").size(), term(), peakMemory());
   }
 
   private boolean addFile(int number) throws IOException {
@@ -259,13 +286,19 @@ final class ClusterScale implements AutoCloseable {
     return Range.of(micros.subList(STATS, 2 * STATS)).median();
   }
 
-  /** Repeats a step on each thread until it returns false. Returns the steps per second. */
+  /** Repeats a step on each thread until it returns false or any fails. Returns steps per second. */
   private static double repeat(int threads, Step step) throws Exception {
+    AtomicBoolean failed = new AtomicBoolean();
     Callable<Long> worker =
         () -> {
           long steps = 0;
-          while (step.run(ThreadLocalRandom.current())) {
-            steps++;
+          try {
+            while (!failed.get() && step.run(ThreadLocalRandom.current())) {
+              steps++;
+            }
+          } catch (IOException | RuntimeException e) {
+            failed.set(true);
+            throw e;
           }
           return steps;
         };
@@ -283,20 +316,27 @@ final class ClusterScale implements AutoCloseable {
    * A term that has risen between two reports means an election. Returns the peak memory in MiB.
    */
   private double report(String stage, Run run) throws IOException {
-    double resident = 0;
-    for (String name : nodes.names()) {
-      resident =
-          Math.max(resident, ResidentMemory.peakMebibytes(nodes.process(name).orElseThrow()));
-    }
-    long term =
-        client.status().getNodesList().stream()
-            .mapToLong(node -> node.getStatus().getTerm())
-            .max()
-            .orElseThrow();
+    double resident = peakMemory();
     run.record(stage + ": size", "files", (double) client.statfs().getFiles());
-    run.record(stage + ": term", "number", (double) term);
+    run.record(stage + ": term", "number", (double) term());
     run.record(stage + ": peak resident memory of a node", "MiB", resident);
     return resident;
+  }
+
+  private double peakMemory() throws IOException {
+    double resident = 0;
+    for (String name : nodes.names()) {
+      var process = nodes.process(name).orElseThrow(() -> new IOException(name + " has exited"));
+      resident = Math.max(resident, ResidentMemory.peakMebibytes(process));
+    }
+    return resident;
+  }
+
+  private long term() throws IOException {
+    return client.status().getNodesList().stream()
+        .mapToLong(node -> node.getStatus().getTerm())
+        .max()
+        .orElseThrow();
   }
 
   private void kill() throws IOException {
