@@ -167,7 +167,7 @@ final class ClusterScale implements AutoCloseable {
   private void printProgress(int files, Duration elapsed) throws IOException {
     System.out.printf(
         "%,d files after %d s: %d snapshots, term %d, peak memory %.0f MiB%n",
-        files, elapsed.toSeconds(), new Snapshots(client).list("/").size(), term(), peakMemory());
+        files, elapsed.toSeconds(), new Snapshots(client).listWithoutSizes("/").size(), term(), peakMemory());
   }
 
   private boolean addFile(int number) throws IOException {
