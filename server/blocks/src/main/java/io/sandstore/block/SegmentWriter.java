@@ -445,7 +445,7 @@ final class SegmentWriter {
   void resume(Segment segment) {
     try {
       writeLabels(segment);
-      syncTail(segment, segment.end);
+      syncTail(segment, segment.end + PAGE); // An unreadable page may have ended the scan.
     } catch (IOException e) {
       markSuspect(segment);
       retire(segment, Failures.describe(e));

@@ -167,7 +167,11 @@ final class ClusterScale implements AutoCloseable {
   private void printProgress(int files, Duration elapsed) throws IOException {
     System.out.printf(
         "%,d files after %d s: %d snapshots, term %d, peak memory %.0f MiB%n",
-        files, elapsed.toSeconds(), new Snapshots(client).listWithoutSizes("/").size(), term(), peakMemory());
+        files,
+        elapsed.toSeconds(),
+        new Snapshots(client).listWithoutSizes("/").size(),
+        term(),
+        peakMemory());
   }
 
   private boolean addFile(int number) throws IOException {
@@ -286,7 +290,9 @@ final class ClusterScale implements AutoCloseable {
     return Range.of(micros.subList(STATS, 2 * STATS)).median();
   }
 
-  /** Repeats a step on each thread until it returns false or any fails. Returns steps per second. */
+  /**
+   * Repeats a step on each thread until it returns false or any fails. Returns steps per second.
+   */
   private static double repeat(int threads, Step step) throws Exception {
     AtomicBoolean failed = new AtomicBoolean();
     Callable<Long> worker =

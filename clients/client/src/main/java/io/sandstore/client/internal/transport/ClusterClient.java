@@ -446,7 +446,8 @@ public final class ClusterClient implements Closeable {
   public int checksum(ReadBlock range, List<String> holders, Deadline deadline)
       throws IOException, InterruptedException {
     try (Frame answer =
-        reads.fromAny(request(range.toBuilder().setChecksumOnly(true).build()), holders, deadline)) {
+        reads.fromAny(
+            request(range.toBuilder().setChecksumOnly(true).build()), holders, deadline)) {
       ReadBlockReply reply = answer.header().getReadBlockReply();
       return reply.hasRangeCrc()
           ? reply.getRangeCrc()
@@ -456,7 +457,8 @@ public final class ClusterClient implements Closeable {
 
   /** Asks for a part of a block, to be waited for later; if it fails: {@link #fetch}. */
   public PendingRead begin(ReadBlock part, List<String> holders, Deadline deadline) {
-    Supplier<HedgedRead> send = () -> reads.begin(request(part), replicas.inTurn(holders), deadline);
+    Supplier<HedgedRead> send =
+        () -> reads.begin(request(part), replicas.inTurn(holders), deadline);
     if (cachedReads.isPresent()) {
       return cachedReads.get().begin(part, holders, () -> await(send.get(), holders));
     }
