@@ -36,6 +36,12 @@ public interface Disk {
   }
 
   /**
+   * Starts to load a range of a file into the page cache. Reading that range then causes no
+   * read-ahead beyond it. This is only a hint.
+   */
+  default void willRead(String path, long position, int length) {}
+
+  /**
    * Makes a new file of a size, which reads as zeros, with room on the disk for all of it. Nothing
    * of it is left if there is none.
    */

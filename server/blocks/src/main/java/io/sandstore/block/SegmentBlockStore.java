@@ -365,7 +365,10 @@ public final class SegmentBlockStore extends DiskBlockStore {
   // --- Reading ---
 
   /** A block whose segment is not used again before this was closed. */
-  private final class Reading implements DiskFile {
+  private final class Reading implements StoredBlock.SharedFile {
+    /** Below this, the hint costs more than the read-ahead that it saves. */
+    private static final int HINTED_BYTES_MIN = 16 << 10;
+
     private final Found found;
     private final AtomicBoolean closed = new AtomicBoolean();
     private Optional<DiskFile> uncached = Optional.empty();
@@ -385,6 +388,13 @@ public final class SegmentBlockStore extends DiskBlockStore {
                       new CorruptBlockException(
                           "the metadata of block " + found.id() + " is corrupt"));
       return new StoredBlock(entry.id(), this, entry.data(), entry.length(), entry.crcs());
+    }
+
+    @Override
+    public void willRead(long position, int length) {
+      if (uncached.isEmpty() && length >= HINTED_BYTES_MIN) {
+        disk.willRead(SegmentWriter.path(found.segment().number), position, length);
+      }
     }
 
     @Override

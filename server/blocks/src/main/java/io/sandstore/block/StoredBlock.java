@@ -17,9 +17,22 @@ import java.util.List;
 record StoredBlock(long id, DiskFile file, long position, int length, List<Integer> crcs)
     implements AutoCloseable {
 
+  /** A file with unrelated blocks, in which the kernel's read-ahead would be wasted. */
+  interface SharedFile extends DiskFile {
+    void willRead(long position, int length);
+  }
+
+  private Span announce(int offset, int bytes) throws IOException {
+    Span span = Span.of(id, offset, bytes, length);
+    if (file instanceof SharedFile shared) {
+      shared.willRead(position + span.start(), span.length());
+    }
+    return span;
+  }
+
   /** Reads a part and checks it. */
   BufferPool.Lease read(Host host, int offset, int bytes) throws IOException {
-    Span span = Span.of(id, offset, bytes, length);
+    Span span = announce(offset, bytes);
     BufferPool.Lease lease = span.takeBuffer(host.buffers());
     try {
       ByteBuffer all = lease.buffer();
@@ -49,7 +62,7 @@ record StoredBlock(long id, DiskFile file, long position, int length, List<Integ
 
   /** Finds a part for a reader who checks it, and who closes the file. */
   BlockStore.Chunks find(int offset, int bytes) throws IOException {
-    Span span = Span.of(id, offset, bytes, length);
+    Span span = announce(offset, bytes);
     return BlockStore.Chunks.onDisk(
         new FileRegion(file, position + span.start(), span.length()),
         List.copyOf(crcs.subList(span.firstChunk(), Span.chunks(span.end()))));

@@ -201,6 +201,11 @@ public final class FileDisk implements Disk {
   }
 
   @Override
+  public void willRead(String path, long position, int length) {
+    var _ = DiskCalls.read(() -> Native.willNeed(root.resolve(path), position, length));
+  }
+
+  @Override
   public void forgetDirectories() {
     madeDirectories.clear();
   }

@@ -46,6 +46,15 @@ final class Native {
   private static final int F_FILES = 40;
   private static final int F_FAVAIL = 56;
 
+  /** Linked on first use, which clients never reach. */
+  private static final class Advice {
+    static final int WILLNEED = 3;
+    static final Optional<MethodHandle> FADVISE =
+        handle(
+            "posix_fadvise",
+            FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT));
+  }
+
   private Native() {}
 
   /** What is to be done with a descriptor; 0 if it went well. */
@@ -102,6 +111,21 @@ final class Native {
           "no space left to allocate %d bytes for %s".formatted(bytes, file.getFileName()));
     }
     return error == 0;
+  }
+
+  /** Returns true if the kernel has accepted the advice to load a range. On 64-bit Linux only. */
+  static boolean willNeed(Path file, long position, long length) {
+    if (!isAvailableOnLinux(Advice.FADVISE) || ValueLayout.ADDRESS.byteSize() != 8) {
+      return false;
+    }
+    MethodHandle advise = Advice.FADVISE.orElseThrow();
+    try {
+      return open(
+              file, O_RDONLY, d -> (int) advise.invokeExact(d, position, length, Advice.WILLNEED))
+          == 0;
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /**

@@ -231,6 +231,11 @@ public final class LimitedDisk implements Disk {
   }
 
   @Override
+  public void willRead(String path, long position, int length) {
+    disk.willRead(path, position, length);
+  }
+
+  @Override
   public DiskFile openUncached(String path) throws IOException {
     return disk.openUncached(path);
   }
