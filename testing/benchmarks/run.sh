@@ -142,7 +142,7 @@ for step in "${steps[@]}"; do
   fi
 done
 
-if [[ ${1:-} =~ ^(slow-link|device)$ ]] && [ $status = 0 ] && [ -n "$(pending)" ]; then
+if [[ ${1:-} =~ ^(slow-link|device|profiles|workspaces)$ ]] && [ $status = 0 ] && [ -n "$(pending)" ]; then
   bin/experiment page --run "$results" --step "$1" ${quick:+--preview "$results/preview"}
   exit
 fi

@@ -23,7 +23,8 @@ public record Publication(Path root) {
   private static final String END = "<!-- End of the output of `make benchmarks`. -->\n";
 
   /** May be from another run, because their sections state their own commit and machine. */
-  private static final List<String> SEPARATE_STEPS = List.of("slow-link", "device");
+  private static final List<String> SEPARATE_STEPS =
+      List.of("slow-link", "device", "profiles", "workspaces");
 
   /** Facts that must be equal in all other results. */
   private static final List<String> SHARED =
