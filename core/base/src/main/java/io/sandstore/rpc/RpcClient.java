@@ -306,7 +306,7 @@ public final class RpcClient implements Closeable {
   public void dropUnresponsive() {
     for (Lane lane : lanes) {
       lane.open()
-          .filter(connection -> !crowded || connection.isSilentFor(CROWDED_PATIENCE))
+          .filter(connection -> !crowded || connection.isSilentFor(CROWDED_PATIENCE.dividedBy(2)))
           .ifPresent(connection -> connection.link.close());
     }
   }
@@ -394,7 +394,8 @@ public final class RpcClient implements Closeable {
 
     /** A greeting that was lost would otherwise be waited for, for ever, by every later call. */
     private void giveUp(CompletableFuture<Connection> attempt, IOException cause) {
-      int factor = hello.get().getFrom().isEmpty() ? CLIENT_HANDSHAKE_FACTOR : 1;
+      boolean mayQueue = hello.get().getFrom().isEmpty() && (crowded || greeting == null);
+      int factor = mayQueue ? CLIENT_HANDSHAKE_FACTOR : 1;
       Duration limit = DIAL_LIMIT.plus(host.network().handshake().multipliedBy(factor));
       Link silent;
       synchronized (this) {

@@ -61,6 +61,7 @@ class CrowdedNodesTest {
   private final AtomicInteger polls = new AtomicInteger();
   private final List<Closeable> open = new ArrayList<>();
   private volatile boolean responding = true;
+  private volatile boolean crowded = true;
 
   /** Can be advanced, and ends the first 21 waits of one second immediately. */
   private final class TestClock implements Clock {
@@ -127,7 +128,7 @@ class CrowdedNodesTest {
     ClusterClient cluster = client(1);
     cluster.call(ping());
     assertThat(dialsAfterTimeout(cluster)).isEqualTo(1);
-    clock.ahead.addAndGet(Duration.ofSeconds(12).toNanos());
+    clock.ahead.addAndGet(Duration.ofSeconds(11).toNanos());
     assertThat(dialsAfterTimeout(cluster)).isGreaterThan(1);
   }
 
@@ -142,6 +143,24 @@ class CrowdedNodesTest {
       counts.add(dials.get());
     }
     assertThat(counts).containsExactly(1, 1, 1, 1, 2);
+  }
+
+  @Test
+  void handshakeWithAKnownIdleNodeIsRepeatedAfterFiveSeconds() throws Exception {
+    crowded = false;
+    ClusterClient cluster = client(1);
+    RpcClient peer = cluster.peers().getFirst();
+    peer.greet(cluster.deadline());
+    responding = false;
+
+    for (int seconds : new int[] {0, 5, 1}) {
+      clock.ahead.addAndGet(Duration.ofSeconds(seconds).toNanos());
+      assertThatThrownBy(
+              () -> peer.call(RpcClient.BULK, ping(), Frame.NO_PAYLOAD, clock.deadline(BRIEF)))
+          .hasMessageContaining("timed out");
+    }
+
+    assertThat(dials).hasValue(3);
   }
 
   @Test
@@ -199,7 +218,7 @@ class CrowdedNodesTest {
         frame.close();
         polls.addAndGet(request.getPing().getListNodes() ? 1 : 0);
         if (responding && request.getBodyCase() != Header.BodyCase.BODY_NOT_SET) {
-          Header.Builder response = Header.newBuilder().setId(request.getId()).setCrowded(true);
+          Header.Builder response = Header.newBuilder().setId(request.getId()).setCrowded(crowded);
           link.send(Frame.of(response.setHelloReply(NODE).build()));
         }
       }
