@@ -153,6 +153,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     cleanWithinBudget(shrinks);
     writing.lock();
     try {
+      cleaner.evacuateRetired();
       writer.tidy(shrinks);
     } finally {
       writing.unlock();
@@ -358,7 +359,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
   @Override
   public void force() throws IOException {
     writeAllStaged();
-    staged.requireNone(this::has);
+    staged.requireNone(id -> has(id) && !space.isInRetired(id));
     forceSegments();
   }
 

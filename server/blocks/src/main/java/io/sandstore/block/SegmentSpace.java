@@ -180,8 +180,11 @@ final class SegmentSpace {
     segment.full = false;
   }
 
+  /** Returns the retired segments that still have blocks. */
   synchronized List<Segment> retired() {
-    return segments.values().stream().filter(segment -> segment.retired).toList();
+    return segments.values().stream()
+        .filter(segment -> segment.retired && segment.living > 0)
+        .toList();
   }
 
   /** Returns true if a block is in a retired segment, where it may be in the page cache only. */

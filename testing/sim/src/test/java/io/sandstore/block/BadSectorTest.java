@@ -86,6 +86,11 @@ class BadSectorTest {
 
     assertIntact(store, 1, 2);
     assertThatThrownBy(() -> store.makeDurable(1)).isInstanceOf(NoRoomException.class);
+
+    diskFull = false;
+    store.tidy();
+    Files.delete(directory.resolve(FIRST));
+    assertIntact(open(), 1, 2);
   }
 
   @Test
