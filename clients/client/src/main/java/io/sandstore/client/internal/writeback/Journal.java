@@ -424,6 +424,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
                 + entry.change.getPath());
       }
     }
+    recovering |= committed < batch.size(); // Without a failure, a joined step was rejected.
     if (failure != null) {
       recovering = true;
       unresolved = new Failure(failure, rejected);
