@@ -151,12 +151,12 @@ class CrowdedNodesTest {
     ClusterClient cluster = client(1);
     RpcClient peer = cluster.peers().getFirst();
     peer.greet(cluster.deadline());
+    int lane = peer.bulkLane();
     responding = false;
 
     for (int seconds : new int[] {0, 5, 1}) {
       clock.ahead.addAndGet(Duration.ofSeconds(seconds).toNanos());
-      assertThatThrownBy(
-              () -> peer.call(RpcClient.BULK, ping(), Frame.NO_PAYLOAD, clock.deadline(BRIEF)))
+      assertThatThrownBy(() -> peer.call(lane, ping(), Frame.NO_PAYLOAD, clock.deadline(BRIEF)))
           .hasMessageContaining("timed out");
     }
 
