@@ -124,7 +124,7 @@ class ProgramsOnMountTest {
         as pgbench -h $sockets -c 4 -T %d postgres 2>/dev/null | grep -E 'failed|tps'
         as pg_ctl -w -D $data -m fast stop >/dev/null
         as pg_checksums --check -D $data | grep -E 'Bad checksums: +0'
-        ! grep -E 'PANIC|ERROR|FATAL' $sockets/log
+        ! grep -E 'PANIC|ERROR|FATAL' $sockets/log | grep -v 'terminating .* due to administrator command'
         """
             .formatted(versions.getLast(), directory, seconds));
   }
