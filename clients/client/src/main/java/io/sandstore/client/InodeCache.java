@@ -13,6 +13,7 @@ import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Clock;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
@@ -156,7 +157,7 @@ public final class InodeCache {
             source,
             directory,
             location.getPath(),
-            () -> source.cached(query),
+            () -> source.cached(query, PosixException::withoutTrace),
             () -> lookupMissed(caller, directory, query));
     return Inode.of(found, 0);
   }

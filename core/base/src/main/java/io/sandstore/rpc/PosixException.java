@@ -14,6 +14,23 @@ public final class PosixException extends IOException {
   public PosixException(Errno errno, String message) {
     super(message);
     this.errno = errno;
+    super.fillInStackTrace();
+  }
+
+  private PosixException(Fault fault) {
+    super(fault.getMessage());
+    this.errno = fault.getErrno();
+  }
+
+  /** Like {@link #of}, for a routine result whose stack trace would cost more than the call. */
+  public static PosixException withoutTrace(Fault fault) {
+    return new PosixException(fault);
+  }
+
+  /** Ignores the call from the superclass's constructor. */
+  @Override
+  public synchronized Throwable fillInStackTrace() {
+    return errno == null ? this : super.fillInStackTrace();
   }
 
   public static PosixException of(Fault fault) {

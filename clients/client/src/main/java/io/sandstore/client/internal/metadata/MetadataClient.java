@@ -30,6 +30,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
+import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Layout;
 import io.sandstore.wire.Link;
@@ -350,10 +351,19 @@ public final class MetadataClient implements Requester, ListingPrefetcher.Source
 
   /** Returns a query's cached answer. Narrow leases cover only attributes and layouts by inode. */
   public Optional<Answer> cached(Query query) throws PosixException {
+    return cached(query, PosixException::of);
+  }
+
+  /** Like {@link #cached(Query)}, with the function that creates a fault's exception. */
+  public Optional<Answer> cached(Query query, Function<Fault, PosixException> failure)
+      throws PosixException {
     Optional<Answer> answer =
         readCache(
             Duration.ZERO, view -> CachedQueries.answer(view, query, credentials, clock.nanos()));
-    return answer.isPresent() ? Optional.of(Responses.check(answer.get())) : answer;
+    if (answer.isPresent() && answer.get().hasFault()) {
+      throw failure.apply(answer.get().getFault());
+    }
+    return answer;
   }
 
   /** As {@link CacheSession#read}, with local changes applied. */
