@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.." || exit
 STEPS='mount 7 root weed git npm
 mount-remote 3 root weed
 slow-link 4 root weed rsync gcc
-device 3 root weed
+device 6 root weed
 s3 8 wrk weed minio
 s3-remote 5 wrk weed
 metadata 6 etcd
