@@ -1,6 +1,7 @@
 package io.sandstore.integration.upgrade;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.testkit.internal.JvmOptions;
 import java.io.File;
@@ -17,8 +18,10 @@ record Release(String version, String classPath) {
   /** Filled by {@code build_releases} in {@code testing/suites/lib.sh}. */
   private static final Path CACHE = Path.of("../../target/releases").toAbsolutePath().normalize();
 
-  /** Returns an earlier release, and fails if it has not been built. */
+  /** Returns an earlier release, which must be built. Skips the test if FROM names only others. */
   static Release of(String version) {
+    String selected = System.getenv().getOrDefault("FROM", "all");
+    assumeTrue(selected.equals("all") || selected.contains(version), "FROM is " + selected);
     Path lib = CACHE.resolve(version).resolve("lib");
     assertThat(lib).as("release %s: run 'make test-long SUITE=upgrade'", version).isDirectory();
     return new Release(version, lib + File.separator + "*");
