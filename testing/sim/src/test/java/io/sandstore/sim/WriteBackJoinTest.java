@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class WriteBackJoinTest extends WriteBackFixture {
   private void writeRecords(String letter, int from, int to) throws IOException {
     for (int i = from; i < to; i++) {
-      mount.write("log", 10 * i, letter.repeat(10));
+      mount.write("log", 10L * i, letter.repeat(10));
     }
   }
 
