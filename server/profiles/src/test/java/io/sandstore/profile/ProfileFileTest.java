@@ -192,7 +192,9 @@ class ProfileFileTest {
     assertThat(one.name()).isEqualTo("large-r1");
     assertThat(one.line()).isEqualTo(large.line().replace(",copies", ",replicas:1,copies"));
     assertThat(one.keys()).isEqualTo(large.keys());
-    assertThat(one.tuned()).isEqualTo(large.tuned()).isNotEmpty();
+    assertThat(Profile.named("kvcache-r3").tuned())
+        .isEqualTo(Profile.named("kvcache").tuned())
+        .isNotEmpty();
     assertThat(one.isResizable()).isTrue();
     assertThat(Profile.of(one.name(), one.line()).id()).isEqualTo(one.id());
     assertThat(Profile.named("kvcache-r3").form()).isEqualTo(Profile.named("chain").form());
