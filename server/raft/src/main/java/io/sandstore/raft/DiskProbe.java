@@ -21,15 +21,17 @@ final class DiskProbe {
 
   private final Host host;
   private final Disk disk;
+  private final DiskTasks diskTasks;
   private final Timing timing;
   private final Runnable onResponse;
 
   /** The maximum while a probe runs. */
   private volatile long nextNanos = Long.MIN_VALUE;
 
-  DiskProbe(Host host, Disk disk, Timing timing, Runnable onResponse) {
+  DiskProbe(Host host, Disk disk, DiskTasks diskTasks, Timing timing, Runnable onResponse) {
     this.host = host;
     this.disk = disk;
+    this.diskTasks = diskTasks;
     this.timing = timing;
     this.onResponse = onResponse;
   }
@@ -43,7 +45,7 @@ final class DiskProbe {
   }
 
   private void run() {
-    try {
+    try (var _ = diskTasks.begin()) {
       probe();
       onResponse.run();
     } catch (NoRoomException e) {

@@ -158,6 +158,7 @@ public final class RaftDriver implements CommandLog {
     }
   }
 
+  private final DiskTasks diskTasks;
   private final LogStore store;
   private final Applier applier;
   private final RaftStatus status;
@@ -187,6 +188,7 @@ public final class RaftDriver implements CommandLog {
       throws IOException {
     MembershipChanges.requireNotRemoved(disk);
     Clock clock = host.clock();
+    this.diskTasks = new DiskTasks(clock);
     SnapshotStore snapshots = new SnapshotStore(disk);
     snapshots.removeUnfinished();
     DiskProbe.removeFiles(disk);
@@ -229,7 +231,16 @@ public final class RaftDriver implements CommandLog {
         new MembershipChanges(host, reserve, inbox, core, status, reads, applier, proposals);
     this.streams =
         new SnapshotStreams(
-            host, self, transport, snapshots, sizes.chunkBytes(), inbox, core, applier, status);
+            host,
+            self,
+            transport,
+            snapshots,
+            sizes.chunkBytes(),
+            inbox,
+            core,
+            applier,
+            status,
+            diskTasks);
     this.installer =
         new SnapshotInstaller(
             host, self, receiver, inbox, core, store, applier, machine, proposals, status);
@@ -249,7 +260,7 @@ public final class RaftDriver implements CommandLog {
             streams,
             installer,
             compactor,
-            new DiskProbe(host, disk, timing, () -> inbox.postTask(_ -> core.probed())));
+            new DiskProbe(host, disk, diskTasks, timing, () -> inbox.postTask(_ -> core.probed())));
     log.info(
         "member {} recovered: term {}, log {} to {}, snapshot at {}",
         Long.toHexString(self),
@@ -304,6 +315,7 @@ public final class RaftDriver implements CommandLog {
   public void close() {
     loop.stop();
     applier.close();
+    diskTasks.close();
   }
 
   @Override
@@ -449,7 +461,9 @@ public final class RaftDriver implements CommandLog {
    */
   public long receiveChunk(SnapshotChunk chunk, ByteBuffer bytes)
       throws IOException, InterruptedException {
-    return installer.receive(chunk, bytes);
+    try (var _ = diskTasks.begin()) {
+      return installer.receive(chunk, bytes);
+    }
   }
 
   /** Replaces the local snapshot, as a stream does that finds it corrupt. */

@@ -34,6 +34,7 @@ final class SnapshotStreams {
   private final RaftCore core;
   private final Applier applier;
   private final RaftStatus status;
+  private final DiskTasks diskTasks;
   private final SnapshotSender sender;
 
   SnapshotStreams(
@@ -45,13 +46,15 @@ final class SnapshotStreams {
       RaftInbox inbox,
       RaftCore core,
       Applier applier,
-      RaftStatus status) {
+      RaftStatus status,
+      DiskTasks diskTasks) {
     this.host = host;
     this.clock = host.clock();
     this.inbox = inbox;
     this.core = core;
     this.applier = applier;
     this.status = status;
+    this.diskTasks = diskTasks;
     this.sender =
         new SnapshotSender(
             snapshots, applier.machineOnDisk(), transport, this::renew, self, chunkBytes);
@@ -72,7 +75,7 @@ final class SnapshotStreams {
 
   /** Returns the index of the snapshot that was sent, or 0 if the stream failed. */
   private long stream(String name, long to, long term) {
-    try {
+    try (var _ = diskTasks.begin()) {
       return sender.send(name, to, term, () -> inbox.isOpen() && status.published().term() == term);
     } catch (IOException | RuntimeException | Error e) { // For example, out of direct memory.
       log.info("sending a snapshot to {} failed: {}", name, Failures.describe(e));

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.JvmClock;
@@ -17,8 +18,12 @@ import io.sandstore.wire.Configuration;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
+import io.sandstore.wire.RaftMessage.DiskState;
 import io.sandstore.wire.SnapshotChunk;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -28,8 +33,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -87,7 +96,7 @@ class RaftDriverTest {
       RaftDriver driver =
           new RaftDriver(
               host,
-              new FileDisk(directory.resolve(member.getName())),
+              disk(member.getName()),
               Timing.standard(),
               new RaftDriver.Sizes(64 << 10, 4 << 10),
               member.getId(),
@@ -98,6 +107,26 @@ class RaftDriverTest {
       replicas.add(new Replica(driver, counter));
     }
     drivers.values().forEach(RaftDriver::start);
+  }
+
+  /** Runs before each call to a member's disk, with the member's name and the call's path. */
+  private volatile BiConsumer<String, String> beforeDiskCall = (_, _) -> {};
+
+  private volatile DiskState reported = DiskState.UNREPORTED;
+
+  private Disk disk(String member) throws IOException {
+    Disk disk = new FileDisk(directory.resolve(member));
+    InvocationHandler handler =
+        (_, method, args) -> {
+          beforeDiskCall.accept(member, args == null ? "" : args[0].toString());
+          try {
+            return method.invoke(disk, args);
+          } catch (InvocationTargetException e) {
+            throw e.getCause();
+          }
+        };
+    return (Disk)
+        Proxy.newProxyInstance(Disk.class.getClassLoader(), new Class<?>[] {Disk.class}, handler);
   }
 
   private static Member member(long id, String name) {
@@ -230,13 +259,45 @@ class RaftDriverTest {
     assertThat(failures.get()).isNegative();
   }
 
+  @Test
+  void aClosedMemberStoresNoSnapshotChunk() {
+    stop();
+    SnapshotChunk chunk =
+        SnapshotChunk.newBuilder().setTo(11).setFrom(12).setTerm(9).setIndex(9).setSize(2).build();
+    assertThatThrownBy(() -> drivers.get("a").receiveChunk(chunk, ByteBuffer.allocate(1)))
+        .isInstanceOf(PosixException.class);
+    assertThat(directory.resolve("a").resolve(SnapshotStore.temporary("partial"))).doesNotExist();
+  }
+
+  @Test
+  void closeWaitsForADiskProbe() throws Exception {
+    CompletableFuture<String> probing = new CompletableFuture<>();
+    CompletableFuture<Boolean> release = new CompletableFuture<>();
+    beforeDiskCall =
+        (member, path) -> {
+          if (path.contains("probe") && probing.complete(member)) {
+            release.join();
+          }
+        };
+    reported = DiskState.STALLED;
+    CompletableFuture<Void> closed =
+        CompletableFuture.runAsync(drivers.get(probing.get(30, TimeUnit.SECONDS))::close);
+    try {
+      assertThatThrownBy(() -> closed.get(300, TimeUnit.MILLISECONDS))
+          .isInstanceOf(TimeoutException.class);
+    } finally {
+      release.complete(true);
+    }
+    closed.join();
+  }
+
   private final class Direct implements Transport {
     @Override
     public void send(String toName, Message message) {
       RaftDriver to = drivers.get(toName);
       if (to != null) {
         String from = Long.toString(message.from());
-        to.receive(MessageCodec.decode(MessageCodec.encode(message, "")), from);
+        to.receive(from, MessageCodec.encode(message, "", reported));
       }
     }
 
