@@ -42,8 +42,6 @@ final class FuseKernel {
   private final MethodHandle close = handle("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
   private final MethodHandle writev =
       handle("writev", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_INT));
-  private final MethodHandle poll =
-      handle("poll", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT));
   private final MethodHandle mount =
       handle(
           "mount", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG, ADDRESS));
@@ -57,6 +55,8 @@ final class FuseKernel {
   private static final class Device {
     static final MethodHandle READ =
         handle("read", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG));
+    static final MethodHandle POLL =
+        handle("poll", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT));
     static final MethodHandle WRITE =
         handle("write", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG));
 
@@ -172,7 +172,7 @@ final class FuseKernel {
       MemorySegment asked = arena.allocate(8, 4); // struct pollfd: what is wanted, what there is
       asked.set(JAVA_INT, 0, fd);
       asked.set(JAVA_SHORT, 4, POLLIN);
-      long ready = call(state -> (int) poll.invokeExact(state, asked, 1L, 0));
+      long ready = call(state -> (int) Device.POLL.invokeExact(state, asked, 1L, 0));
       return ready > 0 && (asked.get(JAVA_SHORT, 6) & POLLIN) != 0;
     }
   }

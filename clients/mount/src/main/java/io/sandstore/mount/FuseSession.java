@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -111,10 +112,11 @@ final class FuseSession {
   private final Map<Long, Running> running = new ConcurrentHashMap<>();
   private final List<Thread> readers = new ArrayList<>();
   private final RequestGate gate = new RequestGate();
+  private final SerialRequests serial = new SerialRequests();
   private volatile boolean resends;
   private volatile boolean suspended;
 
-  /** Threads that wait for a request. */
+  /** Threads that wait for a request or stand by. */
   private final AtomicInteger waiting = new AtomicInteger();
 
   /**
@@ -258,14 +260,16 @@ final class FuseSession {
 
   private void read() {
     BufferPool.Lease buffer = buffers.take(BUFFER_BYTES);
+    BooleanSupplier readable = () -> kernel.isReadable(fd);
+    waiting.incrementAndGet();
     while (!suspended) {
       MemorySegment memory = MemorySegment.ofBuffer(buffer.buffer());
-      waiting.incrementAndGet();
       long count = kernel.read(fd, memory);
       boolean othersRead = waiting.decrementAndGet() > 0;
       if (count == -KernelException.ENODEV || count == -KernelException.EBADF) {
         break;
       }
+      long arrived = serial.arrived(opcode(memory), callerThread(memory), count > SMALL_BYTES);
       if (count > 0) {
         if (dispatch(buffer, memory, (int) count, othersRead)) {
           buffer = buffers.take(BUFFER_BYTES);
@@ -276,8 +280,14 @@ final class FuseSession {
         LOG.error("cannot read /dev/fuse (errno {}): no more requests will be served", -count);
         break;
       }
+      waiting.incrementAndGet();
+      serial.awaitTurn(arrived, readable);
     }
     buffer.close();
+  }
+
+  private static int callerThread(MemorySegment memory) {
+    return memory.get(ValueLayout.JAVA_INT, 32);
   }
 
   private static int opcode(MemorySegment memory) {
