@@ -182,12 +182,12 @@ class CopyOnWriteTest {
     long block = trees.apply(command("allocate_blocks { count: 1 }")).getValue();
     trees.ok(
         command(
-            "compact { block: %d length: 4 where: 1 moves { inode: %d length: 4 old_block: %d } moves { inode: %d length: 2 old_block: %d } }",
+            "compact { block: %d length: 4 where: 1 moves { inode: %d offset: 2 length: 2 old_block: %d old_offset: 2 new_offset: 2 } moves { inode: %d length: 2 old_block: %d } }",
             block, saved.getFirst().inode(), old, trees.inode("/t/d/f").id(), old));
     assertThat(trees.namespace.blockLength(old)).isZero();
     assertThat(savedRows()).isEqualTo(rows);
     assertThat(trees.state.extents.of(trees.inode("/t/.snapshots/s/d/f").id()).values())
-        .containsExactly(new Keys.Run(4, block, 0));
+        .containsExactly(new Keys.Run(2, block, 0), new Keys.Run(2, block, 2));
   }
 
   @Test

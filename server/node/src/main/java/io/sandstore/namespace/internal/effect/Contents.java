@@ -379,7 +379,8 @@ public final class Contents {
     Inode inode = namespace.tree.open(op.getInode());
     namespace.blocks.checkNew(op.getBlock(), op.getWhere());
     List<Extents.Range> ranges = namespace.extents.unchanged(inode.id(), op.getPiecesList());
-    if (inode.has(Inode.CLONED) || namespace.history.isShared(inode.id())) {
+    if (inode.has(Inode.CLONED)
+        || (!namespace.extents.generations.isEnabled() && namespace.history.isShared(inode.id()))) {
       throw new Refused(Errno.EAGAIN, Reason.MERGE_SHARED);
     }
     if (ranges.isEmpty()) {
@@ -389,8 +390,7 @@ public final class Contents {
     for (Extents.Range range : ranges) {
       int length = (int) (range.end() - range.start());
       int within = (int) (range.start() - op.getOffset());
-      namespace.blocks.reference(op.getBlock());
-      namespace.extents.insert(
+      namespace.extents.merge(
           inode.id(), range.start(), new Keys.Run(length, op.getBlock(), within));
     }
     // There was one reference too many, so that none was too few.
@@ -415,6 +415,9 @@ public final class Contents {
     }
     long moved = 0;
     for (Compact.Move move : op.getMovesList()) {
+      if (blocks.copied.mayContain(move.getOldBlock())) {
+        blocks.copied.add(op.getBlock());
+      }
       moved +=
           move.getInode() < Moments.FIRST_INODE
               ? namespace.extents.move(move, op.getBlock())

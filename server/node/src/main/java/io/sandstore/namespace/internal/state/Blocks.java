@@ -31,6 +31,7 @@ public final class Blocks {
   public final Table<Long, Keys.Block> blocks;
 
   public final SpentBlocks spent = new SpentBlocks();
+  public final CopiedBlocks copied = new CopiedBlocks();
 
   /** The blocks summed by their stored {@code where}. Derived from {@link #blocks}. */
   public final FrozenMap<Long, BlockUsage> masks = new FrozenMap<>((_, _) -> MASK_BYTES);
@@ -188,6 +189,7 @@ public final class Blocks {
   public long allocate(int count) {
     long first = next;
     next += count;
+    copied.allocated(first);
     return first;
   }
 
@@ -341,6 +343,7 @@ public final class Blocks {
   public void clear() {
     blocks.clear();
     spent.clear();
+    copied.invalidate();
     useChanges++;
     masks.clear();
     incomplete.clear();

@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.table.Tables;
 import io.sandstore.wire.Compact;
 import io.sandstore.wire.Extent;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -23,14 +24,16 @@ public final class Extents {
 
   public final Table<Keys.Offset, Keys.Run> runs;
   public final FragmentedFiles fragmented = new FragmentedFiles();
+  public final ExtentGenerations generations;
   private final Blocks blocks;
 
   /** Local to this process: it only tells the merger when to scan again. */
   public long changes;
 
-  public Extents(Tables tables, Blocks blocks) {
+  public Extents(Tables tables, Blocks blocks, ExtentGenerations generations) {
     this.runs = tables.extents();
     this.blocks = blocks;
+    this.generations = generations;
     runs.observe((_, _) -> changes++);
   }
 
@@ -46,6 +49,10 @@ public final class Extents {
   /** Makes a hole from {@code start} to {@code end}, not included. */
   public void cut(long inode, long start, long end) {
     Keys.Offset first = new Keys.Offset(inode, start);
+    if (generations.isInSnapshot(inode)) {
+      splitShared(first);
+      splitShared(new Keys.Offset(inode, end));
+    }
     Map.Entry<Keys.Offset, Keys.Run> before = before(first);
     if (before != null) {
       long beforeStart = before.getKey().offset();
@@ -78,6 +85,78 @@ public final class Extents {
     }
   }
 
+  /**
+   * Splits the extent around a position, also for the snapshots that read it, so that a change on
+   * one side saves only that side.
+   */
+  private void splitShared(Keys.Offset at) {
+    Map.Entry<Keys.Offset, Keys.Run> extent = before(at);
+    if (extent == null || endOf(extent) <= at.offset()) {
+      return;
+    }
+    Keys.Offset key = extent.getKey();
+    Keys.Run run = extent.getValue();
+    long generation = generations.of(key);
+    if (generation == ExtentGenerations.PRIVATE) {
+      return;
+    }
+    if (generations.isEnabled() && generations.assign(at, generation)) {
+      int head = (int) (at.offset() - key.offset());
+      runs.stored().put(key, run.cut(head));
+      runs.stored().put(at, run.from(head));
+      blocks.reference(run.block());
+    } else {
+      blocks.copied.add(run.block()); // The saved extent will overlap what remains live.
+    }
+  }
+
+  /**
+   * Points a range that {@link #unchanged} returned at a copy of its bytes, with one extent for
+   * each series of extents of one generation. Snapshots that read them move to the copy too.
+   */
+  public void merge(long inode, long start, Keys.Run copy) {
+    long end = start + copy.length();
+    if (!generations.isEnabled() || !generations.isInSnapshot(inode)) {
+      blocks.reference(copy.block());
+      insert(inode, start, copy);
+      return;
+    }
+    var rows =
+        Table.head(
+            runs.range(new Keys.Offset(inode, start), new Keys.Offset(inode, end)), copy.length());
+    rows.removeIf(row -> endOf(row) > end);
+    int from = 0;
+    while (from < rows.size()) {
+      Keys.Offset first = rows.get(from).getKey();
+      long generation = generations.of(first);
+      boolean shared = generation != ExtentGenerations.PRIVATE;
+      int to = from + 1;
+      // A snapshot may have data where the live file has a hole.
+      while (to < rows.size()
+          && generations.of(rows.get(to).getKey()) == generation
+          && (!shared || endOf(rows.get(to - 1)) == rows.get(to).getKey().offset())) {
+        to++;
+      }
+      int length = (int) (endOf(rows.get(to - 1)) - first.offset());
+      Keys.Run joined = copy.from((int) (first.offset() - start)).cut(length);
+      blocks.reference(copy.block());
+      if (shared) {
+        for (Map.Entry<Keys.Offset, Keys.Run> row : rows.subList(from, to)) {
+          runs.stored().remove(row.getKey());
+          blocks.release(row.getValue().block());
+        }
+        runs.stored().put(first, joined);
+      } else {
+        insert(inode, first.offset(), joined);
+      }
+      from = to;
+    }
+  }
+
+  private static long endOf(Map.Entry<Keys.Offset, Keys.Run> extent) {
+    return extent.getKey().offset() + extent.getValue().length();
+  }
+
   /** Returns the last extent of the same file that starts before a position. */
   private Map.@Nullable Entry<Keys.Offset, Keys.Run> before(Keys.Offset position) {
     return position.offset() == 0
@@ -104,6 +183,7 @@ public final class Extents {
       Keys.Run run = entry.getValue().from((int) (at - entry.getKey().offset()));
       int length = (int) Math.min(run.length(), end - at);
       moved.add(Map.entry(to + at - start, run.cut(length)));
+      blocks.copied.add(run.block());
     }
     moved.forEach(run -> blocks.reference(run.getValue().block())); // before the cut lets them go
     cut(target, to, to + copied);
@@ -127,6 +207,7 @@ public final class Extents {
       List<Map.Entry<Keys.Offset, Keys.Run>> page = Table.head(rest, COPY_PAGE);
       for (Map.Entry<Keys.Offset, Keys.Run> entry : page) {
         blocks.reference(entry.getValue().block());
+        blocks.copied.add(entry.getValue().block());
         runs.put(new Keys.Offset(target, entry.getKey().offset()), entry.getValue());
       }
       copied += page.size();
@@ -242,20 +323,38 @@ public final class Extents {
     return runs.range(from, new Keys.Offset(inode, Math.max(start, end)));
   }
 
-  /** Returns true if two files have the same extents, and so the same bytes. */
+  /**
+   * Returns true if two files refer to the same bytes of the same blocks. Below level 12, their
+   * extents must also have the same boundaries.
+   */
   public boolean areEqual(long one, long other) {
+    var ones = of(one).entrySet().iterator();
     var others = of(other).entrySet().iterator();
-    for (Map.Entry<Keys.Offset, Keys.Run> extent : of(one).entrySet()) {
-      if (!others.hasNext()) {
+    Map.Entry<Keys.Offset, Keys.Run> left = ones.hasNext() ? ones.next() : null;
+    Map.Entry<Keys.Offset, Keys.Run> right = others.hasNext() ? others.next() : null;
+    while (left != null && right != null) {
+      int common = Math.min(left.getValue().length(), right.getValue().length());
+      if (left.getKey().offset() != right.getKey().offset()
+          || !left.getValue().cut(common).equals(right.getValue().cut(common))
+          || (!generations.isEnabled() && endOf(left) != endOf(right))) {
         return false;
       }
-      Map.Entry<Keys.Offset, Keys.Run> twin = others.next();
-      if (extent.getKey().offset() != twin.getKey().offset()
-          || !extent.getValue().equals(twin.getValue())) {
-        return false;
-      }
+      left = skip(left, common, ones);
+      right = skip(right, common, others);
     }
-    return !others.hasNext();
+    return left == null && right == null;
+  }
+
+  /** Returns an extent without its first bytes, or the next extent if nothing remains. */
+  private static Map.@Nullable Entry<Keys.Offset, Keys.Run> skip(
+      Map.Entry<Keys.Offset, Keys.Run> extent,
+      int bytes,
+      Iterator<Map.Entry<Keys.Offset, Keys.Run>> following) {
+    if (bytes == extent.getValue().length()) {
+      return following.hasNext() ? following.next() : null;
+    }
+    Keys.Offset rest = new Keys.Offset(extent.getKey().inode(), extent.getKey().offset() + bytes);
+    return Map.entry(rest, extent.getValue().from(bytes));
   }
 
   public Map<Keys.Offset, Keys.Run> of(long inode) {

@@ -69,9 +69,11 @@ public final class NamespaceState {
     this.linked = history.linked;
     this.tree = new Tree(history.tables);
     this.xattrs = new Xattrs(history.tables, tree);
-    this.extents = new Extents(history.tables, blocks);
     this.known = known;
     this.level = founded;
+    var generations =
+        new ExtentGenerations(history, () -> level.includes(FeatureLevel.RELEASE_0_5));
+    this.extents = new Extents(history.tables, blocks, generations);
     tree.inodes.observe(this::inodeChanged);
     blocks.spent.setLevel(founded);
     tree.format();

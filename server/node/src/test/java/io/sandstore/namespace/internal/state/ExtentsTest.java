@@ -13,7 +13,9 @@ class ExtentsTest {
   private static final int PIECES = Limits.COPIED_EXTENTS_MAX + 10;
 
   private final Blocks blocks = new Blocks(Tables.onHeap(), new HolderMask());
-  private final Extents extents = new Extents(Tables.onHeap(), blocks);
+  private final History history = new History(Tables.onHeap(), blocks);
+  private final Extents extents =
+      new Extents(history.tables, blocks, new ExtentGenerations(history, () -> true));
 
   @Test
   void aCopyEndsBeforeTheFirstExtentThatIsOneTooManyAndGoesOnFromThere() {
