@@ -251,9 +251,7 @@ class SteppedCloneTest {
                 state.xattrs.matching(inode.id(), (_, _) -> true).entrySet().stream()
                     .map(each -> each.getKey() + each.getValue().toStringUtf8())
                     .toList(),
-                state.extents.of(inode.id()).entrySet().stream()
-                    .map(run -> run.getKey().offset() + "=" + run.getValue())
-                    .toList())
+                TestTrees.layout(state, inode.id()))
             .toString());
     state
         .tree

@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
@@ -19,6 +20,7 @@ import io.sandstore.wire.PathDifference;
 import io.sandstore.wire.Query;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.TreeMap;
 
 /** A namespace with shorthands for the commands on trees and quotas. */
 final class TestTrees {
@@ -171,6 +173,25 @@ final class TestTrees {
 
   Inode inode(String path) {
     return state.tree.find(TestNamespace.at(path), false, Access.unchecked());
+  }
+
+  /** Describes where a file's bytes are stored, regardless of how its extents are split. */
+  static String layout(NamespaceState state, long inode) {
+    TreeMap<Long, Keys.Run> joined = new TreeMap<>();
+    for (var extent : state.extents.of(inode).entrySet()) {
+      long offset = extent.getKey().offset();
+      Keys.Run run = extent.getValue();
+      var last = joined.lastEntry();
+      int length = last == null ? 0 : last.getValue().length();
+      if (last != null
+          && last.getKey() + length == offset
+          && last.getValue().from(length).equals(run.cut(0))) {
+        joined.put(last.getKey(), last.getValue().cut(length + run.length()));
+      } else {
+        joined.put(offset, run);
+      }
+    }
+    return joined.toString();
   }
 
   Usage usage(String path) {

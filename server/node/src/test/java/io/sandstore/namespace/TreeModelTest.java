@@ -235,9 +235,7 @@ class TreeModelTest {
             trees.state.xattrs.of(inode.id()).values().stream()
                 .map(ByteString::toStringUtf8)
                 .toList(),
-            trees.state.extents.of(inode.id()).entrySet().stream()
-                .map(run -> run.getKey().offset() + "=" + run.getValue())
-                .toList())
+            TestTrees.layout(trees.state, inode.id()))
         .toString();
   }
 

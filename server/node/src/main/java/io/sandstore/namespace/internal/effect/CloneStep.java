@@ -295,22 +295,29 @@ final class CloneStep {
   private void copyExtents(Inode source, long copy) {
     long from = progress.getOffset();
     int atMost = Math.max(1, ROWS_MAX - rows);
+    // The snapshot's extents may have been split or joined since the last step.
+    Keys.Run last = from == 0 ? null : state.extents.runs.get(new Keys.Offset(copy, from - 1));
+    long start = last == null ? from : from - 1 + last.length();
     Map<Keys.Offset, Keys.Run> rest =
         from == 0
             ? state.extents.extentsOf(source)
-            : state.extents.runs.range(
-                new Keys.Offset(source.id(), from), new Keys.Offset(source.id() + 1, 0));
+            : state.extents.touching(source.id(), start, Long.MAX_VALUE);
     var page = Table.head(rest, atMost);
+    long offset = 0;
     for (Map.Entry<Keys.Offset, Keys.Run> extent : page) {
-      state.blocks.reference(extent.getValue().block());
-      state.extents.runs.put(new Keys.Offset(copy, extent.getKey().offset()), extent.getValue());
+      offset = Math.max(start, extent.getKey().offset());
+      int skipped = (int) (offset - extent.getKey().offset());
+      Keys.Run run = skipped == 0 ? extent.getValue() : extent.getValue().from(skipped);
+      state.blocks.reference(run.block());
+      state.blocks.copied.add(run.block());
+      state.extents.runs.put(new Keys.Offset(copy, offset), run);
     }
     if (from == 0 && (page.size() > 1 || page.size() == atMost)) {
       markShared(source);
     }
     rows += page.size();
     heapBytes += (long) Weights.EXTENT * page.size();
-    progress.setOffset(page.size() < atMost ? 0 : page.getLast().getKey().offset() + 1);
+    progress.setOffset(page.size() < atMost ? 0 : offset + 1);
   }
 
   /** Keeps the merger from duplicating the data of an original that has not changed since. */
