@@ -511,9 +511,9 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     return reading(n -> n.schedules.due(ageMs));
   }
 
-  /** Returns true for a file that shares its extents with a snapshot or clone. */
+  /** Returns true for a file that has not changed since it was cloned, or is such a clone. */
   public boolean isCloned(long inode) {
-    return matches(inode, file -> file.has(Inode.CLONED) || state.history.isShared(inode));
+    return matches(inode, file -> file.has(Inode.CLONED));
   }
 
   /** Returns the uid and groups that apply to these credentials, or empty if none do. */

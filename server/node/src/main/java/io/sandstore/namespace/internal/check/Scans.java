@@ -50,6 +50,11 @@ public final class Scans {
     this.lock = lock;
   }
 
+  /** Returns the view that scans for shared bytes read. */
+  public SharingView sharing() {
+    return new SharingView(state, lock.readLock());
+  }
+
   /**
    * Starts or continues a scan, and releases the lock after each page.
    *

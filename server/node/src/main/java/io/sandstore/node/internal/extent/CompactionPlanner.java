@@ -36,7 +36,7 @@ final class CompactionPlanner {
   private static final Duration PAGE_PAUSE = Duration.ofMillis(8);
 
   /** A scan holds up to 1.5 times this many extents, of 80 to 240 bytes each. */
-  private static final int PIECES_MAX = 1 << 16;
+  static final int PIECES_MAX = 1 << 16;
 
   /** A round starts no new block after this time, so that its caller gets to other work. */
   private static final Duration ROUND_LIMIT = Duration.ofSeconds(20);

@@ -151,8 +151,8 @@ public final class ExtentRewriter extends PeriodicJob {
   }
 
   /**
-   * Leaves out the blocks that are unreadable or no longer referenced. A pack can wait, so it also
-   * leaves out blocks that were shared since the scan, and fails while a holder is unresponsive.
+   * Leaves out the blocks that are unreadable, no longer referenced, or were copied since the scan.
+   * A pack can wait, so it fails while a holder is unresponsive.
    */
   private Rewrite.Result compact(Rewrite plan) throws IOException, InterruptedException {
     boolean packing = plan.kind() == Rewrite.Kind.PACK;
@@ -165,6 +165,10 @@ public final class ExtentRewriter extends PeriodicJob {
         return new Rewrite.Result(0, unreadable);
       }
       if (packing ? !extents.hasNoOtherUse(source) : !extents.isReferenced(source.id())) {
+        continue;
+      }
+      // A block with more extents than a scan holds can only be moved in several rounds.
+      if (source.extents() < CompactionPlanner.PIECES_MAX && extents.mayHaveUnseenCopy(source)) {
         continue;
       }
       int length = source.end() - source.start();

@@ -4,7 +4,10 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Namespace.BlockUse;
 import io.sandstore.namespace.Namespace.Piece;
+import io.sandstore.namespace.internal.check.SharingView;
+import io.sandstore.namespace.internal.state.ExtentGenerations;
 import io.sandstore.namespace.internal.state.Moments;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockUsage;
 import io.sandstore.replication.Catalog;
@@ -18,9 +21,11 @@ public final class ExtentView {
   static final int PAGE = 2048;
 
   private final Namespace namespace;
+  private final SharingView sharing;
 
   public ExtentView(Namespace namespace) {
     this.namespace = namespace;
+    this.sharing = namespace.scans().sharing();
   }
 
   boolean supports(FeatureLevel level) {
@@ -76,6 +81,40 @@ public final class ExtentView {
   boolean hasNoOtherUse(SparseBlock block) {
     return uses(List.of(block.firstPiece())).stream()
         .anyMatch(use -> use.references() == block.extents());
+  }
+
+  /** Returns true if moving the extents that the scan has seen might leave a new copy behind. */
+  boolean mayHaveUnseenCopy(SparseBlock block) {
+    return mayBeCopied(block.firstPiece())
+        && uses(List.of(block.firstPiece())).stream()
+            .anyMatch(use -> use.references() > block.extents());
+  }
+
+  /** Returns an extent's generation, or {@link MergePlan#FIXED} if a merge would save it. */
+  long generation(Piece piece) {
+    long generation = sharing.generation(new Keys.Offset(piece.inode(), piece.offset()));
+    return generation == ExtentGenerations.PRIVATE || supports(FeatureLevel.RELEASE_0_5)
+        ? generation
+        : MergePlan.FIXED;
+  }
+
+  boolean mayBeCopied(Piece piece) {
+    return sharing.mayBeCopied(piece.block());
+  }
+
+  long copyVersion() {
+    return sharing.copyVersion();
+  }
+
+  boolean isUntouchedSince(Piece piece, long copyVersion) {
+    return sharing.isUntouchedSince(
+        new Keys.Offset(piece.inode(), piece.offset()),
+        new Keys.Run(piece.length(), piece.block(), piece.blockOffset()),
+        copyVersion);
+  }
+
+  long savedRows() {
+    return sharing.savedRows();
   }
 
   boolean isCacheFile(long inode) {

@@ -2,8 +2,13 @@ package io.sandstore.node.internal.extent;
 
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Namespace.Piece;
+import io.sandstore.namespace.internal.state.ExtentGenerations;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.BiPredicate;
+import java.util.function.ToLongFunction;
 
 /**
  * Which pieces of a file to merge. Two aims pull apart: few pieces, and few bytes written again. As
@@ -13,7 +18,7 @@ import java.util.List;
  *
  * <p>When there is nothing left to do, fewer than {@link #MANY} small pieces lie side by side: a
  * file of n bytes has at most n / 1000 + {@value #MANY} pieces for each stretch between longer
- * holes.
+ * holes, changes of generation and extents that other files share.
  */
 final class MergePlan {
 
@@ -28,6 +33,12 @@ final class MergePlan {
 
   private static final int FEW = 4;
   static final int MANY = 256;
+
+  /** Stands for the generation of an extent that must stay in its block. */
+  static final long FIXED = -1;
+
+  /** A window of several generations is copied if it is stored in this many separate ranges. */
+  private static final int SCATTERED = 96;
 
   private MergePlan() {}
 
@@ -50,6 +61,63 @@ final class MergePlan {
    */
   static List<List<Piece>> of(List<Piece> run) {
     List<List<Piece>> chosen = new ArrayList<>();
+    windows(run).forEach(window -> choose(window, chosen));
+    return chosen;
+  }
+
+  /**
+   * As {@link #of(List)}, for a file that may share bytes. Only extents of one {@linkplain
+   * ExtentGenerations generation} become one extent, so a part spans generations only to store a
+   * scattered window in order.
+   */
+  static List<List<Piece>> of(List<Piece> run, ToLongFunction<Piece> lookup) {
+    List<List<Piece>> chosen = new ArrayList<>();
+    if (run.size() < FEW) {
+      return chosen;
+    }
+    Map<Piece, Long> known = new HashMap<>();
+    ToLongFunction<Piece> generation = piece -> known.computeIfAbsent(piece, lookup::applyAsLong);
+    for (List<Piece> movable : split(run, (a, b) -> canMoveTogether(a, b, generation))) {
+      for (List<Piece> window : windows(movable)) {
+        List<List<Piece>> groups =
+            split(window, (a, b) -> generation.applyAsLong(a) == generation.applyAsLong(b));
+        if (groups.size() > 1 && split(window, MergePlan::isStoredInOrder).size() >= SCATTERED) {
+          chosen.add(List.copyOf(window));
+        } else {
+          groups.forEach(group -> chosen.addAll(of(group)));
+        }
+      }
+    }
+    return chosen;
+  }
+
+  /** A merge fills a hole only between extents that no snapshot reads. */
+  private static boolean canMoveTogether(
+      Piece before, Piece piece, ToLongFunction<Piece> generation) {
+    long lower = Math.min(generation.applyAsLong(before), generation.applyAsLong(piece));
+    return lower == ExtentGenerations.PRIVATE || (lower != FIXED && before.end() == piece.offset());
+  }
+
+  private static boolean isStoredInOrder(Piece before, Piece piece) {
+    return before.block() == piece.block()
+        && before.blockOffset() + before.length() == piece.blockOffset();
+  }
+
+  private static List<List<Piece>> split(List<Piece> pieces, BiPredicate<Piece, Piece> together) {
+    List<List<Piece>> groups = new ArrayList<>();
+    int from = 0;
+    for (int to = 1; to <= pieces.size(); to++) {
+      if (to == pieces.size() || !together.test(pieces.get(to - 1), pieces.get(to))) {
+        groups.add(pieces.subList(from, to));
+        from = to;
+      }
+    }
+    return groups;
+  }
+
+  /** Divides a run into parts that fit one block and one command. */
+  private static List<List<Piece>> windows(List<Piece> run) {
+    List<List<Piece>> windows = new ArrayList<>();
     int from = 0;
     while (from < run.size()) {
       int to = from + 1;
@@ -58,10 +126,10 @@ final class MergePlan {
           && run.get(to).end() - run.get(from).offset() <= BLOCK_BYTES_MAX) {
         to++;
       }
-      choose(run.subList(from, to), chosen);
+      windows.add(run.subList(from, to));
       from = to;
     }
-    return chosen;
+    return windows;
   }
 
   /** All of a window, or what is on both sides of a piece that outweighs the rest. */
