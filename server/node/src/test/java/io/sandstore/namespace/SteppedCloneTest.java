@@ -384,6 +384,26 @@ class SteppedCloneTest {
   }
 
   @Test
+  void extentThatIsSplitBetweenTwoStepsIsCopiedOnce() {
+    trees.ok(put("/src/f", "xy"));
+    long file = trees.inode("/src/f").id();
+    for (int size = 2; size < 32_768; size += Math.min(size, 8192)) {
+      trees.ok(
+          command(
+              "copy_range { source: %d target: %d target_offset: %d length: %d }",
+              file, file, size, Math.min(size, 8192)));
+    }
+    String expected = TestTrees.layout(state, file);
+    long root = start("/src");
+    apply(step(root));
+    long lastCopied = trees.namespace.piecesFrom(file + 1, 0, 16_384).getLast().offset();
+    trees.ok(
+        command("write { inode: %d inline_offset: %d inline_data: 'z' }", file, lastCopied + 1));
+    complete(root);
+    assertThat(TestTrees.layout(state, trees.inode("/home/w/f").id())).isEqualTo(expected);
+  }
+
+  @Test
   void cloneIsPromotedUnlessItsSourceChangedDuringTheCopy() {
     fill(STEP + 1);
     complete(start("/src"));
