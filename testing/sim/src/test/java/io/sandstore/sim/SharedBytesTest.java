@@ -167,8 +167,12 @@ class SharedBytesTest {
   }
 
   private void run(String profile, Action action) throws Exception {
-    cluster =
-        new CalmCluster(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_GRACE_S", "120"));
+    Map<String, String> settings =
+        new TreeMap<>(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_GRACE_S", "120"));
+    if (profile.equals("large")) {
+      settings.put("SANDSTORE_BLOCK_SEGMENT_MB", "8");
+    }
+    cluster = new CalmCluster(settings);
     cluster.run(
         test -> {
           host = test;
