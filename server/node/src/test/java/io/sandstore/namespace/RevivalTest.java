@@ -1,0 +1,191 @@
+package io.sandstore.namespace;
+
+import static io.sandstore.namespace.TestTrees.as;
+import static io.sandstore.namespace.TestTrees.cloneOf;
+import static io.sandstore.namespace.TestTrees.command;
+import static io.sandstore.namespace.TestTrees.deleteSnapshot;
+import static io.sandstore.namespace.TestTrees.deleteTree;
+import static io.sandstore.namespace.TestTrees.link;
+import static io.sandstore.namespace.TestTrees.mkdir;
+import static io.sandstore.namespace.TestTrees.put;
+import static io.sandstore.namespace.TestTrees.quota;
+import static io.sandstore.namespace.TestTrees.rename;
+import static io.sandstore.namespace.TestTrees.restore;
+import static io.sandstore.namespace.TestTrees.set;
+import static io.sandstore.namespace.TestTrees.snapshot;
+import static io.sandstore.namespace.TestTrees.unlink;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.Outcome;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Restores and undeletes that bring deleted inodes back under their own numbers. */
+class RevivalTest {
+  private static final int FILES = Integer.getInteger("revival.files", 500);
+
+  private final TestTrees trees = new TestTrees();
+
+  @BeforeEach
+  void createTree() {
+    trees.ok(mkdir("/t"), mkdir("/t/d"), put("/t/d/f", "data"));
+  }
+
+  private void addFiles(int count) {
+    for (int i = 0; i < count; i++) {
+      trees.ok(put("/t/d/sample-%09d".formatted(i), "x"));
+    }
+  }
+
+  private static Command part(String snapshot, String path, String after) {
+    return command(
+        "restore_snapshot { directory { path: '/t' } name: '%s' undelete: '%s' after: '%s' await_deletion: true }",
+        snapshot, path, after);
+  }
+
+  private void undelete(String snapshot, String path) {
+    String after = "";
+    do {
+      Outcome outcome = trees.apply(part(snapshot, path, after));
+      assertThat(outcome.getFault().getErrno()).isEqualTo(Errno.OK);
+      assertThat(outcome.getPostponed()).isFalse();
+      after = outcome.getResumeAfter();
+    } while (!after.isEmpty());
+  }
+
+  @Test
+  void repeatedDeletionAndRestoreTakeNoHeapPerFile() {
+    addFiles(FILES);
+    for (int round = 0; round < 4; round++) {
+      trees.ok(snapshot("/t", "full" + round));
+      long before = trees.state.liveBytes();
+      trees.ok(deleteTree("/t/d"));
+      assertThat(trees.state.liveBytes()).isLessThan(before * 100 / 80);
+      if (round % 2 == 0) {
+        trees.reap();
+        assertThat(trees.state.liveBytes()).isLessThan(before);
+      }
+      trees.ok(snapshot("/t", "empty" + round), restore("/t", "full" + round));
+      assertThat(trees.state.liveBytes()).isLessThan(before + 3000);
+      assertThat(trees.diff("/t/.snapshots/full0", "/t")).isEmpty();
+      assertThat(trees.state.tree.isEmpty(trees.inode("/t/.snapshots/empty" + round))).isTrue();
+    }
+  }
+
+  @Test
+  void snapshotsKeepARevivedFileUntilTheyAreDeleted() {
+    long file = trees.inode("/t/d/f").id();
+    long block = trees.state.extents.of(file).values().iterator().next().block();
+    trees.ok(snapshot("/t", "old"), snapshot("/t", "s"), deleteTree("/t/d"));
+    trees.reap();
+    trees.ok(restore("/t", "s"), set("/t/d/f", "size: 0"), deleteSnapshot("/t", "s"));
+    trees.reap();
+    assertThat(trees.inode("/t/d/f").id()).isEqualTo(file);
+    assertThat(trees.state.extents.of(trees.inode("/t/.snapshots/old/d/f").id())).hasSize(1);
+    assertThat(trees.namespace.blockLength(block)).isPositive();
+    trees.ok(deleteSnapshot("/t", "old"));
+    trees.reap();
+    assertThat(trees.namespace.blockLength(block)).isZero();
+    assertThat(trees.state.history.saved.rows.size()).isZero();
+  }
+
+  @Test
+  void rewrittenMovedAndOpenFilesAreCopied() {
+    trees.ok(put("/t/d/moved", "x"), put("/t/d/open", "x"), snapshot("/t", "s"));
+    long open = trees.inode("/t/d/open").id();
+    trees.ok(set("/t/d/f", "size: 1"), unlink("/t/d/f"), rename("/t/d/moved", "/moved"));
+    trees.reap();
+    trees.ok(unlink("/t/d/open"), command("retain_orphans { inodes: %d }", open));
+    trees.ok(restore("/t", "s"));
+    assertThat(trees.state.tree.entries(trees.inode("/t/d").id()).values())
+        .hasSize(3)
+        .allMatch(id -> id > open);
+  }
+
+  @Test
+  void undeleteReturnsOnePathWithTheGrantAndQuotaOfItsParent() {
+    trees.addUser("ann", 1001, "/t/d");
+    trees.ok(mkdir("/t/d/sub"), quota("/t/d", 100, 0), snapshot("/t", "s"), deleteTree("/t/d"));
+    trees.ok(put("/t/new", "x"));
+    undelete("s", "d/f");
+    assertThat(trees.state.tree.entries(trees.inode("/t/d").id())).hasSize(1);
+    assertThat(trees.inode("/t/d").links()).isEqualTo(2);
+    trees.ok(as("ann", mkdir("/t/d/own")), put("/t/d/f", "changed"));
+    trees.fails(Errno.EDQUOT, set("/t/d/f", "size: 5000000"));
+
+    undelete("s", "");
+    assertThat(trees.inode("/t/d").links()).isEqualTo(4);
+    assertThat(trees.inode("/t/d/f").size()).isEqualTo(7);
+    assertThat(trees.inode("/t/new").size()).isEqualTo(1);
+  }
+
+  @Test
+  void grantFromAfterTheSnapshotDoesNotReturn() {
+    trees.ok(snapshot("/t", "s"), unlink("/t/d/f"));
+    trees.addUser("ann", 1001, "/t/d");
+    trees.ok(deleteTree("/t/d"), restore("/t", "s"));
+    trees.fails(Errno.EACCES, as("ann", mkdir("/t/d/own")));
+  }
+
+  @Test
+  void undeleteNeedsWriteAccessToTheParentOnly() {
+    trees.ok(set("/t", "mode: 0755"), snapshot("/t", "s"), unlink("/t/d/f"));
+    trees.ok(as(7, part("s", "d/f", "")));
+    assertThat(trees.inode("/t/d/f").uid()).isEqualTo(7);
+    trees.ok(deleteTree("/t/d"));
+    trees.fails(Errno.EACCES, as(7, part("s", "d/f", "")));
+  }
+
+  @Test
+  void largeUndeleteWaitsForTheReaperAndKeepsHardLinks() {
+    addFiles(300);
+    trees.ok(link("/t/d/f", "/t/d/z"), snapshot("/t", "s"));
+    trees.state.tree.walkLimit = 100;
+    trees.ok(deleteTree("/t/d"));
+    assertThat(trees.apply(part("s", "d", "")).getPostponed()).isTrue();
+    trees.reap();
+    undelete("s", "d");
+    assertThat(trees.state.tree.entries(trees.inode("/t/d").id())).hasSize(302);
+    assertThat(trees.inode("/t/d/z")).isEqualTo(trees.inode("/t/d/f"));
+    assertThat(trees.state.history.saved.rows.size()).isLessThan(10);
+  }
+
+  @Test
+  void sourceOfACloneReturnsAsAnotherDirectory() {
+    long source = trees.inode("/t/d").id();
+    trees.ok(cloneOf("/t/d", "/w"), snapshot("/t", "s"), deleteTree("/t/d"), restore("/t", "s"));
+    assertThat(trees.inode("/t/d").id()).isNotEqualTo(source);
+  }
+
+  @Test
+  void level11StillCopies() {
+    TestTrees old = new TestTrees(FeatureLevel.RELEASE_0_4);
+    old.ok(mkdir("/t"), put("/t/f", "x"), snapshot("/t", "s"));
+    long file = old.inode("/t/f").id();
+    old.ok(unlink("/t/f"), restore("/t", "s"));
+    assertThat(old.inode("/t/f").id()).isGreaterThan(file);
+  }
+
+  @Test
+  void bothEnginesReviveTheSameRows(@TempDir Path directory) throws IOException {
+    addFiles(100);
+    trees.ok(snapshot("/t", "s"), deleteTree("/t/d"));
+    trees.reap();
+    trees.ok(snapshot("/t", "empty"), restore("/t", "s"));
+    try (DiskNamespace disk = new DiskNamespace(directory)) {
+      long index = 0;
+      for (var batch : trees.log) {
+        var _ = disk.namespace.apply(++index, batch);
+      }
+      assertThat(disk.namespace.state.tree.inodes.all().values())
+          .containsExactlyElementsOf(trees.state.tree.inodes.all().values());
+      assertThat(disk.namespace.state.history.saved.rows.all().keySet())
+          .containsExactlyElementsOf(trees.state.history.saved.rows.all().keySet());
+    }
+  }
+}
