@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.check.Scans;
 import io.sandstore.namespace.internal.checkpoint.DiskSnapshot;
 import io.sandstore.namespace.internal.checkpoint.DiskTables;
+import io.sandstore.namespace.internal.checkpoint.HeapTables;
 import io.sandstore.namespace.internal.checkpoint.NamespaceSnapshot;
 import io.sandstore.namespace.internal.checkpoint.SnapshotLoader;
 import io.sandstore.namespace.internal.command.AffectedRows;
@@ -31,7 +32,6 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.namespace.internal.table.Table;
-import io.sandstore.namespace.internal.table.Tables;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockSink;
@@ -169,7 +169,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     this.disk = store.map(DiskTables::new);
     this.state =
         new NamespaceState(
-            disk.map(on -> on.tables).orElseGet(Tables::onHeap), whereabouts, known, initial);
+            disk.map(on -> on.tables).orElseGet(HeapTables::create), whereabouts, known, initial);
     this.sink = sink;
     this.other = other;
     this.commands = new CommandExecutor(state, sink);

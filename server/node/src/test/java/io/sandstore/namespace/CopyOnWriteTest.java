@@ -168,7 +168,8 @@ class CopyOnWriteTest {
     long before = trees.state.liveBytes();
     long cost = trees.namespace.cost(set("/t/d/f", "size: 0")).heapBytes();
     trees.ok(set("/t/d/f", "size: 0"));
-    assertThat(trees.state.liveBytes() - before).isBetween(20_000L, cost);
+    assertThat(trees.state.liveBytes() - before).isNegative();
+    assertThat(cost).isGreaterThan(20_000L);
   }
 
   @Test

@@ -10,16 +10,4 @@ public record Tables(
     Table<Long, Keys.Block> blocks,
     Table<Keys.Xattr, ByteString> xattrs,
     Table<Saved.Key, Object> saved,
-    Table<Saved.Indexed, Boolean> savedIndex) {
-
-  public static Tables onHeap() {
-    return new Tables(
-        new FrozenMap<>(Weights::inode),
-        new FrozenMap<>(Weights::dentry),
-        new FrozenMap<>(Weights::extent),
-        new FrozenMap<>(Weights::block),
-        new XattrTable(),
-        new FrozenMap<>(Weights::saved),
-        new FrozenMap<>((_, _) -> Weights.INDEXED));
-  }
-}
+    Table<Saved.Indexed, Boolean> savedIndex) {}

@@ -46,15 +46,18 @@ public final class Weights {
 
   private Weights() {}
 
+  /** A saved row that is not packed. Outcomes of commands depend on this upper bound. */
   public static long saved(Saved.Key key, Object value) {
-    long own =
-        switch (value) {
-          case Inode inode -> inode(0L, inode) - ENTRY - LONG;
-          case ByteString bytes -> 16 + array(bytes.size());
-          case Saved.Pin pin -> pin(pin.cover()) - SAVED_ROW;
-          default -> Saved.ABSENT.equals(value) ? 0 : 24;
-        };
-    return SAVED + own + (key.name().isEmpty() ? 0 : string(key.name()));
+    return SAVED + savedValue(value) + (key.name().isEmpty() ? 0 : string(key.name()));
+  }
+
+  public static long savedValue(Object value) {
+    return switch (value) {
+      case Inode inode -> inode(0L, inode) - ENTRY - LONG;
+      case ByteString bytes -> 16 + array(bytes.size());
+      case Saved.Pin pin -> pin(pin.cover()) - SAVED_ROW;
+      default -> Saved.ABSENT.equals(value) ? 0 : 24;
+    };
   }
 
   /** A pin and its index entry. */
@@ -132,7 +135,7 @@ public final class Weights {
   }
 
   /** One byte a character while all fit into it, as most names do; else two. */
-  static long string(String text) {
+  public static long string(String text) {
     for (int i = 0; i < text.length(); i++) {
       if (text.charAt(i) > 0xFF) {
         return STRING + array(2 * text.length());

@@ -18,6 +18,7 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
   private long savedBytes;
 
   /** Returns how much more heap these attributes take in release 0.3.0. */
+  @Override
   public long savedBytes() {
     return savedBytes;
   }

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.block.HolderMask;
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.checkpoint.HeapTables;
 import io.sandstore.namespace.internal.fault.Refused;
-import io.sandstore.namespace.internal.table.Tables;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.Configuration;
@@ -23,7 +23,7 @@ class BlocksTest {
               .mapToObj(id -> Member.newBuilder().setId(id).setName("n" + id).build())
               .toList());
 
-  private final Blocks blocks = new Blocks(Tables.onHeap(), new HolderMask());
+  private final Blocks blocks = new Blocks(HeapTables.create(), new HolderMask());
 
   BlocksTest() {
     configure(FIVE);

@@ -3,17 +3,17 @@ package io.sandstore.namespace.internal.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.block.HolderMask;
+import io.sandstore.namespace.internal.checkpoint.HeapTables;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Limits;
-import io.sandstore.namespace.internal.table.Tables;
 import org.junit.jupiter.api.Test;
 
 class ExtentsTest {
 
   private static final int PIECES = Limits.COPIED_EXTENTS_MAX + 10;
 
-  private final Blocks blocks = new Blocks(Tables.onHeap(), new HolderMask());
-  private final History history = new History(Tables.onHeap(), blocks);
+  private final Blocks blocks = new Blocks(HeapTables.create(), new HolderMask());
+  private final History history = new History(HeapTables.create(), blocks);
   private final Extents extents =
       new Extents(history.tables, blocks, new ExtentGenerations(history, () -> true));
 
