@@ -171,7 +171,7 @@ public final class QuotaCommands {
             .filter(
                 quota ->
                     quota.getDirectory() == 0
-                        || state.tree.inodes.get(quota.getDirectory()) != null)
+                        || hasDirectory(state, quota))
             .limit(PAGE)
             .map(this::withUsage)
             .toList();
@@ -191,5 +191,11 @@ public final class QuotaCommands {
     if (!caller.isRoot()) {
       throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_QUOTAS);
     }
+  }
+
+  /** A revived directory has a new project, while deleted files may still count in its old one. */
+  private static boolean hasDirectory(NamespaceState state, QuotaRecord quota) {
+    Inode directory = state.tree.inodes.get(quota.getDirectory());
+    return directory != null && directory.project() == quota.getId();
   }
 }
