@@ -212,7 +212,7 @@ public final class Snapshots {
    *     a subdirectory would lose a grant or quota
    */
   public void restore(String directory, String name) throws IOException {
-    new SnapshotRestore(client, new Protection(client)).run(directory, name);
+    new SnapshotRestore(client).run(directory, name, new Protection(client));
   }
 
   /**

@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Promotions;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.RecursiveDelete;
+import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
 import io.sandstore.namespace.internal.effect.TreeVersion;
 import io.sandstore.namespace.internal.effect.TreeWalk;
@@ -104,6 +105,9 @@ final class WorkspaceOperations {
       Charge cost = copies(command);
       List<Location> trees = List.of(op.getDirectory());
       FeatureLevel level = op.hasAfter() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.RELEASE_0_3;
+      if (op.hasUndelete() || op.getAwaitDeletion()) {
+        level = FeatureLevel.RELEASE_0_5;
+      }
       super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
@@ -111,12 +115,26 @@ final class WorkspaceOperations {
     public void validate() {
       super.validate();
       Tree.checkPath(op.getAfter());
+      Tree.checkPath(op.getUndelete());
       checkName(op.getName());
     }
 
     @Override
     void footprint(CommandFootprint footprint) {
       addTrees(footprint, List.of());
+      NamespaceState state = footprint.state;
+      if (state.semantics().revivesInodes() && maySucceed(state)) {
+        Inode top = state.tree.find(op.getDirectory(), true, Access.unchecked());
+        long root = new SnapshotDirectories(state).find(top, op.getName()).orElseThrow().getRoot();
+        state.orphans.live.keySet().stream()
+            .filter(id -> state.history.inSnapshot(root, id) != 0)
+            .forEach(footprint::inode);
+      }
+    }
+
+    @Override
+    Inode openTop(NamespaceState state, Location top, Access caller) {
+      return SnapshotCommands.directoryToRestore(state, op, caller);
     }
 
     @Override
@@ -131,6 +149,9 @@ final class WorkspaceOperations {
 
     @Override
     long deletedRows(AffectedRows rows) {
+      if (op.hasUndelete()) {
+        return 0;
+      }
       Inode live = rows.find(op.getDirectory());
       TreeRecord snapshot =
           new SnapshotDirectories(rows.state).find(live, op.getName()).orElseThrow();

@@ -4,20 +4,25 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.RestoreSnapshot;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.StringJoiner;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Applies one part of a restore that is too large for one command (decision 73). It walks the
  * snapshot and the live tree depth first and in name order, and passes each name to a {@link
  * TreeSync}. The client keeps the position, so an interrupted restore leaves nothing to clean up.
+ *
+ * <p>An undelete visits one path and what is below it, and only adds the names that are missing.
  */
 final class RestorePart {
 
@@ -38,9 +43,11 @@ final class RestorePart {
       if (!sync.isNew(target.id())) {
         TreeWalk.requireRead(state.caller, target, name);
       }
-      LongPredicate skipped = sync.unchanged.between(source, target);
-      this.wanted = new Listing(source, after, skipped);
-      this.present = new Listing(target, after, skipped);
+      LongPredicate skipped = sync.skipped(source, target);
+      // The depth is the number of levels so far.
+      String only = levels.size() < scope.size() ? scope.get(levels.size()) : "";
+      this.wanted = new Listing(source, entries(source, after, only), skipped);
+      this.present = new Listing(target, entries(target, after, only), skipped);
     }
   }
 
@@ -51,10 +58,10 @@ final class RestorePart {
     private final Iterator<Map.Entry<Keys.Dentry, Long>> rows;
     TreeWalk.@Nullable Entry head;
 
-    Listing(Inode directory, String after, LongPredicate skipped) {
+    Listing(Inode directory, Map<Keys.Dentry, Long> entries, LongPredicate skipped) {
       this.directory = directory;
       this.skipped = skipped;
-      this.rows = tree.entriesAfter(new Keys.Dentry(directory.id(), after)).entrySet().iterator();
+      this.rows = entries.entrySet().iterator();
       this.head = read();
     }
 
@@ -84,25 +91,53 @@ final class RestorePart {
   private final Tree tree;
   private final TreeSync sync;
   private final ArrayDeque<Level> levels = new ArrayDeque<>();
+  private final RestoreSnapshot op;
+
+  /** The components of the path to undelete. */
+  private final List<String> scope;
+
+  /** The finished directories above that path. */
+  private final List<Level> ancestors = new ArrayList<>();
+
   private String position = "";
 
-  RestorePart(NamespaceState state, TreeSync sync) {
+  RestorePart(NamespaceState state, TreeSync sync, RestoreSnapshot op) {
     this.state = state;
     this.tree = state.tree;
     this.sync = sync;
+    this.op = op;
+    this.scope = scopeOf(op);
   }
 
-  /** Restores the names that follow a path. Returns the last one, or "" if no more follow. */
-  String run(TreeRecord snapshot, Inode directory, String after) {
-    seek(tree.inode(snapshot.getRoot()), directory, after);
+  static List<String> scopeOf(RestoreSnapshot op) {
+    return Stream.of(op.getUndelete().split("/", -1)).filter(name -> !name.isEmpty()).toList();
+  }
+
+  /** Returns the entries after a name, limited to one name unless that is empty. */
+  private Map<Keys.Dentry, Long> entries(Inode directory, String after, String only) {
+    if (only.isEmpty()) {
+      return tree.entriesAfter(new Keys.Dentry(directory.id(), after));
+    }
+    Keys.Dentry key = new Keys.Dentry(directory.id(), only);
+    Long inode = after.isEmpty() ? tree.dentries.get(key) : null;
+    return inode == null ? Map.of() : Map.of(key, inode);
+  }
+
+  /** Restores the names after the position. Returns the last one, or "" if no more follow. */
+  String run(TreeRecord snapshot, Inode directory) {
+    seek(tree.inode(snapshot.getRoot()), directory, op.getAfter());
     List<Level> resumed = levels.stream().skip(1).toList();
     sync.planChanges(snapshot, this::plan);
+    if (sync.awaitsDeletion()) {
+      return "";
+    }
     Tree.checkPath(position);
     sync.reserve(3L * position.length()); // The outcome is stored.
     sync.demand.require();
     sync.apply();
     resumed.forEach(this::keepTime);
     levels.forEach(this::correctLinks);
+    ancestors.forEach(this::correctLinks);
     return position;
   }
 
@@ -129,11 +164,14 @@ final class RestorePart {
 
   private void plan() {
     int left = tree.walkLimit / 4;
-    while (!levels.isEmpty()) {
+    while (!levels.isEmpty() && !sync.awaitsDeletion()) {
       Level level = levels.getLast();
       String name = firstName(level.wanted.head, level.present.head);
       if (name == null) {
         levels.removeLast();
+        if (levels.size() < scope.size()) {
+          ancestors.add(level);
+        }
         continue;
       }
       planName(level, name);
@@ -168,6 +206,12 @@ final class RestorePart {
   private void planName(Level level, String name) {
     TreeWalk.Entry wanted = level.wanted.take(name);
     TreeWalk.Entry present = level.present.take(name);
+    if (op.hasUndelete() && present != null) {
+      if (wanted != null && wanted.inode().isDirectory() && present.inode().isDirectory()) {
+        levels.add(new Level(name, wanted.inode(), present.inode(), ""));
+      }
+      return;
+    }
     if (wanted == null) {
       sync.planRemoval(level.target, Objects.requireNonNull(present));
       return;

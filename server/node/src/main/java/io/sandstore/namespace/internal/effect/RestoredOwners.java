@@ -48,7 +48,7 @@ final class RestoredOwners implements OwnerTracking {
     around.ifPresent(
         clone -> {
           OwnerRuns.Owner owner = owner(clone, wanted.inode());
-          if (owner != null) {
+          if (owner != null && copy.id() != state.history.original(wanted.inode().id())) {
             clone.runs.add(copy.id(), owner.assignTo(copy), false);
             changed.put(clone.record.getRoot(), clone);
           }

@@ -153,28 +153,51 @@ public final class SnapshotCommands {
         .tagged(Inode.SNAPSHOT, 0);
   }
 
+  /**
+   * Resolves the directory of a restore. The caller must be able to change it or, for an undelete,
+   * the deepest existing directory on the path.
+   */
+  public static Inode directoryToRestore(NamespaceState state, RestoreSnapshot op, Access caller) {
+    Inode top = TreeWalk.directory(state, op.getDirectory(), caller);
+    Inode changed = top;
+    String path = op.getDirectory().getPath();
+    for (String name : RestorePart.scopeOf(op)) {
+      TreeWalk.requireRead(caller, changed, path);
+      Inode next = state.tree.child(changed.id(), name).orElse(null);
+      if (next == null || !next.isDirectory()) {
+        break;
+      }
+      changed = next;
+      path = name;
+    }
+    TreeWalk.requireChange(caller, changed, path);
+    return top;
+  }
+
   public Outcome restore(RestoreSnapshot op, long heapBytesMax) {
-    Inode directory = TreeWalk.directoryToChange(state, op.getDirectory(), state.caller);
+    Inode directory = directoryToRestore(state, op, state.caller);
     TreeRecord snapshot =
         snapshots.find(directory, op.getName()).orElseThrow(() -> missing(op.getName()));
-    TreeSync sync =
-        new TreeSync(
-            state,
-            names,
-            CopyRules.ofRestore(state.semantics(), state.caller),
-            heapBytesMax,
-            tree.nextInode);
+    CopyRules rules = CopyRules.ofRestore(state.semantics(), state.caller);
+    TreeSync sync = new TreeSync(state, names, rules, heapBytesMax, tree.nextInode);
+    if (state.semantics().revivesInodes() && snapshot.getInodes() != 0) {
+      sync.revive(new Revival(state, rules, op, snapshot));
+    }
     Inode top = tree.inode(snapshot.getRoot());
     // A non-owner restores the contents alone, unless that would expose them.
     if (state.semantics().restoresTop()
+        && !op.hasUndelete()
         && (state.caller.owns(directory) || Access.hidesMore(top, directory))) {
       sync.planTop(top, directory);
     }
-    if (op.hasAfter()) {
-      String last = new RestorePart(state, sync).run(snapshot, directory, op.getAfter());
-      return Outcome.newBuilder().setResumeAfter(last).build();
+    if (op.hasAfter() || op.hasUndelete()) {
+      String last = new RestorePart(state, sync, op).run(snapshot, directory);
+      return Outcome.newBuilder().setResumeAfter(last).setPostponed(sync.awaitsDeletion()).build();
     }
     sync.planOnto(snapshot, directory);
+    if (sync.awaitsDeletion()) {
+      return Outcome.newBuilder().setPostponed(true).build();
+    }
     sync.demand.require();
     sync.apply();
     return Outcome.getDefaultInstance();

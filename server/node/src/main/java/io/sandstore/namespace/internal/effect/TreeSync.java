@@ -89,6 +89,8 @@ public final class TreeSync {
 
   private @Nullable PreparedCopy prepared;
   private OwnerTracking owners = OwnerTracking.NONE;
+  private @Nullable Revival revival;
+  private long numbersUsed;
   private long heapBytes;
   private long fileBytes;
 
@@ -192,7 +194,7 @@ public final class TreeSync {
   private void planPending(Consumer<TreeWalk.Entry> sourceEntries) {
     while (!pending.isEmpty()) {
       Pending next = pending.removeFirst();
-      LongPredicate skipped = unchanged.between(next.source, next.target);
+      LongPredicate skipped = skipped(next.source, next.target);
       Map<String, TreeWalk.Entry> present = new LinkedHashMap<>();
       if (!isNew(next.target.id())) {
         targets
@@ -212,6 +214,11 @@ public final class TreeSync {
           .ifPresent(kept -> counterparts.putIfAbsent(linked(source, kept), kept));
       plan(wanted.entry, wanted.directory, wanted.present);
     }
+  }
+
+  /** Returns a test for the entries that two directories have in common, unchanged. */
+  LongPredicate skipped(Inode source, Inode target) {
+    return isRevived(target.id()) ? _ -> false : unchanged.between(source, target);
   }
 
   void planOrPostpone(TreeWalk.Entry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
@@ -236,12 +243,26 @@ public final class TreeSync {
     prepared = copy;
   }
 
+  /** Lets the plan revive deleted inodes instead of copying them. */
+  void revive(Revival selection) {
+    revival = selection;
+  }
+
+  /** Returns true if the plan must not be applied, and the client should send it again later. */
+  boolean awaitsDeletion() {
+    return revival != null && revival.isPostponed();
+  }
+
+  private boolean isRevived(long inode) {
+    return revival != null && revival.includes(inode);
+  }
+
   void planRemoval(Inode directory, TreeWalk.Entry entry) {
     deletion.add(directory, entry);
   }
 
   boolean isNew(long inode) {
-    return inode >= firstInode;
+    return inode >= firstInode || isRevived(inode);
   }
 
   /** Returns true if a directory can stay in place for one that has its path in the source. */
@@ -269,14 +290,20 @@ public final class TreeSync {
     if (!isNew(directory.id())) {
       requireAdd(directory, wanted.name());
       reserve(saving.ofEntry(directory.id(), wanted.name()));
+    } else if (isRevived(directory.id())) {
+      // A later snapshot of the directory may have to save that it lacks the name.
+      reserve(Weights.dentry(wanted.key(), 0L));
     }
     Inode counterpart = source.links() > 1 ? counterparts.get(linked(source, directory)) : null;
+    if (counterpart == null && revival != null && source.links() > 1 && !source.isDirectory()) {
+      counterpart = revival.linkTarget(source, directory);
+    }
     if (counterpart == null) {
       copy(wanted, directory, present == null ? null : present.inode());
     } else {
       Keys.Dentry name = new Keys.Dentry(directory.id(), wanted.name());
       reserve(Weights.dentry(name, 0L) + 2 * Weights.linked());
-      reserve(isNew(counterpart.id()) ? 0 : saving.ofLink(counterpart.id()));
+      reserve(counterpart.id() >= firstInode ? 0 : saving.ofLink(counterpart.id()));
       demand.add(
           rebinding.charged(counterpart),
           counterpart.has(Inode.EXEMPT) ? Usage.NONE : Usage.ONE_NAME);
@@ -340,13 +367,17 @@ public final class TreeSync {
         rules
             .owned(source, directory, replaced, frozen ? source.ctimeMs() : state.time.dateMs())
             .copied(
-                firstInode + copies.size(),
+                firstInode + numbersUsed,
                 source.isDirectory() ? source.links() : 1,
                 directory.id())
             .tagged(
                 frozen ? Inode.SNAPSHOT : Inode.CLONED,
                 frozen ? directory.project() : new ProjectWalk(state).projectOf(directory));
-    result = Arrivals.record(state, owners.copy(wanted, directory, replaced, result));
+    result = Arrivals.record(state, result);
+    if (revival != null) {
+      result = revival.plan(wanted, result);
+    }
+    result = owners.copy(wanted, directory, replaced, result);
     if (source.isDirectory()) {
       result = rebinding.bind(source, result, name);
     }
@@ -359,6 +390,11 @@ public final class TreeSync {
     demand.change(null, rebinding.charged(result));
     fileBytes = Usage.saturate(fileBytes + (source.isRegular() ? source.size() : 0));
     copies.add(new Copy(key, source, result));
+    if (!isRevived(result.id())) {
+      numbersUsed++;
+    } else if (source.isDirectory()) {
+      reserve(state.copyWeight(source)); // A later snapshot may lack its attributes.
+    }
     if (source.isDirectory()) {
       pending.add(new Pending(name, source, result));
     } else if (source.links() > 1) {
@@ -379,7 +415,7 @@ public final class TreeSync {
   }
 
   void apply() {
-    tree.nextInode = firstInode + copies.size();
+    tree.nextInode = firstInode + numbersUsed;
     rebinding.apply();
     owners.changedRecords().forEach(this::storeOwners);
     updates.forEach(this::update);
@@ -390,6 +426,9 @@ public final class TreeSync {
     if (prepared != null) {
       prepared.apply(this::link);
       prepared.release();
+    }
+    if (revival != null) {
+      revival.apply();
     }
   }
 
@@ -412,6 +451,12 @@ public final class TreeSync {
   }
 
   private void create(Copy copy) {
+    if (isRevived(copy.result.id()) && state.orphans.remove(copy.result.id()) != null) {
+      // An orphan still has its extents and attributes.
+      state.linked.forget(copy.result.id());
+      tree.inodes.put(copy.result.id(), copy.result);
+      return;
+    }
     tree.inodes.put(copy.result.id(), copy.result);
     tree.directories += copy.result.isDirectory() ? 1 : 0;
     if (copy.result.isRegular() && state.extents.copyAll(copy.source, copy.result.id()) > 1) {

@@ -227,10 +227,14 @@ public final class TreeWalk {
 
   public static Inode directoryToChange(NamespaceState state, Location location, Access caller) {
     Inode directory = directory(state, location, caller);
+    requireChange(caller, directory, location.getPath());
+    return directory;
+  }
+
+  static void requireChange(Access caller, Inode directory, String path) {
     directory.requireWritable();
     if (!caller.owns(directory)) {
-      caller.require(directory, Access.WRITE | Access.EXECUTE, location.getPath());
+      caller.require(directory, Access.WRITE | Access.EXECUTE, path);
     }
-    return directory;
   }
 }

@@ -8,7 +8,6 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Tables;
 import io.sandstore.namespace.internal.table.Weights;
-import io.sandstore.namespace.internal.table.XattrTable;
 import io.sandstore.replication.Whereabouts;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Errno;
@@ -42,6 +41,7 @@ public final class NamespaceState {
   public final ScheduleTable schedules = new ScheduleTable();
   public final Accounts accounts = new Accounts();
   public final History history;
+  public final DeletedInodes deleted;
   public final LinkedFiles linked;
   public final Xattrs xattrs;
   public final Changes changes = new Changes();
@@ -66,6 +66,7 @@ public final class NamespaceState {
       Tables tables, Whereabouts whereabouts, FeatureLevel known, FeatureLevel founded) {
     this.blocks = new Blocks(tables, whereabouts);
     this.history = new History(tables, blocks);
+    this.deleted = new DeletedInodes(tables, history, blocks);
     this.linked = history.linked;
     this.tree = new Tree(history.tables);
     this.xattrs = new Xattrs(history.tables, tree);
@@ -174,7 +175,10 @@ public final class NamespaceState {
 
   /** Removes all metadata of a file except its extents. */
   public void remove(long inode) {
-    tree.inodes.remove(inode);
+    Inode removed = tree.inodes.remove(inode);
+    if (removed != null && semantics().revivesInodes()) {
+      deleted.recordRemoval(removed);
+    }
     xattrs.removeAll(inode);
     linked.forget(inode);
     forgetCopy(inode);
@@ -235,11 +239,13 @@ public final class NamespaceState {
         + extraOfEarlierReleases();
   }
 
-  /** Below level 11 the state must also fit into the heap of a member that runs release 0.3.0. */
+  /** The state must also fit into the heap of a member that runs the release of its level. */
   private long extraOfEarlierReleases() {
-    return !level.includes(FeatureLevel.RELEASE_0_4)
-            && xattrs.values.stored() instanceof XattrTable table
-        ? table.savedBytes()
-        : 0;
+    if (level.includes(FeatureLevel.RELEASE_0_5)) {
+      return 0;
+    }
+    return history.saved.rows.savedBytes()
+        + history.saved.index.savedBytes()
+        + (level.includes(FeatureLevel.RELEASE_0_4) ? 0 : xattrs.values.stored().savedBytes());
   }
 }

@@ -116,6 +116,11 @@ public enum TreeSemantics {
     return since(RECORDED_OWNERS) ? 1024 : 4096;
   }
 
+  /** A restore brings deleted inodes back under their own numbers. */
+  public boolean revivesInodes() {
+    return since(RECORDED_OWNERS);
+  }
+
   /** A snapshot records why it was taken. */
   public boolean recordsPurposes() {
     return since(RECORDED_OWNERS);

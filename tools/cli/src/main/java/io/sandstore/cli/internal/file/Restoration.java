@@ -12,23 +12,28 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * Copies files and directories out of a snapshot with the caller's rights, and reports their new
- * paths. A regular file or a directory appears atomically, and only if its name is free. A
- * directory with unreadable contents is instead filled entry by entry, and those are skipped.
+ * Brings files and directories back from a snapshot with the caller's rights, and reports their
+ * paths. The server restores them in place. This class copies them if they get another name, if
+ * some must be skipped as unreadable, or if the cluster is below feature level 12.
  */
 public final class Restoration {
   private static final int SET_IDS = 06000;
+  private static final String SNAPSHOTS = "/.snapshots/";
+  private static final int REPORTED_MAX = 100_000;
 
   private final SandstoreClient client;
   private final Consumer<String> restored;
@@ -50,18 +55,15 @@ public final class Restoration {
    * entries, and an existing file gets the version next to it.
    */
   public void restore(Version version, String live) throws IOException {
-    Optional<FileStat> present =
-        Attempts.get(() -> client.lstat(live), Errno.ENOENT, Errno.ENOTDIR);
+    if (restoreOnServer(version, live)) {
+      return;
+    }
+    Optional<FileStat> present = find(live);
     if (present.isEmpty()) {
       createParents(version.path(), live);
       copy(version.path(), live);
     } else if (present.get().isDirectory() && version.stat().isDirectory()) {
-      long kept = copyMissing(version.path(), live);
-      if (kept > 0) {
-        notes.accept(
-            "kept %d existing file(s) with other contents: undelete each by its own path"
-                .formatted(kept));
-      }
+      reportKept(copyMissing(version.path(), live));
     } else {
       String time = version.time().truncatedTo(ChronoUnit.SECONDS).toString();
       String beside = live + ".undeleted-" + time.replace("-", "").replace(":", "");
@@ -70,6 +72,60 @@ public final class Restoration {
           "%s exists and was kept; to replace it: sandstore mv %s %s"
               .formatted(live, Text.shellWord(beside), Text.shellWord(live)));
     }
+  }
+
+  private Optional<FileStat> find(String path) throws IOException {
+    return Attempts.get(() -> client.lstat(path), Errno.ENOENT, Errno.ENOTDIR);
+  }
+
+  private void reportKept(long kept) {
+    if (kept > 0) {
+      notes.accept(
+          "kept %d existing file(s) with other contents: undelete each by its own path"
+              .formatted(kept));
+    }
+  }
+
+  /** Returns false if the version, or the rest of it, must be copied instead. */
+  private boolean restoreOnServer(Version version, String live) throws IOException {
+    Optional<FileStat> present = find(live);
+    boolean isDirectory = version.stat().isDirectory();
+    if (present.isPresent() && !(isDirectory && present.get().isDirectory())) {
+      return false;
+    }
+    List<String> paths = new ArrayList<>();
+    MissingEntries missing =
+        new MissingEntries(
+            client, (_, target) -> paths.add(target) && paths.size() < REPORTED_MAX, _ -> {});
+    if (present.isEmpty()) {
+      paths.add(live);
+    } else if (!missing.search(version.path(), live)) {
+      notes.accept("listing only the first " + REPORTED_MAX + " restored paths");
+    }
+    if (!undelete(version.path(), live) || find(live).isEmpty()) {
+      if (isDirectory) {
+        notes.accept("restoring copies: directories get no grants, quotas or bucket settings back");
+      }
+      return false;
+    }
+    paths.stream().distinct().forEach(restored);
+    reportKept(missing.different());
+    return true;
+  }
+
+  private boolean undelete(String source, String live) throws IOException {
+    SnapshotRestore server = new SnapshotRestore(client);
+    int at = source.lastIndexOf(SNAPSHOTS);
+    if (at < 0 || !server.canUndelete()) {
+      return false;
+    }
+    String top = at == 0 ? "/" : source.substring(0, at);
+    String[] rest = source.substring(at + SNAPSHOTS.length()).split("/", 2);
+    String below = rest.length == 1 ? "" : rest[1];
+    String target = below.isEmpty() ? top : ClusterFiles.join(top, below);
+    return target.equals(Version.withRealParent(client, live))
+        && Attempts.run(
+            () -> server.undelete(top, rest[0], below), Errno.EACCES, Errno.EPERM, Errno.E2BIG);
   }
 
   /**

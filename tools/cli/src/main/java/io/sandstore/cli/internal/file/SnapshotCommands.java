@@ -134,7 +134,7 @@ public final class SnapshotCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      new SnapshotRestore(client, undo.protectionOfRestore(client)).run(absolute(directory), name);
+      new SnapshotRestore(client).run(absolute(directory), name, undo.protectionOfRestore(client));
     }
   }
 

@@ -50,7 +50,7 @@ public record Version(Instant time, String path, FileStat stat) {
   }
 
   /** Resolves the symbolic links above a path, which would lead out of a snapshot. */
-  private static String withRealParent(SandstoreClient client, String path) throws IOException {
+  static String withRealParent(SandstoreClient client, String path) throws IOException {
     ArrayDeque<String> rest = new ArrayDeque<>(List.of(path.split("/", -1)));
     String real = "/";
     for (int links = 0; !rest.isEmpty() && links <= SYMLINKS_MAX; ) {

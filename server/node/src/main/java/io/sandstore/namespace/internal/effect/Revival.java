@@ -1,0 +1,154 @@
+package io.sandstore.namespace.internal.effect;
+
+import io.sandstore.namespace.internal.state.DeletedInodes;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.wire.RestoreSnapshot;
+import io.sandstore.wire.TreeRecord;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Selects the deleted inodes that a restore brings back under their own numbers, so that they share
+ * their rows with the snapshot again (decision 106). An instance serves one command.
+ */
+final class Revival {
+  private record Revived(long source, Keys.Dentry name, boolean unchanged) {}
+
+  private final NamespaceState state;
+  private final Tree tree;
+  private final CopyRules rules;
+  private final RestoreSnapshot op;
+  private final Inode top;
+  private final Bindings bindings;
+  private final Map<Long, Revived> revived = new LinkedHashMap<>();
+
+  /** The directories whose grants the snapshot has recorded. */
+  private final Set<Long> bound = new HashSet<>();
+
+  /** A clone loses its base with its source, so that source must not reappear. */
+  private final Set<Long> cloned = new HashSet<>();
+
+  /** Existing directories that record the arrival of their files. See {@link Arrivals}. */
+  private final Set<Long> refilled = new TreeSet<>();
+
+  private boolean postponed;
+
+  Revival(NamespaceState state, CopyRules rules, RestoreSnapshot op, TreeRecord snapshot) {
+    this.state = state;
+    this.tree = state.tree;
+    this.rules = rules;
+    this.op = op;
+    this.top = tree.inode(snapshot.getSource());
+    this.bindings = new Bindings(state);
+    snapshot.getBindingsList().forEach(binding -> bound.add(binding.getSource()));
+    state.copies.live.values().forEach(copy -> cloned.add(copy.getSource()));
+    for (var unnamed : tree.unnamed.records.live.values()) {
+      cloned.add(unnamed.getClone().getRecord().getSource());
+      cloned.add(unnamed.getClone().getParent());
+    }
+  }
+
+  boolean includes(long inode) {
+    return revived.containsKey(inode);
+  }
+
+  /** Returns true if the plan needs inodes that the reaper has yet to take from a deleted tree. */
+  boolean isPostponed() {
+    return postponed;
+  }
+
+  /** Returns the inode to store for an entry: its revived original, or else the planned copy. */
+  Inode plan(TreeWalk.Entry wanted, Inode copy) {
+    Inode source = wanted.inode();
+    long id = state.history.original(source.id());
+    if (includes(id) || !isFaithful(source, copy)) {
+      return copy;
+    }
+    if (!(source.isDirectory() ? canReviveDirectory(id) : canReviveFile(source, id))) {
+      postponed |=
+          op.getAwaitDeletion()
+              && source.isDirectory()
+              && tree.unnamed.deletedAround(id).isPresent();
+      return copy;
+    }
+    long parent = copy.parent();
+    // The file keeps its ctime, and so needs no saved inode, if its directory records the arrival.
+    boolean unchanged =
+        !source.isDirectory()
+            && source.links() == 1
+            && state.history.original(wanted.key().parent()) == parent
+            && (includes(parent) || !op.getAfter().isEmpty());
+    revived.put(id, new Revived(source.id(), new Keys.Dentry(parent, wanted.name()), unchanged));
+    if (unchanged && !includes(parent)) {
+      refilled.add(parent);
+    }
+    return (unchanged ? source.tagged(Inode.CLONED, copy.project()) : copy)
+        .copied(id, copy.links(), parent);
+  }
+
+  private boolean isFaithful(Inode source, Inode copy) {
+    return copy.uid() == source.uid()
+        && copy.gid() == source.gid()
+        && copy.mode() == source.mode()
+        && (rules.preserves()
+            || rules.xattrs(state.xattrs, source).size() == state.xattrs.of(source.id()).size());
+  }
+
+  private boolean canReviveDirectory(long id) {
+    return tree.inodes.get(id) == null
+        && !cloned.contains(id)
+        && state.quotas.records.get(-id) == null // It held the parts of an upload.
+        && (bound.contains(id) || !bindings.isGranted(id));
+  }
+
+  private boolean canReviveFile(Inode source, long id) {
+    Inode live = tree.inodes.get(id);
+    if (state.orphans.get(id) == null) {
+      return live == null && state.deleted.isFinal(source.id());
+    }
+    return live != null
+        && live.has(Inode.DELETED)
+        && state.deleted.isLastSaved(source.id())
+        && isIntact(source, live);
+  }
+
+  private boolean isIntact(Inode source, Inode live) {
+    return DeletedInodes.haveSameVersion(source, live)
+        && CopyRules.PRESERVE.haveSameAttributes(state.xattrs, source, live)
+        && state.extents.areEqual(source.id(), live.id());
+  }
+
+  /** Returns the live file to which an undelete can add a lost hard link in a directory. */
+  @Nullable Inode linkTarget(Inode source, Inode directory) {
+    Inode live = op.hasUndelete() ? tree.inodes.get(state.history.original(source.id())) : null;
+    if (live == null || live.links() == 0 || live.links() >= source.links()) {
+      return null;
+    }
+    List<Long> before = state.linked.allDirectories(source);
+    for (long id : state.linked.directories(live)) {
+      Inode holder = tree.inodes.get(id);
+      if (holder == null
+          || !before.contains(state.history.inSnapshot(source.id(), id))
+          || state.isInUnnamedTree(id)
+          || !tree.isAbove(top, holder)) {
+        return null;
+      }
+    }
+    boolean allowed = state.caller.owns(live) && live.project() == directory.project();
+    return allowed && isIntact(source, live) ? live : null;
+  }
+
+  /** Must follow all other changes of the plan. */
+  void apply() {
+    revived.values().forEach(each -> state.deleted.share(each.source, each.name, each.unchanged));
+    refilled.forEach(id -> tree.inodes.put(id, Arrivals.record(state, tree.inode(id))));
+  }
+}
