@@ -26,6 +26,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Schedules on a cluster: the primary's job, failovers, failures and the space that they hold. */
 class ScheduledSnapshotsTest {
@@ -144,6 +146,27 @@ class ScheduledSnapshotsTest {
           new Quotas(client).setForDirectory("/d", 300_000, Quotas.UNLIMITED);
           host.clock().sleep(MINUTE);
           assertThat(client.readdir("/d")).hasSizeLessThan(7);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void sleepBeyondTheLifetimeKeepsTheOnlyCopy(boolean monotonicClockStops) throws Exception {
+    run(
+        Map.of(),
+        () -> {
+          write("/d/f", "a".getBytes(UTF_8));
+          new Schedules(client).set("/d", MINUTE, MINUTE.multipliedBy(5));
+          write("/d/f", "b".getBytes(UTF_8));
+          Duration sleep = MINUTE.multipliedBy(10);
+          if (monotonicClockStops) {
+            cluster.names().forEach(name -> cluster.suspend(name, sleep));
+          } else {
+            cluster.pauseAll(sleep);
+          }
+          cluster.names().forEach(name -> cluster.setWallOffset(name, Duration.ofDays(7)));
+          host.clock().sleep(sleep.plus(MINUTE.multipliedBy(2)));
+          assertThat(versions()).containsExactly("a", "b");
         });
   }
 }
