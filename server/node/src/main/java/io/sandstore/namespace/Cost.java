@@ -29,7 +29,7 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
     /** Is needed to clean up, but can grow the state a little each time, as a rename can. */
     ADJUSTS,
 
-    /** Grows nothing but the session tables. The last to be rejected. */
+    /** Leaves nothing larger but the session tables. The last to be rejected. */
     FREES
   }
 
@@ -63,6 +63,12 @@ public record Cost(Kind kind, long heapBytes, long diskBytes) {
     Cost record = of(command.toBuilder().setHeapBytesMax(0).build());
     long bindings = Math.clamp(command.getHeapBytesMax(), 0, SnapshotCommands.RECORD_BYTES_MAX);
     return new Cost(Kind.ADJUSTS, record.heapBytes + bindings, record.diskBytes + bindings);
+  }
+
+  /** Returns the cost of a schedule's run, without which its last snapshot cannot expire. */
+  static Cost ofScheduleRun(Command command, boolean keepsSnapshotCount) {
+    Cost cost = ofCopyOnWrite(command);
+    return keepsSnapshotCount ? new Cost(Kind.FREES, cost.heapBytes, cost.diskBytes) : cost;
   }
 
   /** Returns this cost with rows that are saved for snapshots. Such a command frees nothing. */

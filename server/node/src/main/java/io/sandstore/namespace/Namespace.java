@@ -19,6 +19,7 @@ import io.sandstore.namespace.internal.command.SavingCost;
 import io.sandstore.namespace.internal.command.Trait;
 import io.sandstore.namespace.internal.effect.PartialUploads;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
+import io.sandstore.namespace.internal.effect.ScheduleCommands;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.effect.WriteBackQuotas;
@@ -307,6 +308,10 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
   public Cost cost(Command command) {
     if (command.hasCreateSnapshot() && state.semantics().copiesOnWrite()) {
       return Cost.ofCopyOnWrite(command);
+    }
+    if (command.hasRunSchedule()) {
+      return Cost.ofScheduleRun(
+          command, reading(n -> ScheduleCommands.keepsSnapshotCount(n, command.getRunSchedule())));
     }
     Cost own = isOnDisk() ? Cost.onDisk(command) : Cost.of(command);
     return state.history.moments.newest() == 0

@@ -135,14 +135,38 @@ public final class ScheduleCommands {
     Inode directory = TreeWalk.directoryToChange(state, location(schedule), state.caller);
 
     TreeRecord snapshot =
-        directories
-            .find(directory, schedule.getNewest())
-            .filter(newest -> newest.getScheduled() && newest.getCreator() == op.getCreator())
+        newest(state, directory, schedule)
             .filter(state.history::isUnchangedSince)
             .map(newest -> extend(newest, schedule.getKeepMs()))
             .orElseGet(() -> take(schedule, false));
     recordRun(schedule, snapshot);
     return Outcome.getDefaultInstance();
+  }
+
+  /**
+   * Returns true if a run will extend the newest snapshot, or replace one that has expired, so that
+   * the number of snapshots stays the same.
+   */
+  public static boolean keepsSnapshotCount(NamespaceState state, RunSchedule op) {
+    ScheduleRecord schedule =
+        state.schedules.records.get(
+            new ScheduleTable.Key(op.getDirectory(), op.getCreator(), op.getEveryMs()));
+    Inode directory = state.tree.inodes.get(op.getDirectory());
+    return schedule != null
+        && directory != null
+        && newest(state, directory, schedule)
+            .filter(
+                last ->
+                    last.getExpiresAgeMs() <= state.time.ageMs()
+                        || state.history.isUnchangedSince(last))
+            .isPresent();
+  }
+
+  private static Optional<TreeRecord> newest(
+      NamespaceState state, Inode directory, ScheduleRecord schedule) {
+    return new SnapshotDirectories(state)
+        .find(directory, schedule.getNewest())
+        .filter(last -> last.getScheduled() && last.getCreator() == schedule.getCreator());
   }
 
   public Outcome trigger(TriggerSchedule op) {
