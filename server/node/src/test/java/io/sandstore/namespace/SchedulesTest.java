@@ -28,6 +28,7 @@ import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.HeldSpace;
 import io.sandstore.wire.ScheduleRecord;
+import io.sandstore.wire.SpaceHolder;
 import io.sandstore.wire.TreeRecord;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -288,5 +289,33 @@ class SchedulesTest {
     assertThat(trees.namespace.cost(run("/home", 0)).kind()).isEqualTo(Cost.Kind.FREES);
     trees.ok(run("/home", 0));
     assertThat(trees.namespace.expiredSnapshots(trees.namespace.ageMs())).hasSize(1);
+  }
+
+  private List<SpaceHolder> holders(int uid) {
+    return askAs(uid, "get_held_space { ranked: 99 measure: true }")
+        .getHeldSpace()
+        .getHoldersList();
+  }
+
+  @Test
+  void holdersAreBoundedQuotedAndHiddenFromOtherUsers() {
+    trees.ok(mkdir("/secret"), cloneOf("/home", "/secret/c"), set("/secret", "mode: 0700"));
+    for (int i = 0; i < 21; i++) {
+      trees.ok(snapshot("/home", "-s " + i));
+    }
+    trees.ok(rename("/home", "/house"));
+    assertThat(holders(0)).extracting(SpaceHolder::getKind).contains("clone", "settings");
+    List<SpaceHolder> visible = holders(7);
+    assertThat(visible).hasSize(21);
+    assertThat(visible.getLast().getKind()).isEqualTo("other_snapshots");
+    assertThat(visible.getFirst().getForeign()).isTrue();
+    assertThat(visible.getFirst().getCommand())
+        .isEqualTo("sandstore snapshot delete -- /house '-s 0'");
+
+    trees.state.tree.walkLimit = 22; // One row for each measurement.
+    assertThat(holders(0))
+        .filteredOn(holder -> holder.getKind().equals("clone"))
+        .extracting(SpaceHolder::getComplete)
+        .containsExactly(false);
   }
 }

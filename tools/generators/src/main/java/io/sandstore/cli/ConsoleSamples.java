@@ -55,6 +55,7 @@ final class ConsoleSamples {
       POST /api/quotas/set?uid=4321&files=100
       GET /api/quotas/list?path=/console/d
       GET /api/space/capacity
+      GET /api/space/holders
       GET /api/space/usage?path=/console
       POST /api/users/create?name=visitor&role=reader&tree=/console/d
       GET /api/users/list

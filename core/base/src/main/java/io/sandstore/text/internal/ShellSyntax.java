@@ -54,6 +54,11 @@ public final class ShellSyntax {
     return text.matches("\\$([A-Z_][A-Z0-9_]*|[a-z_]+|\\{.*}|\\(.*\\))|`.*`|%[A-Z_]+%");
   }
 
+  /** Quotes text if a shell would not read it as one literal word. */
+  public static String word(String text) {
+    return text.matches("[\\w/.,:=@%+-]+") ? text : "'" + text.replace("'", "'\\''") + "'";
+  }
+
   /** Quotes a value if a settings file would not return it unchanged. */
   public static String quote(String value) {
     if (inUnquoted(value).isEmpty() && !value.contains("#") && value.equals(value.strip())) {

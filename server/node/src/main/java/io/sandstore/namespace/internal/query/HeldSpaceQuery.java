@@ -9,6 +9,7 @@ import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.GetHeldSpace;
 import io.sandstore.wire.HeldSpace;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayList;
@@ -17,13 +18,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Finds the snapshots that keep deleted or overwritten data. Linear in the number of snapshots. */
+/** Finds what holds space besides live files. Visits every snapshot and clone. */
 final class HeldSpaceQuery {
   private static final int LARGEST_MAX = 10;
 
   private HeldSpaceQuery() {}
 
-  static Answer answer(NamespaceState state, Access caller) {
+  static Answer answer(NamespaceState state, GetHeldSpace op, Access caller) {
     Map<Long, Boolean> listable = new HashMap<>();
     List<TreeRecord> holders = new ArrayList<>();
     long total = 0;
@@ -53,11 +54,21 @@ final class HeldSpaceQuery {
                         .setSourcePath(paths.of(each.getSource(), each.getSourcePath()))
                         .build())
             .toList();
+    List<TreeRecord> visible = new ArrayList<>();
+    if (op.getRanked() != 0) {
+      for (TreeRecord copy : state.copies.live.values()) {
+        long directory = copy.getName().isEmpty() ? copy.getRoot() : copy.getSource();
+        if (listable.computeIfAbsent(directory, id -> mayList(state, id, caller))) {
+          visible.add(copy);
+        }
+      }
+    }
     return Answer.newBuilder()
         .setHeldSpace(
             HeldSpace.newBuilder()
                 .setBytes(total)
                 .setSnapshots(holders.size())
+                .addAllHolders(new HolderListing(state, caller, paths).list(visible, op))
                 .addAllLargest(largest))
         .build();
   }

@@ -78,7 +78,7 @@ public final class Queries {
         case ACCESS -> access(query.getAccess(), caller);
         case GET_LOCK -> lockCommands.answer(query.getGetLock());
         case LIST_SCHEDULES -> ScheduleQuery.answer(namespace, query.getListSchedules(), caller);
-        case GET_HELD_SPACE -> HeldSpaceQuery.answer(namespace, caller);
+        case GET_HELD_SPACE -> HeldSpaceQuery.answer(namespace, query.getGetHeldSpace(), caller);
         case INSPECT -> InspectQuery.answer(namespace, query.getInspect());
         case GET_GRANTS ->
             GrantsQuery.answer(

@@ -29,6 +29,11 @@ public final class DirectoryPaths {
 
   /** Returns the former path if the caller cannot read the new one, or the search is too long. */
   public String of(long directory, String formerPath) {
+    return current(directory, formerPath).orElse(formerPath);
+  }
+
+  /** As {@link #of}, but returns empty instead of the former path. */
+  public Optional<String> current(long directory, String formerPath) {
     List<String> formerNames = List.of(formerPath.split("/", -1));
     ArrayDeque<String> names = new ArrayDeque<>();
     try {
@@ -36,15 +41,15 @@ public final class DirectoryPaths {
         int index = formerNames.size() - 1 - names.size();
         Optional<String> name = name(at, index < 0 ? "" : formerNames.get(index));
         if (name.isEmpty() || names.size() >= Tree.PATH_BYTES_MAX / 2) {
-          return formerPath;
+          return Optional.empty();
         }
         names.addFirst(name.get());
       }
     } catch (Refused denied) {
-      return formerPath;
+      return Optional.empty();
     }
     String path = "/" + String.join("/", names);
-    return path.length() > Tree.PATH_BYTES_MAX ? formerPath : path;
+    return path.length() > Tree.PATH_BYTES_MAX ? Optional.empty() : Optional.of(path);
   }
 
   private Optional<String> name(Inode directory, String formerName) {

@@ -18,6 +18,7 @@ export interface Queries {
     files: number;
     snapshotBytes: number;
   };
+  "space/holders": Holder[];
   "space/usage": { bytes: number; largest: Share[]; scan: Scan };
   "quotas/list": Quota[];
   "buckets/list": Page<FileInfo> & { root: string };
@@ -90,6 +91,17 @@ export interface Share {
   file: FileInfo;
   bytes: number;
   entries: number;
+}
+
+export interface Holder {
+  kind: string;
+  /** Empty for a total. */
+  path: string;
+  command: string;
+  heldBytes: number;
+  freedBytes: number;
+  metadataBytes: number;
+  complete: boolean;
 }
 
 export interface Quota {

@@ -5,6 +5,7 @@ import { bytes, count } from "../lib/format.js";
 import { nameOf } from "../lib/paths.js";
 import { div } from "../lib/tags.js";
 import { dataTable, meter, panel, tile } from "../lib/widgets.js";
+import { Holders } from "./holders.js";
 import { Quotas } from "./quotas.js";
 
 /** @import { PageProps } from "../console/router.js" */
@@ -16,6 +17,7 @@ export function SpacePage({ path }) {
     pathHeader("space", path, true),
     path === "/" && h(Capacity, {}),
     h(Usage, { path }),
+    path === "/" && h(Holders, {}),
     h(Quotas, { path }),
   );
 }

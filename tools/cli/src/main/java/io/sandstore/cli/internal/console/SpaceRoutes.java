@@ -4,6 +4,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
@@ -42,6 +43,7 @@ record SpaceRoutes(SandstoreClient client) {
 
   void addTo(Routes routes) {
     routes.get("space/capacity", _ -> capacity());
+    routes.get("space/holders", _ -> SpaceReport.holders(client));
     routes.get("space/usage", this::usage);
     routes.get("quotas/list", this::quotas);
     routes.change("quotas/set", this::setQuota);

@@ -12,6 +12,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
@@ -332,6 +333,7 @@ public final class FileCommands {
       FileSystemStats s =
           path == null ? client.statfs() : new Quotas(client).statfs(absolute(path));
       Snapshots.Held held = new Snapshots(client).held();
+      List<SpaceReport.Holder> holders = SpaceReport.holders(client);
       if (json) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("capacity_bytes", s.getCapacityBytes());
@@ -342,6 +344,7 @@ public final class FileCommands {
         fields.put("under_replicated_blocks", s.getUnderReplicatedBlocks());
         fields.put("snapshot_held_bytes", held.bytes());
         fields.put("largest_snapshots", held.largest().stream().map(Df::fields).toList());
+        fields.put("holders", holders.stream().map(Df::holderFields).toList());
         FirstLimit.of(s).ifPresent(first -> fields.put("first_limit", first.fields()));
         Output.json(fields);
       } else {
@@ -357,7 +360,11 @@ public final class FileCommands {
             s.getBlocks(),
             s.getUnderReplicatedBlocks());
         FirstLimit.of(s).ifPresent(first -> System.out.println(first.line()));
-        print(held);
+        if (holders.isEmpty()) {
+          print(held); // Older nodes report only this.
+        } else {
+          printHolders(holders);
+        }
       }
     }
 
@@ -366,6 +373,33 @@ public final class FileCommands {
       fields.put("path", holder.path());
       fields.put("held_bytes", holder.bytes());
       return fields;
+    }
+
+    private static Map<String, Object> holderFields(SpaceReport.Holder holder) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      fields.put("kind", holder.kind());
+      fields.put("path", holder.path());
+      fields.put("command", holder.command());
+      fields.put("held_bytes", holder.heldBytes());
+      fields.put("freed_bytes", holder.freedBytes());
+      fields.put("metadata_bytes", holder.metadataBytes());
+      fields.put("complete", holder.complete());
+      return fields;
+    }
+
+    private static void printHolders(List<SpaceReport.Holder> holders) {
+      System.out.printf(
+          "%n%-18s %11s %14s %10s  %s%n", "HOLDER", "FREES DATA", "FREES METADATA", "HELD", "PATH");
+      for (SpaceReport.Holder holder : holders) {
+        String more = holder.complete() ? "" : "+";
+        System.out.printf(
+            "%-18s %11s %14s %10s  %s%n",
+            holder.kind(),
+            Text.bytes(holder.freedBytes()) + more,
+            Text.bytes(holder.metadataBytes()) + more,
+            Text.bytes(holder.heldBytes()),
+            holder.path().isEmpty() ? "-" : Escapes.value(holder.path()));
+      }
     }
 
     private static void print(Snapshots.Held held) {

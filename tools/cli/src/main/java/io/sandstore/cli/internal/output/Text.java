@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.output;
 
+import io.sandstore.text.internal.ShellSyntax;
 import java.util.Locale;
 
 /** Numbers for people. */
@@ -22,7 +23,7 @@ public final class Text {
 
   /** Quotes text if a shell would not read it as one literal word. */
   public static String shellWord(String text) {
-    return text.matches("[\\w/.,:=@%+-]+") ? text : "'" + text.replace("'", "'\\''") + "'";
+    return ShellSyntax.word(text);
   }
 
   public static String mode(char type, int mode) {
