@@ -2,30 +2,47 @@ package io.sandstore.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.tree.AutomaticSnapshots;
+import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.config.SpaceLimits;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.SnapshotPurpose;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Fills a disk, heap or quota, and checks that its space can be recovered. */
 class FullClusterTest {
   private static final long MIB = 1 << 20;
   private static final Duration INTERVAL = Duration.ofSeconds(10);
   private static final int DIRECTORIES = 3;
+  private static final Duration HOUR = Duration.ofHours(1);
+  private static final int SEEDS = Integer.getInteger("full.seeds", 1);
+  private static final int ROUNDS_MAX = 40;
+  private static final Pattern COMMAND =
+      Pattern.compile("sandstore (?:snapshot delete (\\S+) ([\\w-]+)|discard ([\\w/]+))");
 
   private enum Resource {
     DISK,
@@ -127,5 +144,153 @@ class FullClusterTest {
 
     assertThat(rejection(10, () -> files.add(add()))).isEmpty();
     cluster.inClient(() -> assertThat(new Snapshots(client).list("/q")).isNotEmpty());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "raft, DISK", "raft, HEAP", "raft, QUOTA",
+    "large, DISK", "large, HEAP", "large, QUOTA"
+  })
+  void followingTheAdviceFreesSpace(String profile, Resource scarce) {
+    for (long seed = 1; seed <= SEEDS; seed++) {
+      start(seed, profile, scarce);
+      Random random = new Random(seed * 1_000_003 + (profile + scarce).hashCode());
+      // Reaching the limit early is as good as reaching it below.
+      var _ = rejection(12, () -> addFilesAndHolder(random));
+      if (scarce == Resource.HEAP && profile.equals("large")) {
+        // Files are on disk here. The record of a snapshot is on the heap, with its path.
+        String deep = ("/" + "p".repeat(250)).repeat(15);
+        cluster.inClient(() -> client.mkdirs(deep));
+        assertThat(rejection(900, () -> new Snapshots(client).create(deep, "s" + created++)))
+            .isNotEmpty();
+      } else {
+        fill();
+      }
+      Collections.shuffle(files, random);
+
+      // More than the files that no snapshot contains can free on a disk.
+      int wanted = scarce == Resource.DISK ? 70 : 40;
+      List<String> added = new ArrayList<>();
+      String error = rejection(wanted, () -> added.add(add()));
+      for (int round = 0; round < ROUNDS_MAX && !error.isEmpty(); round++) {
+        follow(error);
+        pass(Duration.ofSeconds(15));
+        error = rejection(wanted - added.size(), () -> added.add(add()));
+      }
+      assertThat(added).as("seed %d: %s", seed, error).hasSize(wanted);
+    }
+  }
+
+  private void addFilesAndHolder(Random random) throws IOException {
+    for (int i = 0; i < 7; i++) {
+      files.add(add());
+    }
+    String child = "/q/" + random.nextInt(DIRECTORIES);
+    String directory = random.nextBoolean() ? "/q" : child;
+    AutomaticSnapshots automatic = new AutomaticSnapshots(client);
+    switch (random.nextInt(5)) {
+      case 0 -> new Snapshots(client).create(directory, "s" + created);
+      case 1 -> new Workspaces(client).clone(child, "/q/clone" + created);
+      case 2 -> new Schedules(client).set(directory, INTERVAL, HOUR);
+      case 3 -> automatic.take(directory, SnapshotPurpose.BEFORE_DELETE, HOUR);
+      default -> {
+        automatic.take(directory, SnapshotPurpose.BACKUP, HOUR);
+        if (random.nextBoolean()) {
+          automatic.keepAsBase(automatic.list(directory, SnapshotPurpose.BACKUP).getLast());
+        }
+      }
+    }
+    if (random.nextBoolean()) {
+      deleteFile();
+    }
+  }
+
+  /** Acts as a user who knows only its own files and the text of the error. */
+  private void follow(String error) {
+    assertThat(error).contains("delete files", "'sandstore df'");
+    String next =
+        rejection(
+            1,
+            () -> {
+              runCommandIn(error);
+              if (files.isEmpty() && !COMMAND.matcher(error).find()) {
+                for (SpaceReport.Holder holder : SpaceReport.holders(client)) {
+                  runCommandIn(holder.command());
+                }
+              }
+              while (!files.isEmpty()) {
+                deleteFile();
+              }
+            });
+    if (!next.isEmpty()) {
+      assertThat(next).as("a rejected delete names what to delete first").containsPattern(COMMAND);
+      var _ = rejection(1, () -> runCommandIn(next));
+    }
+  }
+
+  private void runCommandIn(String text) throws IOException {
+    Matcher command = COMMAND.matcher(text);
+    if (!command.find()) {
+      return;
+    }
+    try {
+      if (command.group(3) == null) {
+        new Snapshots(client).delete(command.group(1), command.group(2));
+      } else {
+        new Workspaces(client).discard(command.group(3));
+      }
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) { // The advice can be a second old.
+        throw e;
+      }
+    }
+  }
+
+  @Test
+  void exhaustedSnapshotAllowanceAdvisesDeletingSnapshots() {
+    start(1, "raft", Resource.QUOTA);
+    cluster.inClient(
+        () -> {
+          client.setattr("/q/0", AttributeChange.NONE.withMode(0777));
+          new Quotas(client).setForDirectory("/q/0", Quotas.UNLIMITED, 2);
+          write("/q/0/f", 1);
+        });
+    SandstoreClient user = client.as(Identity.of(7, 7));
+    SimCluster.Step take = () -> new Snapshots(user).create("/q/0", "s" + created++);
+    assertThat(rejection(20, take)).contains("delete users' snapshots", "'sandstore df'");
+    cluster.inClient(() -> runCommandIn(SpaceReport.holders(user).getFirst().command()));
+    assertThat(rejection(1, take)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void sharedDataIsFreedOnlyByItsLastHolder(String profile) {
+    start(1, profile, Resource.QUOTA);
+    cluster.inClient(
+        () -> {
+          Snapshots snapshots = new Snapshots(client);
+          write("/q/0/shared", 60_000);
+          new Workspaces(client).clone("/q/0", "/c");
+          write("/q/0/own", 50_000);
+          snapshots.create("/q", "a");
+          snapshots.create("/q", "b");
+          client.truncate("/q/0/shared", 0);
+          client.truncate("/q/0/own", 0);
+          assertThat(freedBy("/q/.snapshots/b")).isZero();
+          snapshots.delete("/q", "a");
+          assertThat(freedBy("/q/.snapshots/b")).isEqualTo(50_000);
+          assertThat(freedBy("/c")).isZero();
+          snapshots.delete("/q", "b");
+          cluster.sleep(INTERVAL);
+          assertThat(freedBy("/c")).isEqualTo(60_000);
+        });
+  }
+
+  private long freedBy(String path) throws IOException {
+    return SpaceReport.holders(client).stream()
+        .filter(holder -> holder.path().equals(path))
+        .findFirst()
+        .orElseThrow()
+        .freedBytes();
   }
 }

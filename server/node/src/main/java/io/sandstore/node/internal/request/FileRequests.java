@@ -114,13 +114,18 @@ public final class FileRequests {
                   mutate.getForwarded()
                       ? router.mutateHere(effective.build(), deadline)
                       : router.mutateRouted(effective.build(), deadline));
+      if (response.hasOutcome() && !mutate.getForwarded()) {
+        response.setOutcome(SpaceHolders.explainQuota(response.getOutcome()));
+      }
       issueForCache(principal, response);
       return withRoute(response);
     } catch (PosixException e) {
       throw mutate.getForwarded()
           ? e
           : spaceHolders.explain(
-              e, Optional.of(effective.getCredentials()).filter(_ -> effective.hasCredentials()));
+              e,
+              Optional.of(effective.getCredentials()).filter(_ -> effective.hasCredentials()),
+              command);
     }
   }
 

@@ -6,6 +6,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
+import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.HeldSpace;
@@ -66,9 +67,19 @@ class SpaceHoldersTest {
       }
     }
     assertThat(scans).isEqualTo(SpaceHolders.CALLERS_MAX);
-    assertThat(explain(99)).hasMessage("full");
+    assertThat(explain(99)).hasMessageStartingWith("full; to free space, delete files");
 
     clock.sleep(SpaceHolders.PERIOD.plusMillis(1));
     assertThat(explain(99)).hasMessageContaining("s99 of");
+  }
+
+  @Test
+  void rejectedRestoreNamesNoSnapshot() {
+    Command.Builder restore = Command.newBuilder();
+    restore.getRestoreSnapshotBuilder().setName("s0");
+    PosixException full = new PosixException(Errno.ENOSPC, "full");
+    assertThat(holders.explain(full, Optional.empty(), restore.build()))
+        .hasMessageContaining("keep the source")
+        .hasMessageNotContaining("s0");
   }
 }
