@@ -1,5 +1,6 @@
 package io.sandstore.chaos.mixed;
 
+import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.health.internal.Code;
 import io.sandstore.health.internal.Health;
 import io.sandstore.replication.Profile;
@@ -57,6 +58,11 @@ final class FullDiskFeature implements Shortage {
     world.journal.await(
         "status reports the full disk, unless garbage collection has freed space",
         () -> Health.of(world.admin().status()).has(Code.DISK_FILLING) || available(world) > 0);
+    for (SpaceReport.Holder holder : SpaceReport.holders(world.admin())) {
+      world.journal.check(
+          holder.heldBytes() > 0 || holder.freedBytes() == 0,
+          "df promises space from a holder without data: " + holder);
+    }
   }
 
   @Override

@@ -192,9 +192,15 @@ final class HolderListing {
         state.accounts.all.liveBytes()
             + state.quotas.records.liveBytes()
             + state.schedules.records.liveBytes();
+    long stored = state.blocks.census().storedBytes();
     return List.of(
         row("sessions", clients).setComplete(true).build(),
-        row("settings", settings).setComplete(true).build());
+        row("settings", settings).setComplete(true).build(),
+        row("total_with_files", state.liveBytes())
+            .setHeldBytes(stored)
+            .setFreedBytes(stored)
+            .setComplete(true)
+            .build());
   }
 
   private static SpaceHolder.Builder row(String kind, long metadataBytes) {
