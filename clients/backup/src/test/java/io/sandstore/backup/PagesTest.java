@@ -9,6 +9,7 @@ import io.sandstore.wire.BackupPage;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Extent;
+import io.sandstore.wire.FileType;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -138,5 +139,26 @@ class PagesTest {
       assertThatThrownBy(() -> new Manifest("trees/t", tree))
           .isInstanceOf(DamagedBackupException.class);
     }
+  }
+
+  @Test
+  void directoriesThatShareTheirPagesDoNotMultiplyTheWalk() throws IOException {
+    DirectoryEntry.Builder directory =
+        DirectoryEntry.newBuilder()
+            .setAttributes(Attributes.newBuilder().setType(FileType.DIRECTORY));
+    Entry top = write(1);
+    for (int level = 0; level < 14; level++) {
+      PageWriter writer = new PageWriter(files, new TreePath("/"));
+      for (String name : List.of("a", "b")) {
+        writer.add(
+            new Entry(directory.setName(name).build(), List.of(), top.contents(), top.below()),
+            null);
+      }
+      top = writer.finish(directory.build());
+    }
+    files.flush();
+    Catalog.add(place, "t", BackupTree.newBuilder().setTop(Pages.ofEntries(List.of(top))).build());
+    assertThat(Backups.verify(place, Progress.NONE).restorable()).isZero();
+    assertThat(place.reads).isLessThan(50);
   }
 }
