@@ -48,7 +48,13 @@ public final class BackupDirectory implements BackupPlace {
     try (Stream<Path> all = Files.list(directory.resolve(folder))) {
       for (Path file : (Iterable<Path>) all::iterator) {
         if (!file.toString().endsWith(UNFINISHED)) {
-          files.put(folder + "/" + file.getFileName(), Files.size(file));
+          try {
+            files.put(folder + "/" + file.getFileName(), Files.size(file));
+          } catch (NoSuchFileException e) {
+            if (Files.isSymbolicLink(file)) {
+              throw e; // Any other file was deleted during the listing.
+            }
+          }
         }
       }
     }
@@ -107,6 +113,21 @@ public final class BackupDirectory implements BackupPlace {
       }
     } catch (NoSuchFileException e) {
       // Another backup ended it, or was faster.
+    }
+  }
+
+  @Override
+  public boolean supportsDelete() {
+    return true;
+  }
+
+  @Override
+  public void delete(String name) throws IOException {
+    Path file = directory.resolve(name);
+    if (Files.deleteIfExists(file)) {
+      Path folder = file.resolveSibling(".");
+      removeLeft(folder);
+      fsync(folder);
     }
   }
 

@@ -11,11 +11,16 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Locale;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
@@ -38,6 +43,12 @@ final class BackupFiles {
   static final String PAGES = "pages";
   static final String SPARE_PAGES = "spare-pages";
   static final String SUSPECT_PACKS = "suspect-packs";
+  static final String LOCKS = "locks";
+
+  /** The folders whose files consist of ranges and an index. */
+  static final List<String> INDEXED = List.of(PACKS, PAGES, SPARE_PAGES);
+
+  private static final Pattern NAME = Pattern.compile("([0-9T.]{19}Z)(-[0-9a-f]{8}){1,2}");
 
   static final int END_BYTES = 16;
   private static final long FORMAT =
@@ -52,6 +63,18 @@ final class BackupFiles {
   static String name(String folder, Instant time, RandomGenerator random) {
     String chance = HexFormat.of().toHexDigits(random.nextInt());
     return folder + "/" + TIME.format(time) + "-" + chance;
+  }
+
+  /** Returns the time in a file's name, or nothing if no backup chose that name. */
+  static Optional<Instant> timeOf(String file) {
+    Matcher name = NAME.matcher(file.substring(file.indexOf('/') + 1));
+    try {
+      return name.matches()
+          ? Optional.of(Instant.from(TIME.parse(name.group(1))))
+          : Optional.empty();
+    } catch (DateTimeParseException e) {
+      return Optional.empty();
+    }
   }
 
   static int crc(byte[] bytes, int offset, int length) {

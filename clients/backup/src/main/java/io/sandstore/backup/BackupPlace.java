@@ -23,4 +23,14 @@ public interface BackupPlace {
    * @throws DamagedBackupException if the file is missing or ends before
    */
   byte[] read(String name, long offset, int length) throws IOException;
+
+  /** Returns true if {@link #delete} is implemented, which locking and pruning need. */
+  default boolean supportsDelete() {
+    return false;
+  }
+
+  /** Deletes a file durably. A missing file is not an error. */
+  default void delete(String name) throws IOException {
+    throw new IOException("cannot delete " + name + ": this repository does not support deletion");
+  }
 }

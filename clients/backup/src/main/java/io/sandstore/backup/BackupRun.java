@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,7 +28,7 @@ final class BackupRun {
   private static final int MANIFESTS_MAX = 16;
 
   private final SandstoreClient client;
-  private final BackupPlace place;
+  private final PrunedPlace place;
   private final Backup.Settings settings;
   private final Set<Backup.Option> options;
   private final SuspectPacks suspects;
@@ -40,10 +41,10 @@ final class BackupRun {
       Backup.Settings settings,
       Set<Backup.Option> options) {
     this.client = client;
-    this.place = place;
+    this.place = new PrunedPlace(place);
     this.settings = settings;
     this.options = options;
-    this.suspects = new SuspectPacks(place);
+    this.suspects = new SuspectPacks(this.place);
   }
 
   Backup.Report run(String path, Progress progress) throws IOException, InterruptedException {
@@ -60,8 +61,10 @@ final class BackupRun {
           .setTimeMs(time.toEpochMilli())
           .setLive(source.isLive());
       accounts.addTo(tree, source::storedDirectory);
-      try (ReusableRanges reusable = new ReusableRanges(place, tree.getClusterId())) {
-        return write(name, source, reusable, progress);
+      try (RepositoryLock lock = RepositoryLock.ofBackup(place, name);
+          ReusableRanges reusable = new ReusableRanges(place, tree.getClusterId())) {
+        lock.take();
+        return write(name, lock, source, reusable, progress);
       } catch (PosixException e) {
         throw e.errno() == Errno.ESTALE ? source.gone() : e;
       }
@@ -69,7 +72,11 @@ final class BackupRun {
   }
 
   private Backup.Report write(
-      String name, BackupSource source, ReusableRanges reusable, Progress progress)
+      String name,
+      RepositoryLock lock,
+      BackupSource source,
+      ReusableRanges reusable,
+      Progress progress)
       throws IOException, InterruptedException {
     TreeBackup.Base base = loadRepository(source, reusable);
     if (base != null) {
@@ -77,6 +84,7 @@ final class BackupRun {
     }
     PackWriter packs =
         writer(
+            lock,
             BackupFiles.PACKS,
             settings.packBytes(),
             (pack, bytes, length, index) -> {
@@ -84,7 +92,7 @@ final class BackupRun {
               reusable.addWrittenPack(pack, length, index);
             });
     PackWriter pages =
-        writer(BackupFiles.PAGES, Math.min(settings.packBytes(), PAGE_FILE_BYTES), this::putPages);
+        writer(lock, BackupFiles.PAGES, Math.min(settings.packBytes(), PAGE_FILE_BYTES), this::putPages);
     boolean verify = options.contains(Backup.Option.VERIFY);
     DataCopy data =
         new DataCopy(source, suspects, reusable, packs, verify, settings.parallel(), progress);
@@ -108,7 +116,7 @@ final class BackupRun {
       tree.setSnapshot(identity(source.snapshot().orElseThrow()));
     }
     tree.setTop(Pages.ofEntries(List.of(root))).addAllFiles(reusable.packs());
-    Catalog.add(place, name, tree.build());
+    commit(name, lock);
     deleteSnapshots(source, isBase && keepsSnapshot(root));
 
     data.warn(warnings::add, settings.anew());
@@ -122,6 +130,39 @@ final class BackupRun {
         List.copyOf(warnings));
   }
 
+  /** Stores the manifest. A prune that revokes the lock after the second check will list it. */
+  private void commit(String name, RepositoryLock lock) throws IOException, InterruptedException {
+    if (lock.isRevoked()) {
+      throw revoked();
+    }
+    Catalog.add(place, name, tree.build());
+    if (!lock.isRevoked()) {
+      return;
+    }
+    // The prune may have kept this backup in place of older ones, so it stays if it is intact.
+    lock.take();
+    Set<String> claimed = RepositoryLock.claimed(place);
+    try (UsedRanges used = new UsedRanges(place)) {
+      used.add(new Manifest(Catalog.fileOf(name), tree.build()));
+      for (BackupFile file : tree.getFilesList()) {
+        if (used.uses(file.getName()) && claimed.contains(Catalog.nameOf(file.getName()))) {
+          throw revoked();
+        }
+      }
+    } catch (DamagedBackupException e) {
+      // A claimed file may only have been replaced during the walk.
+      if (claimed.isEmpty()) {
+        Catalog.remove(place, name);
+      }
+      throw revoked();
+    }
+  }
+
+  private static PosixException revoked() {
+    return new PosixException(
+        Errno.EAGAIN, "a prune treated this backup as abandoned: run the backup again");
+  }
+
   /**
    * A kept snapshot holds deleted data and prevents the removal of its directory. Scripts for
    * earlier releases do not expect that, and they backed up small trees or passed {@code large}.
@@ -132,11 +173,11 @@ final class BackupRun {
         && (byDefault || options.contains(Backup.Option.KEEP_SNAPSHOT));
   }
 
-  private PackWriter writer(String folder, int bytes, PackWriter.Sink sink) {
+  private PackWriter writer(RepositoryLock lock, String folder, int bytes, PackWriter.Sink sink) {
     return new PackWriter(
         tree.getClusterId(),
         bytes,
-        () -> BackupFiles.name(folder, settings.clock().instant(), settings.random()),
+        () -> BackupFiles.name(folder, settings.clock().instant(), settings.random()) + lock.suffix(),
         sink);
   }
 
@@ -167,26 +208,28 @@ final class BackupRun {
 
   /** Makes the stored data available, and returns the backup to build on, if there is one. */
   private TreeBackup.@Nullable Base loadRepository(BackupSource source, ReusableRanges reusable)
-      throws IOException {
+      throws IOException, InterruptedException {
+    Set<String> marked = new HashSet<>(RepositoryLock.claimed(place));
     Catalog catalog = new Catalog(place);
     Map<String, Long> packs = BackupFiles.list(place, BackupFiles.PACKS);
-    Set<String> marked = suspects.marked();
+    marked.addAll(suspects.marked());
     Manifest previous = findPrevious(source, catalog);
     // Copying everything again shows distrust of the stored data, which later backups inherit.
     reusable.addPacks(
         packs,
         previous == null ? latestFiles(catalog) : previous.tree().getFilesList(),
         pack -> settings.anew() || marked.contains(Catalog.nameOf(pack)));
-    if (previous == null
-        || settings.anew()
-        || options.contains(Backup.Option.VERIFY)
-        || !hasSoundFiles(previous, packs, marked)) {
+    if (previous == null || settings.anew() || options.contains(Backup.Option.VERIFY)) {
+      return null;
+    }
+    List<BackupFile> files = soundFiles(previous, packs, marked).orElse(null);
+    if (files == null) {
       return null;
     }
     return new TreeBackup.Base(
         previous.tree().getSnapshot().getRoot(),
         previous.root(),
-        previous.tree().getFilesList().stream().filter(BackupRun::isPageFile).toList());
+        files.stream().filter(BackupRun::isPageFile).toList());
   }
 
   /** Returns the latest backup of this directory whose snapshot still exists. */
@@ -221,23 +264,36 @@ final class BackupRun {
         .filter(manifest -> manifest.tree().getClusterId().equals(tree.getClusterId()));
   }
 
-  /** A reused subtree is not read, so no file that it may use can be missing or marked. */
-  private boolean hasSoundFiles(Manifest manifest, Map<String, Long> packs, Set<String> marked)
-      throws IOException {
+  /**
+   * Returns the files that a backup may use, or nothing if one is missing or marked: a reused
+   * subtree is not read. A prune deletes files that are listed but unused, which a walk confirms.
+   */
+  private Optional<List<BackupFile>> soundFiles(
+      Manifest manifest, Map<String, Long> packs, Set<String> marked)
+      throws IOException, InterruptedException {
     Map<String, Long> sizes = new HashMap<>(packs);
     sizes.putAll(place.list(BackupFiles.PAGES));
     sizes.putAll(place.list(BackupFiles.SPARE_PAGES));
-    for (BackupFile file : manifest.tree().getFilesList()) {
+    List<BackupFile> files = manifest.tree().getFilesList();
+    if (files.stream().anyMatch(file -> !sizes.containsKey(file.getName()))) {
+      try (UsedRanges used = new UsedRanges(place)) {
+        used.add(manifest);
+        files = files.stream().filter(file -> used.uses(file.getName())).toList();
+      } catch (DamagedBackupException e) {
+        return Optional.empty();
+      }
+    }
+    for (BackupFile file : files) {
       String name = file.getName();
       String copy = isPageFile(file) ? BackupFiles.spareOf(name) : name;
       if (!file.getSuspect()
           && (marked.contains(Catalog.nameOf(name))
               || sizes.getOrDefault(name, -1L) != file.getSize()
               || sizes.getOrDefault(copy, -1L) != file.getSize())) {
-        return false;
+        return Optional.empty();
       }
     }
-    return true;
+    return Optional.of(files);
   }
 
   private static boolean isPageFile(BackupFile file) {

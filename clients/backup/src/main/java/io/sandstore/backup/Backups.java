@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.BackupTree;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -50,6 +51,61 @@ public final class Backups {
       }
     }
     return all;
+  }
+
+  /**
+   * An entry of a backup.
+   *
+   * @param path relative to the backup's source, with a leading slash
+   */
+  public record Item(String path, Attributes attributes) {}
+
+  /** Receives the entries of a backup. */
+  public interface ItemSink {
+    void accept(Item item) throws IOException;
+  }
+
+  /**
+   * Streams the entry at a path and everything below it, depth first. Reads no file data.
+   *
+   * @param backup a name or name prefix; empty for the latest
+   * @param path relative to the backup's source; empty for everything
+   * @param damage receives each defect that hides entries; the listing continues
+   */
+  public static void contents(
+      BackupPlace place, String backup, String path, ItemSink items, Consumer<String> damage)
+      throws IOException, InterruptedException {
+    Catalog catalog = new Catalog(place);
+    SuspectPacks repository = new SuspectPacks(new PrunedPlace(place));
+    List<String> names = TreePath.names(path);
+    String parent = "/" + String.join("/", names.subList(0, Math.max(0, names.size() - 1)));
+    catalog
+        .read(catalog.find(backup), _ -> {})
+        .select(repository, names)
+        .walk(repository, new TreePath(parent), new Lister(items, damage));
+  }
+
+  private record Lister(ItemSink items, Consumer<String> damage)
+      implements Manifest.Visitor<TreePath> {
+    @Override
+    public TreePath enter(TreePath parent, Entry directory) throws IOException {
+      file(parent, directory);
+      return parent.resolve(directory.name());
+    }
+
+    @Override
+    public void file(TreePath parent, Entry file) throws IOException {
+      items.accept(
+          new Item(parent.resolve(file.name()).toString(), file.metadata().getAttributes()));
+    }
+
+    @Override
+    public void leave(TreePath directory, Entry entry) {}
+
+    @Override
+    public void damaged(TreePath directory, DamagedBackupException error) {
+      damage.accept("some entries of " + directory + ": " + error.getMessage());
+    }
   }
 
   /** Returns the problems that {@link #verify} finds. */

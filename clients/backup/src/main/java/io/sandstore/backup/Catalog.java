@@ -1,11 +1,19 @@
 package io.sandstore.backup;
 
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.BackupTree;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 
@@ -52,6 +60,12 @@ final class Catalog {
     place.put(spareOf(name), bytes, bytes.length);
   }
 
+  /** Deletes a manifest. The spare goes first, since a backup without one is still intact. */
+  static void remove(BackupPlace place, String name) throws IOException {
+    place.delete(spareOf(name));
+    place.delete(fileOf(name));
+  }
+
   /** Returns the names of the backups, oldest first. */
   NavigableSet<String> names() {
     return names;
@@ -76,6 +90,52 @@ final class Catalog {
       throw new NoSuchFileException(prefix, null, "no such backup; see 'sandstore backup --list'");
     }
     return name;
+  }
+
+  /**
+   * Like {@link #find}, for a restore that replaces files. If the repository has several sources,
+   * only a full name selects a backup of another directory than the target.
+   *
+   * @param below the directory in the backup whose entries go into the target
+   * @throws PosixException EINVAL if the choice is ambiguous
+   */
+  String findToOverwrite(String prefix, String cluster, String target, List<String> below)
+      throws IOException {
+    if (names.contains(prefix)) {
+      return prefix;
+    }
+    String latest = find(prefix);
+    Set<Manifest.Source> sources = new HashSet<>();
+    Map<String, String> ofOtherClusters = new HashMap<>();
+    for (String name : names.reversed()) {
+      Manifest.Source source = tryRead(name, _ -> {}).map(Manifest::source).orElse(null);
+      if (source == null) {
+        if (name.startsWith(prefix) && ofOtherClusters.isEmpty()) {
+          return name; // It may be the target's latest, so the caller must report it.
+        }
+        continue;
+      }
+      sources.add(source);
+      List<String> original = new ArrayList<>(source.path());
+      original.addAll(below);
+      if (name.startsWith(prefix) && original.equals(TreePath.names(target))) {
+        if (source.cluster().equals(cluster)) {
+          return name;
+        }
+        ofOtherClusters.putIfAbsent(source.cluster(), name);
+      }
+    }
+    if (ofOtherClusters.size() == 1) {
+      return ofOtherClusters.values().iterator().next();
+    }
+    if (sources.size() == 1) {
+      return latest;
+    }
+    throw new PosixException(
+        Errno.EINVAL,
+        ("cannot choose a backup to overwrite %s: the repository has backups of %d directories;"
+                + " pass a full name from 'sandstore backup --list' to --backup")
+            .formatted(target, sources.size()));
   }
 
   /**

@@ -134,9 +134,23 @@ public final class EncryptedPlace implements BackupPlace {
 
   @Override
   public void put(String name, byte[] bytes, int length) throws IOException {
-    byte[] encrypted = cipher.encrypt(name, bytes, length);
+    // A lock is only a name, and must fit on a full disk.
+    boolean lock = length == 0 && BackupFiles.isIn(BackupFiles.LOCKS, name);
+    byte[] encrypted = lock ? new byte[0] : cipher.encrypt(name, bytes, length);
     place.put(PREFIX + name, encrypted, encrypted.length);
     sizes.put(name, (long) encrypted.length);
+  }
+
+  @Override
+  public boolean supportsDelete() {
+    return place.supportsDelete();
+  }
+
+  @Override
+  public void delete(String name) throws IOException {
+    place.delete(PREFIX + name);
+    sizes.remove(name);
+    headers.remove(name);
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.sandstore.wire.BackupEntry;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.Extent;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,7 +56,20 @@ final class Manifest {
   private final Entry root;
 
   /** In format 1, the entries of each directory by its inode. */
-  private final Map<Long, List<Entry>> directories = new HashMap<>();
+  private final Map<Long, List<Entry>> directories;
+
+  /** The only entry of the top directory, after {@link #select}. */
+  private final @Nullable Entry selected;
+
+  /** The directory of which a backup was made. */
+  record Source(String cluster, List<String> path) {}
+
+  private Manifest(Manifest whole, Entry selected) {
+    this.tree = whole.tree;
+    this.root = whole.root;
+    this.directories = whole.directories;
+    this.selected = selected;
+  }
 
   /**
    * Validates a manifest. Anyone who can write to the repository can compute checksums, so names
@@ -65,6 +79,8 @@ final class Manifest {
    */
   Manifest(String file, BackupTree tree) throws DamagedBackupException {
     this.tree = tree;
+    this.directories = new HashMap<>();
+    this.selected = null;
     if (!tree.hasTop()) {
       root = new Entry(tree.getRoot(), List.of());
       indexFormat1(file);
@@ -138,12 +154,68 @@ final class Manifest {
     return tree.hasTop() ? root.below().names() : tree.getEntriesCount();
   }
 
+  Source source() {
+    return new Source(tree.getClusterId(), TreePath.names(tree.getSource()));
+  }
+
+  /**
+   * Returns a view whose top directory contains only the entry at a path, or this manifest for an
+   * empty path. Symbolic links are not followed.
+   */
+  Manifest select(SuspectPacks repository, List<String> path) throws IOException {
+    PageBudget budget = new PageBudget();
+    Entry at = root;
+    for (String name : path) {
+      Entry child = at.isDirectory() ? find(list(repository, at, budget, _ -> true), name) : null;
+      if (child == null) {
+        throw new NoSuchFileException(
+            String.join("/", path),
+            null,
+            "not in this backup; paths are relative to its source, " + tree.getSource());
+      }
+      at = child;
+    }
+    return path.isEmpty() ? this : new Manifest(this, at);
+  }
+
+  /** A corrupt page is an error only if no other page has the name. */
+  private static @Nullable Entry find(Listing listing, String name) throws IOException {
+    DamagedBackupException damage = null;
+    Entry entry = null;
+    boolean searching = true;
+    while (searching) {
+      try {
+        entry = listing.next();
+        searching = entry != null && !entry.name().equals(name);
+      } catch (DamagedBackupException e) {
+        damage = e;
+      }
+    }
+    if (entry == null && damage != null) {
+      throw damage;
+    }
+    return entry;
+  }
+
+  /** Returns true for a view of one path. Its walk does not visit the top directory. */
+  boolean isPartial() {
+    return selected != null;
+  }
+
   /** Walks the tree, with one page in memory for each directory on the current path. */
   <D> void walk(SuspectPacks repository, D top, Visitor<D> visitor)
       throws IOException, InterruptedException {
+    walk(repository, top, visitor, _ -> true);
+  }
+
+  <D> void walk(SuspectPacks repository, D top, Visitor<D> visitor, PageReader.Filter filter)
+      throws IOException, InterruptedException {
+    PageBudget budget = new PageBudget();
     ArrayDeque<Open<D>> path = new ArrayDeque<>();
     Set<StoredRange> ancestors = new HashSet<>();
-    path.push(new Open<>(top, root, list(repository, root)));
+    Listing first =
+        selected == null ? list(repository, root, budget, filter) : listingOf(List.of(selected));
+    path.push(new Open<>(top, root, first));
     while (!path.isEmpty()) {
       Open<D> at = path.getFirst();
       Entry entry;
@@ -155,7 +227,9 @@ final class Manifest {
       }
       if (entry == null) {
         ancestors.remove(path.pop().entry.contents());
-        visitor.leave(at.state, at.entry);
+        if (!path.isEmpty() || !isPartial()) {
+          visitor.leave(at.state, at.entry);
+        }
       } else if (!entry.isDirectory()) {
         visitor.file(at.state, entry);
       } else if (entry.contents() != null && ancestors.contains(entry.contents())) {
@@ -164,17 +238,22 @@ final class Manifest {
         D state = visitor.enter(at.state, entry);
         if (state != null) {
           ancestors.add(entry.contents());
-          path.push(new Open<>(state, entry, list(repository, entry)));
+          path.push(new Open<>(state, entry, list(repository, entry, budget, filter)));
         }
       }
     }
   }
 
-  private Listing list(SuspectPacks repository, Entry directory) {
+  private Listing list(
+      SuspectPacks repository, Entry directory, PageBudget budget, PageReader.Filter filter) {
     if (tree.hasTop()) {
-      return new PageReader(repository, directory.contents());
+      return new PageReader(repository, directory.contents(), budget, filter);
     }
-    Iterator<Entry> entries = directories.getOrDefault(directory.inode(), List.of()).iterator();
+    return listingOf(directories.getOrDefault(directory.inode(), List.of()));
+  }
+
+  private static Listing listingOf(List<Entry> all) {
+    Iterator<Entry> entries = all.iterator();
     return () -> entries.hasNext() ? entries.next() : null;
   }
 }

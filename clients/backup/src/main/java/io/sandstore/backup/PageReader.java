@@ -5,10 +5,8 @@ import io.sandstore.wire.BackupPage;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the entries of one directory from its pages, a few pages at a time. */
@@ -22,14 +20,19 @@ final class PageReader implements Manifest.Listing {
   /** A page of entries, and their number. */
   record Leaf(StoredRange location, int entries) {}
 
+  /** Selects the pages to read. A rejected page is skipped with everything below it. */
+  interface Filter {
+    boolean accepts(StoredRange page) throws IOException;
+  }
+
   private record Unread(StoredRange page, int depth) {}
 
   private final SuspectPacks repository;
   private final ArrayDeque<Unread> unread = new ArrayDeque<>();
   private final ArrayDeque<Entry> entries = new ArrayDeque<>();
 
-  /** Repeating these would multiply the work at each level. */
-  private final Set<String> innerPages = new HashSet<>();
+  private final PageBudget budget;
+  private final Filter filter;
 
   private Map<StoredRange, byte[]> readAhead = Map.of();
   private @Nullable Leaf leaf;
@@ -38,7 +41,13 @@ final class PageReader implements Manifest.Listing {
    * @param top the directory's top page, or null if it is empty
    */
   PageReader(SuspectPacks repository, @Nullable StoredRange top) {
+    this(repository, top, new PageBudget(), _ -> true);
+  }
+
+  PageReader(SuspectPacks repository, @Nullable StoredRange top, PageBudget budget, Filter filter) {
     this.repository = repository;
+    this.budget = budget;
+    this.filter = filter;
     if (top != null) {
       unread.add(new Unread(top, 0));
     }
@@ -81,16 +90,20 @@ final class PageReader implements Manifest.Listing {
   }
 
   private void load(Unread next) throws IOException {
+    if (!filter.accepts(next.page)) {
+      return;
+    }
+    budget.require(next.page);
+    byte[] bytes = read(next.page);
+    budget.charge(next.page);
     String file = next.page.pack();
     BackupPage page;
     try {
-      page = BackupPage.parseFrom(read(next.page));
+      page = BackupPage.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
       throw new DamagedBackupException(file, "has a page that cannot be parsed");
     }
-    boolean repeated =
-        page.getChildrenCount() > 0 && !innerPages.add(file + "@" + next.page.offset());
-    if (next.depth > DEPTH_MAX || repeated) {
+    if (next.depth > DEPTH_MAX) {
       throw Manifest.invalid(file);
     }
     List<StoredRange> children = Pages.children(file, page);

@@ -30,25 +30,32 @@ final class RepositoryCheck implements AutoCloseable {
   private static final long INTACT = 1;
   private static final long CORRUPT = 2;
 
-  private final BackupPlace place;
+  private final PrunedPlace place;
   private final SuspectPacks suspects;
   private final Set<String> problems = new LinkedHashSet<>();
   private final NavigableMap<String, Long> files = new TreeMap<>();
   private final Map<String, Integer> fileNumbers = new HashMap<>();
   private final Set<String> reportedFiles = new HashSet<>();
+  private final Set<String> claimed = new HashSet<>();
 
-  /** The state of each range of a pack. For a directory's top page, that of the whole subtree. */
-  private final ScratchTable states = new ScratchTable(1);
+  /**
+   * The state of each range of a pack. For a directory's top page, that of the whole subtree, and
+   * the last walk that reached it.
+   */
+  private final ScratchTable states = new ScratchTable(2);
+
+  private long walks;
 
   RepositoryCheck(BackupPlace place) {
-    this.place = place;
-    this.suspects = new SuspectPacks(place);
+    this.place = new PrunedPlace(place);
+    this.suspects = new SuspectPacks(this.place);
   }
 
   Backups.Verification run(Progress progress) throws IOException, InterruptedException {
     // A concurrent backup writes its manifest last, so list the manifests first.
     Catalog catalog = new Catalog(place);
     catalog.requireBackups();
+    claimed.addAll(RepositoryLock.claimed(place));
     NavigableMap<String, Long> packs = BackupFiles.list(place, BackupFiles.PACKS);
     files.putAll(packs);
     files.putAll(BackupFiles.list(place, BackupFiles.PAGES));
@@ -56,7 +63,7 @@ final class RepositoryCheck implements AutoCloseable {
     progress.begins(total(files), files.size());
     for (Map.Entry<String, Long> file : files.entrySet()) {
       checkFile(file.getKey(), file.getValue());
-      progress.bytes(file.getValue());
+      progress.bytes(place.storedSize(file.getKey()));
       progress.file();
     }
 
@@ -68,13 +75,14 @@ final class RepositoryCheck implements AutoCloseable {
         restorable++;
       }
     }
+    problems.addAll(place.damage());
     suspects.markFound(problems::add);
     return new Backups.Verification(
         catalog.names().size(), restorable, packs.size(), total(packs), List.copyOf(problems));
   }
 
-  private static long total(Map<String, Long> sizes) {
-    return sizes.values().stream().mapToLong(Long::longValue).sum();
+  private long total(Map<String, Long> sizes) {
+    return sizes.keySet().stream().mapToLong(place::storedSize).sum();
   }
 
   private void checkFile(String file, long size) throws IOException {
@@ -150,14 +158,16 @@ final class RepositoryCheck implements AutoCloseable {
   private boolean checkBackup(String name, Manifest manifest)
       throws IOException, InterruptedException {
     for (BackupFile file : manifest.tree().getFilesList()) {
-      if (BackupFiles.isIn(BackupFiles.PAGES, file.getName())) {
-        for (String copy : List.of(file.getName(), BackupFiles.spareOf(file.getName()))) {
-          if (!files.containsKey(copy)) {
-            report(copy, "is missing");
-          }
-        }
+      // Pruning deletes both copies of an unused file. The walk reports the loss of a used one.
+      String first = file.getName();
+      String spare = BackupFiles.spareOf(first);
+      if (BackupFiles.isIn(BackupFiles.PAGES, first)
+          && files.containsKey(first) != files.containsKey(spare)
+          && !claimed.contains(Catalog.nameOf(first))) {
+        report(files.containsKey(first) ? spare : first, "is missing");
       }
     }
+    walks++;
     Walk walk = new Walk();
     manifest.walk(suspects, new Directory(new TreePath("/"), 0), walk);
     if (walk.incomplete.count() > 0) {
@@ -179,9 +189,16 @@ final class RepositoryCheck implements AutoCloseable {
     @Override
     public @Nullable Directory enter(Directory parent, Entry directory) throws IOException {
       StoredRange page = directory.contents();
-      return page != null && states.get(row(page), 0) == INTACT
-          ? null
-          : new Directory(parent.path.resolve(directory.name()), incomplete.count());
+      if (page != null) {
+        long row = row(page);
+        // A subtree that repeats within one backup is entered, so that the walk rejects it.
+        boolean repeated = states.get(row, 1) == walks;
+        states.set(row, 1, walks);
+        if (!repeated && states.get(row, 0) == INTACT) {
+          return null;
+        }
+      }
+      return new Directory(parent.path.resolve(directory.name()), incomplete.count());
     }
 
     @Override

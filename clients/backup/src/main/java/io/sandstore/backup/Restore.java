@@ -3,6 +3,7 @@ package io.sandstore.backup;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -106,7 +107,7 @@ public final class Restore {
    * Restores a backup. The caller must check the report for failures.
    *
    * @param backup a name or name prefix; empty for the backup of an interrupted restore into the
-   *     target, or else the latest
+   *     target, or else the latest; with OVERWRITE, the latest of the target
    * @param target a directory, which is created if it is missing
    */
   public Report run(String backup, String target, Set<Option> options, Progress progress)
@@ -114,13 +115,16 @@ public final class Restore {
     client.ping(); // Read nothing if the cluster is unreachable.
     Catalog catalog = new Catalog(place);
     Optional<RestoreMarker> earlier = RestoreMarker.read(client.xattrs(target));
+    String wanted =
+        earlier
+            .filter(marker -> backup.isEmpty() && !marker.finished())
+            .map(RestoreMarker::backup)
+            .filter(catalog.names()::contains)
+            .orElse(backup);
     String name =
-        catalog.find(
-            earlier
-                .filter(marker -> backup.isEmpty() && !marker.finished())
-                .map(RestoreMarker::backup)
-                .filter(catalog.names()::contains)
-                .orElse(backup));
+        options.contains(Option.OVERWRITE)
+            ? catalog.findToOverwrite(wanted, client.clusterId(), target, List.of())
+            : catalog.find(wanted);
     RestoreLog log = new RestoreLog();
     Manifest manifest = readManifest(catalog, name, log);
     boolean overwrite = options.contains(Option.OVERWRITE);
@@ -193,6 +197,48 @@ public final class Restore {
       if (accounts != null) {
         accounts.created(directory, inode, path);
       }
+    }
+  }
+
+  /**
+   * Restores one file or subtree into a directory, under its own name. The directory keeps its
+   * attributes and other entries. The caller must check the report for failures.
+   *
+   * @param path relative to the backup's source
+   * @throws PosixException EEXIST if the name exists in the target, unless {@code overwrite} is set
+   */
+  public Report runPath(
+      String backup, String path, String target, boolean overwrite, Progress progress)
+      throws IOException, InterruptedException {
+    List<String> names = TreePath.names(path);
+    if (names.isEmpty()) {
+      throw new IllegalArgumentException("--path names no entry: omit it to restore everything");
+    }
+    client.ping();
+    Catalog catalog = new Catalog(place);
+    List<String> parent = names.subList(0, names.size() - 1);
+    String name =
+        overwrite
+            ? catalog.findToOverwrite(backup, client.clusterId(), target, parent)
+            : catalog.find(backup);
+    RestoreLog log = new RestoreLog();
+    Manifest manifest =
+        readManifest(catalog, name, log).select(new SuspectPacks(new PrunedPlace(place)), names);
+    client.mkdirs(target);
+    var handle = client.openDirectory(target);
+    var top = new EntryWriter.Directory(handle, new TreePath(target), client.stat(target), false);
+    if (!overwrite && Attempts.run(() -> handle.lstat(names.getLast()), Errno.ENOENT)) {
+      throw new PosixException(
+          Errno.EEXIST,
+          "cannot restore %s: it exists; choose another directory or use --overwrite"
+              .formatted(top.path().resolve(names.getLast())));
+    }
+    EntryWriter writer = new EntryWriter(client, false, false, Long.MAX_VALUE, log);
+    QuotaRestore quotas = new QuotaRestore(client, manifest, log);
+    try (TreeRestore tree = new TreeRestore(client, place, top, writer, log, parallel, progress)) {
+      tree.run(manifest, new Bindings(quotas, null));
+      quotas.finishDirectories();
+      return new Report(name, tree.files(), tree.bytes(), 0, log.failures(), log.warnings());
     }
   }
 

@@ -1,6 +1,8 @@
 package io.sandstore.backup;
 
 import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A path that shares its ancestors, so that a deep tree takes memory only for its names. */
@@ -19,6 +21,11 @@ final class TreePath {
   private TreePath(@Nullable TreePath parent, String name) {
     this.parent = parent;
     this.name = name;
+  }
+
+  /** Splits a path into its names, without empty ones and ".". */
+  static List<String> names(String path) {
+    return Arrays.stream(path.split("/")).filter(n -> !n.isEmpty() && !n.equals(".")).toList();
   }
 
   TreePath resolve(String child) {

@@ -118,7 +118,7 @@ final class TreeRestore implements Closeable {
       Progress progress)
       throws IOException {
     this.client = client;
-    this.repository = new SuspectPacks(place);
+    this.repository = new SuspectPacks(new PrunedPlace(place));
     this.top = top;
     this.writer = writer;
     this.log = log;
@@ -134,7 +134,9 @@ final class TreeRestore implements Closeable {
       Survey survey = new Survey(listener);
       manifest.walk(repository, top, survey);
       progress.begins(survey.totalBytes, survey.totalFiles);
-      listener.created(manifest.root(), top.handle().inode(), top.path());
+      if (!manifest.isPartial()) {
+        listener.created(manifest.root(), top.handle().inode(), top.path());
+      }
       Creation creation = new Creation(listener, background);
       manifest.walk(repository, top, creation);
       creation.finish();

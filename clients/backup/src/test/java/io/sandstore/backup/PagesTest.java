@@ -123,7 +123,7 @@ class PagesTest {
     files.flush();
     PageReader reader = new PageReader(new SuspectPacks(place), page);
     reader.next();
-    reader.next();
+    assertThatThrownBy(reader::next).isInstanceOf(DamagedBackupException.class);
     assertThatThrownBy(reader::next).isInstanceOf(DamagedBackupException.class);
     assertThat(reader.next()).isNull();
   }

@@ -155,6 +155,19 @@ public final class BackupBucket implements BackupPlace {
   }
 
   @Override
+  public boolean supportsDelete() {
+    return true;
+  }
+
+  @Override
+  public void delete(String name) throws IOException {
+    client.delete(prefix + name);
+    synchronized (chunks) {
+      chunks.keySet().removeIf(chunk -> chunk.name.equals(name));
+    }
+  }
+
+  @Override
   public byte[] read(String name, long offset, int length) throws IOException {
     if (length > SMALL_BYTES || offset / CHUNK_BYTES != (offset + length) / CHUNK_BYTES) {
       byte[] bytes = get(name, offset, length);

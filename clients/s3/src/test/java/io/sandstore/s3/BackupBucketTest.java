@@ -158,4 +158,24 @@ class BackupBucketTest {
       Thread.currentThread().interrupt();
     }
   }
+
+  @Test
+  void deletionUsesThePrefixAndAcceptsAMissingObject() throws Exception {
+    List<String> requests = new CopyOnWriteArrayList<>();
+    HttpServer server =
+        serve(
+            exchange -> {
+              requests.add(exchange.getRequestMethod() + " " + exchange.getRequestURI().getPath());
+              reply(exchange, List.of(204, 404, 403).get(requests.size() - 1), "");
+            });
+    try {
+      BackupBucket bucket = bucket(server, "", "bucket/prefix");
+      bucket.delete("packs/1");
+      bucket.delete("packs/1");
+      assertThatThrownBy(() -> bucket.delete("packs/1")).hasMessageContaining("403");
+      assertThat(requests).hasSize(3).containsOnly("DELETE /bucket/prefix/packs/1");
+    } finally {
+      server.stop(0);
+    }
+  }
 }

@@ -33,6 +33,7 @@ final class BackupFeature implements Feature {
     // A kept snapshot would hold the space that other features expect to free.
     cli.run("backup", "-q", "--release-snapshot", Tree.ROOT, repository.toString());
     world.work(10);
+    cli.run("backup", "--prune", "--keep-last", "1", repository.toString());
     world.journal.log("restore the backup");
     cli.run("restore", "-q", repository.toString(), RESTORED);
     world.requireEqual(expected, world.observe(RESTORED), RESTORED);

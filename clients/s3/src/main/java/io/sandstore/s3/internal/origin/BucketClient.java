@@ -224,6 +224,17 @@ public final class BucketClient {
     }
   }
 
+  /** Deletes an object if it exists. */
+  public void delete(String key) throws IOException {
+    try {
+      call(() -> s3.deleteObject(request -> request.bucket(bucket).key(key)));
+    } catch (SdkException e) {
+      if (!(e instanceof SdkServiceException service && service.statusCode() == 404)) {
+        throw failure(key, e);
+      }
+    }
+  }
+
   /** Returns a range, which is shorter at the end of the object, or nothing if that is missing. */
   public Optional<byte[]> get(String key, long offset, int length) throws IOException {
     String range = "bytes=" + offset + "-" + (offset + length - 1);

@@ -22,10 +22,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Creates, lists and verifies backups. */
+/** Creates, lists, verifies and prunes backups. */
 @Command(
     description =
         "Write a point-in-time copy of the cluster directory SOURCE (/ for everything) to "
@@ -41,7 +42,7 @@ public final class BackupCommand extends RepositoryCommand {
   @Parameters(
       arity = "1..2",
       paramLabel = "PATH",
-      description = "SOURCE and PLACE; only PLACE with --check or --list")
+      description = "SOURCE and PLACE; only PLACE with --check, --list or --ls, or to prune only")
   List<String> paths = List.of();
 
   @Option(
@@ -53,6 +54,10 @@ public final class BackupCommand extends RepositoryCommand {
       names = {"-l", "--list"},
       description = "list the backups in PLACE")
   boolean list;
+
+  @Mixin ContentsOptions contents = new ContentsOptions();
+
+  @Mixin PruneOptions prune = new PruneOptions();
 
   @Option(
       names = "--large",
@@ -94,6 +99,22 @@ public final class BackupCommand extends RepositoryCommand {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
+    contents.validate();
+    prune.validate();
+    if ((contents.enabled && prune.enabled)
+        || ((check || list) && (contents.enabled || prune.enabled))) {
+      throw new IllegalArgumentException("--ls and --prune exclude each other, --check and --list");
+    }
+    if (contents.enabled) {
+      requirePaths(1);
+      contents.run(repository(paths.getFirst(), false), json);
+      return 0;
+    }
+    if (prune.dryRun || (prune.enabled && paths.size() == 1)) {
+      requirePaths(1);
+      prune.run(repository(paths.getFirst(), false), json);
+      return 0;
+    }
     if (!check && !list) {
       requirePaths(2);
       return super.call();
@@ -125,7 +146,7 @@ public final class BackupCommand extends RepositoryCommand {
     if (paths.size() != count) {
       throw new IllegalArgumentException(
           count == 1
-              ? "--check and --list take one argument, PLACE"
+              ? "--ls, --dry-run, --check and --list take one argument, PLACE"
               : "backup takes two arguments, SOURCE and PLACE");
     }
   }
@@ -193,7 +214,8 @@ public final class BackupCommand extends RepositoryCommand {
       options.add(Backup.Option.RELEASE_SNAPSHOT);
     }
     String source = absolute(paths.getFirst());
-    Backup backup = new Backup(client, repository(paths.getLast(), true), settings);
+    BackupPlace place = repository(paths.getLast(), true);
+    Backup backup = new Backup(client, place, settings);
     Backup.Report report;
     try (ProgressBar bar = bar("backup");
         var _ = new InterruptOnSignal()) {
@@ -208,6 +230,9 @@ public final class BackupCommand extends RepositoryCommand {
     }
     summarize(source, report);
     report.requireComplete();
+    if (prune.enabled) {
+      prune.run(place, json);
+    }
   }
 
   private static void mentionSnapshot(SandstoreClient client, String source, String snapshot) {

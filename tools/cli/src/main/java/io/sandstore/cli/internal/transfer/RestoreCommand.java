@@ -11,6 +11,7 @@ import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -36,8 +37,14 @@ public final class RestoreCommand extends RepositoryCommand {
   @Option(
       names = "--backup",
       paramLabel = "NAME",
-      description = "name or name prefix of the backup (default: the latest)")
+      description = "name or name prefix of the backup (default: the latest; with --overwrite, that of TARGET)")
   String backup = "";
+
+  @Option(
+      names = "--path",
+      paramLabel = "PATH",
+      description = "restore only this file or subtree into TARGET; relative to the backup's source")
+  @Nullable String path;
 
   @Option(
       names = "--overwrite",
@@ -65,11 +72,17 @@ public final class RestoreCommand extends RepositoryCommand {
     if (accounts) {
       options.add(Restore.Option.ACCOUNTS);
     }
+    if (path != null && accounts) {
+      throw new IllegalArgumentException("--path and --accounts exclude each other");
+    }
     String directory = absolute(to);
     Restore restore = new Restore(client, repository(from, false), parallel);
     Restore.Report report;
     try (ProgressBar bar = bar("restore")) {
-      report = restore.run(backup, directory, options, bar);
+      report =
+          path == null
+              ? restore.run(backup, directory, options, bar)
+              : restore.runPath(backup, path, directory, overwrite, bar);
     }
     report.warnings().forEach(BackupPlaces::warn);
     report.failures().forEach(failure -> fail("not restored: " + failure));

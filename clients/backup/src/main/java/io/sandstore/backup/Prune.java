@@ -1,0 +1,163 @@
+package io.sandstore.backup;
+
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+
+/**
+ * Removes backups by a retention policy, and then the data that no remaining backup uses. It can be
+ * killed at any step: every listed backup still restores, and the next run continues.
+ */
+public final class Prune {
+
+  /** Options of one prune. */
+  public enum Option {
+    /** Report the result and change nothing. */
+    DRY_RUN,
+    /** The caller knows that no backup is running. Also works if no lock can be written. */
+    ASSUME_IDLE
+  }
+
+  /**
+   * The fate of one backup.
+   *
+   * @param source empty if its manifest is unreadable
+   * @param reasons the rules that keep it; empty if it is removed
+   */
+  public record Decision(String name, String source, List<String> reasons) {
+    public boolean isKept() {
+      return !reasons.isEmpty();
+    }
+  }
+
+  /**
+   * The result of a prune.
+   *
+   * @param backups oldest first
+   * @param freedBytes of packs and page files, before encryption
+   * @param postponed unused data remains because a backup may be running; see the warnings
+   */
+  public record Report(
+      List<Decision> backups, long freedBytes, boolean postponed, List<String> warnings) {}
+
+  private final BackupPlace repository;
+  private final InstantSource clock;
+  private final RandomGenerator random;
+
+  public Prune(BackupPlace repository, InstantSource clock, RandomGenerator random) {
+    this.repository = repository;
+    this.clock = clock;
+    this.random = random;
+  }
+
+  /**
+   * Applies a policy to the backups of each directory of each cluster.
+   *
+   * @param forget the full names of backups to remove regardless of the policy
+   * @throws DamagedBackupException if a backup to keep lacks pages or packs; nothing is removed
+   */
+  public Report run(Retention policy, Set<String> forget, Set<Option> options)
+      throws IOException, InterruptedException {
+    boolean dryRun = options.contains(Option.DRY_RUN);
+    boolean assumeIdle = options.contains(Option.ASSUME_IDLE);
+    if (!dryRun && !repository.supportsDelete()) {
+      throw new PosixException(Errno.EOPNOTSUPP, "cannot prune a repository without deletion");
+    }
+    new Catalog(repository).requireBackups();
+    PrunedPlace place = new PrunedPlace(repository);
+    List<String> warnings = new ArrayList<>();
+    try (RepositoryLock lock = RepositoryLock.ofPrune(place, clock.instant(), random)) {
+      if (!dryRun) {
+        Sweep.writeLock(lock::take, assumeIdle);
+      }
+      Optional<String> writer = lock.findWriter(clock.instant(), assumeIdle, !dryRun);
+      Catalog catalog = new Catalog(place);
+      List<Decision> decisions = decide(catalog, policy, forget, warnings);
+      try (UsedRanges used = new UsedRanges(place)) {
+        markKept(catalog, decisions, used);
+        Sweep sweep = new Sweep(place, used, lock, options, random, warnings::add);
+        // The walk can take long, and a client without locks may have started meanwhile.
+        if (writer.isEmpty()) {
+          writer = lock.findWriter(clock.instant(), assumeIdle, false);
+        }
+        for (Decision decision : decisions) {
+          if (!dryRun && !decision.isKept()) {
+            Catalog.remove(place, decision.name);
+          }
+        }
+        boolean complete = writer.isEmpty() && sweep.run();
+        if (!complete) {
+          warnings.add(
+              "unused data remains: %s; prune again later, or with --assume-idle if no backup runs"
+                  .formatted(writer.orElse("a backup or another prune has started")));
+        }
+        return new Report(decisions, sweep.freedBytes(), !complete, List.copyOf(warnings));
+      }
+    }
+  }
+
+  private static void markKept(Catalog catalog, List<Decision> decisions, UsedRanges used)
+      throws IOException, InterruptedException {
+    for (Decision decision : decisions) {
+      try {
+        if (decision.isKept()) {
+          used.add(catalog.read(decision.name, _ -> {}));
+        }
+      } catch (DamagedBackupException e) {
+        throw new DamagedBackupException(
+            "cannot prune",
+            "%s; repair that file, or remove its backup with --forget %s"
+                .formatted(e.getMessage(), decision.name));
+      }
+    }
+  }
+
+  private List<Decision> decide(
+      Catalog catalog, Retention policy, Set<String> forget, List<String> warnings)
+      throws IOException {
+    for (String name : forget) {
+      if (!catalog.names().contains(name)) {
+        throw new NoSuchFileException(name, null, "no such backup; --forget takes a full name");
+      }
+    }
+    List<Decision> decisions = new ArrayList<>();
+    Map<Manifest.Source, List<Backups.Summary>> groups = new HashMap<>();
+    for (String name : catalog.names().reversed()) {
+      Manifest manifest = catalog.tryRead(name, warnings::add).orElse(null);
+      String source = manifest == null ? "" : manifest.tree().getSource();
+      if (forget.contains(name)) {
+        decisions.add(new Decision(name, source, List.of()));
+      } else if (manifest == null) {
+        decisions.add(new Decision(name, source, List.of("unreadable")));
+      } else {
+        Instant time = Instant.ofEpochMilli(manifest.tree().getTimeMs());
+        groups
+            .computeIfAbsent(manifest.source(), _ -> new ArrayList<>())
+            .add(new Backups.Summary(name, source, time, manifest.names()));
+      }
+    }
+    for (List<Backups.Summary> group : groups.values()) {
+      List<List<String>> reasons =
+          policy.reasons(group.stream().map(Backups.Summary::time).toList(), clock.instant());
+      for (int i = 0; i < group.size(); i++) {
+        decisions.add(new Decision(group.get(i).name(), group.get(i).source(), reasons.get(i)));
+      }
+    }
+    if (decisions.stream().noneMatch(Decision::isKept)) {
+      throw new PosixException(
+          Errno.EINVAL, "cannot forget every backup: delete the repository instead");
+    }
+    return decisions.stream().sorted(Comparator.comparing(Decision::name)).toList();
+  }
+}

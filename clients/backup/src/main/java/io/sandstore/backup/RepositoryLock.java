@@ -1,0 +1,172 @@
+package io.sandstore.backup;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+
+/**
+ * The lock of one backup or prune, an empty file. Anyone may revoke a lock by deleting it, and its
+ * owner checks for that, so safety does not depend on clocks.
+ *
+ * <p>Taking a lock revokes those of all prunes. A prune claims each file before it checks its lock
+ * and changes the file. Backups avoid claimed files, so a prune that sleeps after the check cannot
+ * remove what a later backup uses.
+ */
+final class RepositoryLock implements AutoCloseable {
+
+  private static final String BACKUP = BackupFiles.LOCKS + "/backup-";
+  private static final String PRUNE = BackupFiles.LOCKS + "/prune-";
+  private static final String CLAIM = BackupFiles.LOCKS + "/claim-";
+
+  /** A prune revokes the lock of a backup that has started no file for this long. */
+  private static final Duration IDLE_MAX = Duration.ofHours(12);
+
+  /** A client without locks may still be in use this long after its last file, if run monthly. */
+  private static final Duration UNLOCKED_CLIENT_LIFETIME = Duration.ofDays(35);
+
+  private final BackupPlace place;
+  private final String file;
+  private boolean taken;
+
+  private RepositoryLock(BackupPlace place, String file) {
+    this.place = place;
+    this.file = file;
+  }
+
+  static RepositoryLock ofBackup(BackupPlace place, String backup) {
+    return new RepositoryLock(place, BACKUP + backup);
+  }
+
+  static RepositoryLock ofPrune(BackupPlace place, Instant now, RandomGenerator random) {
+    return new RepositoryLock(
+        place, PRUNE + Catalog.nameOf(BackupFiles.name(BackupFiles.LOCKS, now, random)));
+  }
+
+  /** Takes the lock, unless the repository could never release it. */
+  void take() throws IOException {
+    if (place.supportsDelete()) {
+      place.put(file, new byte[0], 0);
+      taken = true;
+      for (String other : list(place, PRUNE)) {
+        if (!other.equals(file)) {
+          place.delete(other);
+        }
+      }
+    }
+  }
+
+  boolean isRevoked() throws IOException {
+    return taken && !place.list(BackupFiles.LOCKS).containsKey(file);
+  }
+
+  /** Returns the suffix for the names of the owner's files. They show that it is still active. */
+  String suffix() {
+    return taken ? suffixOf(file) : "";
+  }
+
+  private static String suffixOf(String lock) {
+    return lock.substring(lock.lastIndexOf('-'));
+  }
+
+  private static List<String> list(BackupPlace place, String prefix) throws IOException {
+    return place.list(BackupFiles.LOCKS).keySet().stream()
+        .filter(name -> name.startsWith(prefix))
+        .toList();
+  }
+
+  /**
+   * Returns the reason why a backup may be running, if there is one. List the manifests afterwards.
+   *
+   * @param assumeIdle treat all backups as abandoned
+   * @param revoke delete the locks of abandoned backups
+   */
+  Optional<String> findWriter(Instant now, boolean assumeIdle, boolean revoke) throws IOException {
+    List<String> files = new ArrayList<>(place.list(BackupFiles.PACKS).keySet());
+    files.addAll(place.list(BackupFiles.PAGES).keySet());
+    Set<String> complete = new Catalog(place).names();
+    for (String lock : list(place, BACKUP)) {
+      String backup = lock.substring(BACKUP.length());
+      String suffix = suffixOf(lock);
+      boolean active =
+          isRecent(backup, now, IDLE_MAX)
+              || files.stream().anyMatch(f -> f.endsWith(suffix) && isRecent(f, now, IDLE_MAX));
+      if (assumeIdle || !active) {
+        if (revoke) {
+          place.delete(lock);
+        }
+      } else if (!complete.contains(backup)) {
+        return Optional.of(
+            "backup %s is running, or was killed in the last %d hours"
+                .formatted(backup, IDLE_MAX.toHours()));
+      }
+    }
+    for (String stored : files) {
+      boolean hasSuffix = stored.indexOf('-') != stored.lastIndexOf('-');
+      if (!assumeIdle && !hasSuffix && isRecent(stored, now, UNLOCKED_CLIENT_LIFETIME)) {
+        return Optional.of(
+            "a client that takes no lock, such as release 0.4.0, wrote %s in the last %d days"
+                .formatted(stored, UNLOCKED_CLIENT_LIFETIME.toDays()));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** A time far in the future comes from a wrong clock, and must not block pruning until then. */
+  private static boolean isRecent(String name, Instant now, Duration limit) {
+    return BackupFiles.timeOf(name)
+        .filter(time -> Duration.between(time, now).abs().compareTo(limit) < 0)
+        .isPresent();
+  }
+
+  /** Claims the files of a name, which has no folder. */
+  void claim(String name) throws IOException {
+    if (taken) {
+      place.put(CLAIM + name + suffix(), new byte[0], 0);
+    }
+  }
+
+  void unclaim(String name) throws IOException {
+    if (taken) {
+      place.delete(CLAIM + name + suffix());
+    }
+  }
+
+  /** Returns the names that a prune may still change. List the files afterwards. */
+  static Set<String> claimed(BackupPlace place) throws IOException {
+    return new HashSet<>(claims(place).values());
+  }
+
+  /** Returns the claimed name for the file of each claim. */
+  static Map<String, String> claims(BackupPlace place) throws IOException {
+    Map<String, String> claims = new TreeMap<>();
+    for (String claim : list(place, CLAIM)) {
+      int end = Math.max(CLAIM.length(), claim.lastIndexOf('-'));
+      claims.put(claim, claim.substring(CLAIM.length(), end));
+    }
+    return claims;
+  }
+
+  @Override
+  public void close() {
+    boolean interrupted = Thread.interrupted();
+    try {
+      if (taken) {
+        place.delete(file);
+      }
+    } catch (IOException e) {
+      // The credentials of a backup may not allow deletion. A later prune removes the lock.
+    } finally {
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+}

@@ -1,0 +1,343 @@
+package io.sandstore.sim.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.backup.Backup;
+import io.sandstore.backup.BackupDirectory;
+import io.sandstore.backup.BackupPlace;
+import io.sandstore.backup.Backups;
+import io.sandstore.backup.EncryptedPlace;
+import io.sandstore.backup.Progress;
+import io.sandstore.backup.Prune;
+import io.sandstore.backup.Restore;
+import io.sandstore.backup.Retention;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.sim.Simulated;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Retention and pruning, and the use of what remains. */
+class PruneTest {
+
+  private static final int YEAR_FILES = Integer.getInteger("prune.files", 200);
+  private static final int FILE_BYTES = 16 << 10;
+  private static final Retention LAST = new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO);
+
+  private final SteppedPlace store = new SteppedPlace();
+  private final Random random = new Random(1);
+
+  /** The seed of each file's contents: now, and in each backup. */
+  private final Map<String, Integer> model = new TreeMap<>();
+
+  private final Map<String, Map<String, Integer>> models = new HashMap<>();
+  private BackupPlace place = store;
+  private Instant now = Instant.parse("2024-01-01T00:00:00Z");
+  private int counter;
+
+  private static byte[] bytes(int seed, int count) {
+    byte[] bytes = new byte[count];
+    new Random(seed).nextBytes(bytes);
+    return bytes;
+  }
+
+  private void write(SandstoreClient client, int number) throws IOException {
+    String path = "/" + number / 10 + "/" + number;
+    client.mkdirs("/d/" + number / 10);
+    var flags = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_TRUNC);
+    try (SandFile file = client.open("/d" + path, flags, 0644)) {
+      file.write(ByteBuffer.wrap(bytes(++counter, FILE_BYTES)));
+    }
+    model.put(path, counter);
+  }
+
+  private Backup.Done backup(SandstoreClient client) throws Exception {
+    now = now.plus(Duration.ofDays(1));
+    var settings = new Backup.Settings(1, 1 << 20, false, false, () -> now, random);
+    Backup.Done done =
+        new Backup(client, place, settings)
+            .run("/d", Set.of(Backup.Option.KEEP_SNAPSHOT), Progress.NONE)
+            .done();
+    models.put(done.name(), Map.copyOf(model));
+    return done;
+  }
+
+  private Prune.Report prune(Retention policy, Prune.Option... options) throws Exception {
+    return new Prune(place, () -> now, random).run(policy, Set.of(), Set.of(options));
+  }
+
+  /**
+   * Leaves a partly used pack, an unused one and a used one. The file /d/0/1 leaves and returns, so
+   * that the next backup wants a range that a prune removes.
+   */
+  private void history(SandstoreClient client) throws Exception {
+    for (int file : new int[] {0, 1, 2, 3, 10}) {
+      write(client, file);
+    }
+    backup(client);
+    client.rename("/d/0/1", "/away");
+    int seed = model.remove("/0/1");
+    for (int day = 0; day < 2; day++) {
+      for (int file : new int[] {3, 20, 21, 22}) {
+        write(client, file);
+      }
+      backup(client);
+    }
+    client.rename("/away", "/d/0/1");
+    model.put("/0/1", seed);
+  }
+
+  private void assertIntact() throws IOException {
+    assertThat(Backups.check(place, Progress.NONE)).isEmpty();
+  }
+
+  private void assertRestores(SandstoreClient client, String backup) throws Exception {
+    String target = "/restored" + ++counter;
+    String name = new Restore(client, place, 1).run(backup, target, false, Progress.NONE);
+    for (Map.Entry<String, Integer> file : models.get(name).entrySet()) {
+      assertThat(client.readAll(target + file.getKey()))
+          .isEqualTo(bytes(file.getValue(), FILE_BYTES));
+    }
+  }
+
+  @Test
+  void yearOfDailyBackupsTakesAtMostOneAndAHalfTimesTheRetainedData() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          for (int file = 0; file < YEAR_FILES; file++) {
+            write(client, file);
+          }
+          Retention policy = new Retention(0, 0, 7, 4, 3, 0, Duration.ZERO);
+          double ratio = 0;
+          for (int day = 0; day < 365; day++) {
+            for (int i = 0; i < YEAR_FILES / 100; i++) {
+              write(client, random.nextInt(YEAR_FILES));
+            }
+            backup(client);
+            Set<Integer> retained = new HashSet<>();
+            for (Prune.Decision decision : prune(policy).backups()) {
+              if (decision.isKept()) {
+                retained.addAll(models.get(decision.name()).values());
+              }
+            }
+            ratio = Math.max(ratio, (double) store.size() / retained.size() / FILE_BYTES);
+          }
+          System.out.printf("repository / retained data, highest of 365 days: %.3f%n", ratio);
+          assertThat(ratio).isBetween(1.0, 1.5);
+          assertThat(Backups.list(place)).hasSizeBetween(9, 12);
+          assertIntact();
+          assertRestores(client, Backups.list(place).getFirst().name());
+          assertRestores(client, "");
+        });
+  }
+
+  @Test
+  void dryRunPredictsThePruneOfAnEncryptedDirectory(@TempDir Path directory) throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          place = EncryptedPlace.open(new BackupDirectory(directory), bytes(1, 32));
+          history(client);
+          Prune.Report predicted = prune(LAST, Prune.Option.DRY_RUN);
+          assertThat(Backups.list(place)).hasSize(3);
+          assertThat(predicted.freedBytes()).isGreaterThan(5L * FILE_BYTES);
+          assertThat(prune(LAST)).isEqualTo(predicted);
+          assertThat(prune(LAST).freedBytes()).isZero();
+          assertThat(place.list("locks")).isEmpty();
+          assertRestores(client, "");
+          assertThat(backup(client).bytes()).isEqualTo(FILE_BYTES);
+          assertIntact();
+        });
+  }
+
+  @Test
+  void killAtEveryStepLeavesIntactBackupsAndTheNextPruneFinishes() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          Map<String, byte[]> before = Map.copyOf(store.files);
+          prune(LAST);
+          long pruned = store.size();
+          int step = 0;
+          for (boolean killed = true; killed; step++) {
+            store.reset(before);
+            store.after(step, store::kill);
+            try {
+              prune(LAST);
+            } catch (IOException e) {
+              assertThat(e).hasMessageContaining("killed");
+            }
+            killed = store.disarm();
+            assertIntact();
+            prune(LAST);
+            assertThat(store.size()).isEqualTo(pruned);
+            assertIntact();
+          }
+          assertThat(step).isGreaterThan(15);
+        });
+  }
+
+  @Test
+  void backupDuringAnyStepOfASleepingPruneIsIntact() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          Map<String, byte[]> before = Map.copyOf(store.files);
+          int step = 0;
+          do {
+            store.reset(before);
+            store.after(step++, () -> backup(client));
+            prune(LAST);
+            assertIntact();
+          } while (store.disarm());
+          assertThat(step).isGreaterThan(15);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {11, 12})
+  void backupThatSleepsAtAnyStepIsIntactOrFails(int hours) throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          write(client, 4);
+          Map<String, byte[]> before = Map.copyOf(store.files);
+          int step = 0;
+          int failures = 0;
+          do {
+            store.reset(before);
+            store.after(
+                step++,
+                () -> {
+                  now = now.plus(Duration.ofHours(hours));
+                  return prune(LAST);
+                });
+            try {
+              backup(client);
+            } catch (PosixException e) {
+              assertThat(e).hasMessageContaining("run the backup again");
+              failures++;
+            }
+            assertIntact();
+          } while (store.disarm());
+          assertThat(failures > 0).isEqualTo(hours == 12);
+        });
+  }
+
+  @Test
+  void recentClientWithoutLocksPostponesTheRemovalOfData() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          store.deletes = false; // Its backups then write the same files as release 0.4.0.
+          history(client);
+          write(client, 4);
+          store.after(
+              1,
+              () -> {
+                store.deletes = true;
+                return assertThat(prune(LAST).postponed()).isTrue();
+              });
+          backup(client);
+          assertThat(store.disarm()).isTrue();
+          assertIntact();
+          now = now.plus(Duration.ofDays(35));
+          assertThat(prune(LAST).freedBytes()).isGreaterThan(4L * FILE_BYTES);
+          assertRestores(client, "");
+        });
+  }
+
+  @Test
+  void fullRepositoryIsPrunedEvenIfItRejectsLocks() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          Map<String, byte[]> before = Map.copyOf(store.files);
+          store.capacity = store.size();
+          long freed = prune(LAST).freedBytes();
+          assertThat(freed).isGreaterThan(5L * FILE_BYTES);
+          store.reset(before);
+          store.capacity--;
+          assertThatThrownBy(() -> prune(LAST)).hasMessageContaining("--assume-idle");
+          assertThat(prune(LAST, Prune.Option.ASSUME_IDLE).freedBytes()).isEqualTo(freed);
+          assertRestores(client, "");
+        });
+  }
+
+  @Test
+  void backupWithAMissingPackDoesNotDisplaceIntactOnes() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          store.files.remove(store.list("packs").lastKey());
+          String latest = Backups.list(place).getLast().name();
+          assertThatThrownBy(() -> prune(LAST)).hasMessageContaining("--forget " + latest);
+          assertThat(Backups.list(place)).hasSize(3);
+          new Prune(place, () -> now, random).run(LAST, Set.of(latest), Set.of());
+          assertRestores(client, "");
+        });
+  }
+
+  @Test
+  void singlePathIsListedAndRestoredFromAPrunedPackWithACorruptIndex() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          prune(LAST);
+          store.files.get(store.list("pruned-packs").firstKey())[3] ^= 1;
+          assertThat(Backups.check(place, Progress.NONE)).hasSize(1);
+          List<String> lines = new ArrayList<>();
+          Backups.contents(place, "", "0", item -> lines.add(item.path()), lines::add);
+          assertThat(lines).containsExactly("/0", "/0/0", "/0/2", "/0/3");
+          client.mkdir("/to", 0700);
+          Restore restore = new Restore(client, place, 1);
+          assertThat(restore.runPath("", "/0/2", "/to", false, Progress.NONE).files()).isOne();
+          assertThat(client.readAll("/to/2")).isEqualTo(client.readAll("/d/0/2"));
+          assertThat(restore.runPath("", "0", "/to", false, Progress.NONE).files()).isEqualTo(3);
+          assertThat(client.readdir("/to")).hasSize(2);
+          assertThat(client.stat("/to").mode()).isEqualTo(0700);
+          assertThatThrownBy(() -> restore.runPath("", "0", "/to", false, Progress.NONE))
+              .hasMessageContaining("--overwrite");
+          assertThatThrownBy(() -> restore.runPath("", "0/1", "/to", true, Progress.NONE))
+              .isInstanceOf(NoSuchFileException.class);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"backup-v1", "backup-v1-ranges", "backup-v2"})
+  void backupOfAnEarlierReleaseRestoresAfterPruning(String fixture) throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          BackupPlace old = new BackupDirectory(Path.of("src/test/resources/formats", fixture));
+          for (String folder : List.of("packs", "pages", "spare-pages", "trees", "spare-trees")) {
+            for (var file : old.list(folder).entrySet()) {
+              store.files.put(file.getKey(), old.read(file.getKey(), 0, file.getValue().intValue()));
+            }
+          }
+          String name = Backups.list(place).getLast().name();
+          history(client);
+          assertThat(prune(LAST).freedBytes()).isPositive();
+          assertIntact();
+          new Restore(client, place, 1).runPath(name, "dir", "/old", false, Progress.NONE);
+          assertThat(client.readAll("/old/dir/file")).asString().isEqualTo("content");
+        });
+  }
+}
