@@ -197,6 +197,7 @@ public enum Reason {
   ROOT_ONLY_QUOTAS(118, "only root can set or list quotas"),
   ROOT_ONLY_RELEASE(119, "only root can release a tree copy"),
   ROOT_ONLY_SET_XATTR(120, "only root can set extended attribute {}"),
+  ROOT_ONLY_SUBTREE_COPIES(390, "only root can list all snapshots and clones in a tree"),
   ROOT_ONLY_TREE_COPY(121, "only root can copy a tree"),
   ROOT_ONLY_XATTR(122, "only root can access extended attribute {}"),
   SESSION_EXPIRED(123, "session {} is unknown or has expired"),

@@ -41,6 +41,9 @@ public final class TreeQueries {
   private static Answer listSnapshots(
       NamespaceState state, SnapshotSizes sizes, ListSnapshots op, Access caller) {
     Inode directory = readable(state, op.getDirectory(), caller);
+    if (op.hasSubtreeAfter()) {
+      return SubtreeCopiesQuery.answer(state, directory.id(), op.getSubtreeAfter(), caller);
+    }
     Answer.Builder page = Answer.newBuilder();
     long walked = 0;
     for (TreeRecord snapshot :
