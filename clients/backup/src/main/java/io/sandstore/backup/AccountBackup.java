@@ -15,7 +15,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Consumer;
+import java.util.TreeSet;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -26,26 +26,29 @@ import java.util.function.LongUnaryOperator;
 final class AccountBackup {
 
   private final boolean withAccounts;
+  private final boolean omitsAccounts;
+  private final Set<String> tokenOwners = new TreeSet<>();
   private final List<Account> accounts = new ArrayList<>();
   private final List<Quotas.Quota> quotas;
 
-  AccountBackup(SandstoreClient client, boolean withAccounts, Consumer<String> warnings)
-      throws IOException {
+  AccountBackup(SandstoreClient client, boolean withAccounts) throws IOException {
     this.withAccounts = withAccounts;
     // There are no quotas below feature level 10.
     this.quotas = Attempts.get(new Quotas(client)::list, Errno.EPROTO).orElse(List.of());
+    AccountBook book = new AccountBook(client);
     if (withAccounts) {
-      AccountBook book = new AccountBook(client);
       for (KindCase kind : List.of(KindCase.GROUP, KindCase.USER, KindCase.KEY)) {
         accounts.addAll(book.list(kind));
       }
-      int tokens = book.list(KindCase.TOKEN).size();
-      if (tokens > 0) {
-        warnings.accept(
-            "tokens are secret and are not backed up (%d exist); issue new ones after a restore"
-                .formatted(tokens));
-      }
+      book.list(KindCase.TOKEN).forEach(token -> tokenOwners.add(token.getOwner()));
     }
+    this.omitsAccounts =
+        !withAccounts && (quotas.stream().anyMatch(Quotas.Quota::isOfUser) || hasUsers(book));
+  }
+
+  private static boolean hasUsers(AccountBook book) throws IOException {
+    return Attempts.get(() -> !book.list(KindCase.USER).isEmpty(), Errno.EPROTO, Errno.EACCES)
+        .orElse(false);
   }
 
   /** Returns the live inodes of the directories that have a grant or a quota. */
@@ -65,6 +68,7 @@ final class AccountBackup {
    * @param stored translates the inode of a live directory
    */
   void addTo(BackupTree.Builder tree, LongUnaryOperator stored) {
+    tree.getInventoryBuilder().setAccountsOmitted(omitsAccounts).addAllTokenOwners(tokenOwners);
     for (Quotas.Quota quota : quotas) {
       QuotaRecord.Builder record =
           QuotaRecord.newBuilder().setBytesMax(quota.bytesMax()).setFilesMax(quota.filesMax());

@@ -1,6 +1,7 @@
 package io.sandstore.backup;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
@@ -11,6 +12,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -40,6 +42,9 @@ final class AccountRestore {
 
   /** The accounts of the cluster that the backup does not have, by their {@link #id}. */
   private final Map<String, String> takenIds = new HashMap<>();
+
+  /** The labels of the accounts that match the backup. */
+  private final Set<String> restored = new HashSet<>();
 
   private int highestId;
 
@@ -85,6 +90,15 @@ final class AccountRestore {
     return takenIds.containsKey("uid " + Integer.toUnsignedString(uid));
   }
 
+  /** Returns, after {@link #run}, a client for the only user with a uid, if that was restored. */
+  Optional<SandstoreClient> actingAs(int uid) {
+    List<Account> users =
+        accounts.stream().filter(each -> each.hasUser() && each.getUser().getUid() == uid).toList();
+    return users.size() == 1 && restored.contains(label(users.getFirst()))
+        ? Optional.of(book.as(users.getFirst().getName(), 0))
+        : Optional.empty();
+  }
+
   private static String label(Account account) {
     return account.getKindCase().name().toLowerCase(Locale.ROOT) + " " + account.getName();
   }
@@ -110,14 +124,13 @@ final class AccountRestore {
             takenIds.put(id(account), label);
           }
         });
-    Set<String> restored = new HashSet<>();
     for (Account stored : accounts) {
       try {
         String owner = takenIds.get(id(stored));
         if (owner != null) {
           throw new PosixException(Errno.EEXIST, id(stored) + " belongs to " + owner);
         }
-        requireDependencies(stored, restored);
+        requireDependencies(stored);
         add(stored.hasUser() ? withRestoredGrants(stored) : stored);
         restored.add(label(stored));
       } catch (PosixException e) {
@@ -128,8 +141,7 @@ final class AccountRestore {
   }
 
   /** A key or membership must not attach to an unrelated account that has the same name. */
-  private static void requireDependencies(Account account, Set<String> restored)
-      throws PosixException {
+  private void requireDependencies(Account account) throws PosixException {
     List<String> needed =
         account.hasKey()
             ? List.of("user " + account.getOwner())
@@ -149,11 +161,11 @@ final class AccountRestore {
     Account current = existing.getOrDefault(label(user), Account.getDefaultInstance());
     Account.Builder mapped = user.toBuilder();
     for (Account.Grant.Builder grant : mapped.getUserBuilder().getTreesBuilderList()) {
-      Directory restored = directories.get(grant.getDirectory());
+      Directory directory = directories.get(grant.getDirectory());
       long inode;
-      if (restored != null) {
-        inode = restored.inode;
-        grant.setPath(restored.path.toString());
+      if (directory != null) {
+        inode = directory.inode;
+        grant.setPath(directory.path.toString());
       } else {
         inode =
             current.getUser().getTreesList().stream()

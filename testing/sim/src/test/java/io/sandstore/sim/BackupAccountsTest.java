@@ -82,7 +82,7 @@ class BackupAccountsTest {
           original.addAll(List.of(user(book, "ann"), user(book, "bob")));
           Backup.Report report = backup(client, Backup.Option.ACCOUNTS);
           assertThat(report.accounts()).isEqualTo(4);
-          assertThat(report.warnings()).singleElement().asString().contains("tokens");
+          assertThat(report.warnings()).hasSize(2).anyMatch(text -> text.contains("tokens of ann"));
         });
     byte[] file = place.files.lastEntry().getValue();
     BackupTree tree = BackupTree.parseFrom(Arrays.copyOf(file, file.length - 16));
@@ -99,7 +99,9 @@ class BackupAccountsTest {
           Restore.Report report =
               restore(client, Restore.Option.ACCOUNTS, Restore.Option.OVERWRITE);
           assertThat(report.failures()).isEmpty();
-          assertThat(report.warnings()).singleElement().asString().contains("bob", "/outside");
+          assertThat(report.warnings())
+              .hasSize(3)
+              .anyMatch(text -> text.startsWith("user bob: the grant on /outside"));
           assertThat(user(book, "ann").toBuilder().clearTrees().build())
               .isEqualTo(original.getFirst().toBuilder().clearTrees().build());
           assertThat(book.list(KindCase.GROUP)).extracting(Account::getName).containsExactly("lab");

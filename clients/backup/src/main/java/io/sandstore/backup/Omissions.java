@@ -1,0 +1,99 @@
+package io.sandstore.backup;
+
+import io.sandstore.wire.Account;
+import io.sandstore.wire.BackupInventory;
+import io.sandstore.wire.BackupOmission;
+import io.sandstore.wire.BackupTreeOrBuilder;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** Describes the state that a backup omits, with its remedy, for both backup and restore. */
+final class Omissions {
+  private Omissions() {}
+
+  /** Reports everything, under the paths of the cluster that is being backed up. */
+  static void reportAll(BackupTreeOrBuilder tree, Consumer<String> warnings) {
+    for (BackupOmission omission : tree.getInventory().getOmissionsList()) {
+      String path =
+          omission.getPath().isEmpty() ? "inode " + omission.getDirectory() : omission.getPath();
+      reportDirectory(omission, path, omission.getSourcePath(), warnings);
+    }
+    reportSecrets(tree, warnings);
+    reportCluster(tree, warnings);
+  }
+
+  static void reportDirectory(
+      BackupOmission omission, String path, String sourcePath, Consumer<String> warnings) {
+    if (omission.getSource() != 0) {
+      warnings.accept(
+          ("%s: this clone of %s is restored as a plain directory; to promote its changes, find"
+                  + " them with 'sandstore diff SOURCE DIR' and copy them into a new clone")
+              .formatted(path, sourcePath));
+    }
+    if (omission.getSnapshots() > 0) {
+      String names = String.join(", ", omission.getNamesList());
+      warnings.accept(
+          ("%s: the backup omits %d snapshot%s (%s); for earlier versions use an earlier backup,"
+                  + " or a separate one of DIR/.snapshots/NAME")
+              .formatted(
+                  path,
+                  omission.getSnapshots(),
+                  omission.getSnapshots() == 1 ? "" : "s",
+                  names.isEmpty() ? "automatic" : "including " + names));
+    }
+  }
+
+  /** Reports the credentials that the accounts of a backup lack. */
+  static void reportSecrets(BackupTreeOrBuilder tree, Consumer<String> warnings) {
+    List<String> owners = tree.getInventory().getTokenOwnersList();
+    if (!owners.isEmpty()) {
+      warnings.accept(
+          ("the backup omits the tokens of %s; in a new cluster, issue others with"
+                  + " 'sandstore token add USER'")
+              .formatted(String.join(", ", owners)));
+    }
+    List<String> gatewayKeys =
+        tree.getAccounts().getAccountsList().stream()
+            .filter(Account::hasKey)
+            .map(account -> account.getKey().getUnder())
+            .distinct()
+            .toList();
+    if (!gatewayKeys.isEmpty()) {
+      warnings.accept(
+          ("the backup omits the gateways' keys file (access key %s), which users' S3 keys need;"
+                  + " give new gateways a copy, or issue other keys with 'sandstore key add USER'")
+              .formatted(String.join(", ", gatewayKeys)));
+    }
+  }
+
+  /** Reports the omissions that belong to no single directory or account. */
+  static void reportCluster(BackupTreeOrBuilder tree, Consumer<String> warnings) {
+    BackupInventory inventory = tree.getInventory();
+    if (!tree.hasInventory()) {
+      warnings.accept(
+          "this backup of an earlier release omits any schedules, snapshots and origins of clones;"
+              + " set schedules again with 'sandstore snapshot schedule'");
+    }
+    if (inventory.getCopiesUnknown()) {
+      warnings.accept(
+          "the backup omits any snapshots and origins of clones, and cannot list them below"
+              + " feature level 12; see docs/operations/disaster-recovery.md");
+    }
+    if (inventory.getUnlistedCopies() > 0) {
+      warnings.accept(
+          "the backup omits %d more snapshots or origins of clones, which are not listed"
+              .formatted(inventory.getUnlistedCopies()));
+    }
+    if (inventory.getAccountsOmitted()) {
+      warnings.accept(
+          "the backup omits accounts with their grants, keys and quotas; back up with --accounts,"
+              + " or add them to a new cluster with 'sandstore user add NAME --uid UID'");
+    }
+    if (tree.getSource().equals("/")) {
+      warnings.accept(
+          "the backup omits certificates, node settings, audit logs and sessions; for a new"
+              + " cluster, deploy the same settings, issue certificates, and restart clients and"
+              + " multipart uploads; see docs/operations/disaster-recovery.md");
+    }
+  }
+}
