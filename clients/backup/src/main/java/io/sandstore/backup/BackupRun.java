@@ -48,12 +48,12 @@ final class BackupRun {
   }
 
   Backup.Report run(String path, Progress progress) throws IOException, InterruptedException {
-    AccountBackup accounts =
-        new AccountBackup(client, options.contains(Backup.Option.ACCOUNTS), warnings::add);
+    AccountBackup accounts = new AccountBackup(client, options.contains(Backup.Option.ACCOUNTS));
     // Named after the time of the snapshot, so that the latest backup has the latest data.
     Instant time = settings.clock().instant();
     String name = Catalog.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
     try (BackupSource source = new BackupSource(client, path, warnings::add)) {
+      tree.setInventory(Inventory.read(client, path, source.directory()));
       source.capture(name, settings.large(), accounts.directories());
       EncryptedPlace.requireNoKeyNeeded(place);
       tree.setClusterId(client.clusterId())
@@ -119,6 +119,7 @@ final class BackupRun {
     commit(name, lock);
     deleteSnapshots(source, isBase && keepsSnapshot(root));
 
+    Omissions.reportAll(tree, warnings::add);
     data.warn(warnings::add, settings.anew());
     for (String file : suspects.corruptPageFiles()) {
       warnings.add(file + ": is corrupt, so this backup stored all pages again");

@@ -142,6 +142,11 @@ final class BackupSource implements AutoCloseable {
     return liveTree.snapshots().stream().filter(wanted).findFirst();
   }
 
+  /** Returns the live inode of the top directory. */
+  long directory() {
+    return directory;
+  }
+
   TreeReader reader() {
     return reader;
   }

@@ -164,13 +164,15 @@ public final class Restore {
     EntryWriter.Directory top =
         writer.openTarget(target, manifest.root().metadata().getAttributes());
     try (TreeRestore tree = new TreeRestore(client, place, top, writer, log, parallel, progress)) {
-      tree.run(manifest, new Bindings(quotas, accounts));
+      InventoryRestore inventory = new InventoryRestore(client, manifest, accounts, log);
+      tree.run(manifest, inventory.after(new Bindings(quotas, accounts)));
       quotas.finishDirectories();
       int restoredAccounts = 0;
       if (accounts != null) {
         restoredAccounts = accounts.run();
         quotas.finishUsers(accounts::isForeign);
       }
+      inventory.finish(target);
       if (log.failures().isEmpty()) {
         xattrs.remove(RestoreMarker.XATTR);
       } else {

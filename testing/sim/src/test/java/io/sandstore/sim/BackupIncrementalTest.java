@@ -141,7 +141,8 @@ class BackupIncrementalTest {
     Backup.Done done = backup(cluster.client).done();
     assertThat(done).isEqualTo(new Backup.Done(done.name(), 16_000, newBytes, 1_600_000));
     return new Work(
-        requests(cluster) - before.requests + place.reads + place.puts,
+        // Every backup also lists the users, schedules and snapshots, whatever the tree's size.
+        requests(cluster) - 3 - before.requests + place.reads + place.puts,
         pageBytes() - before.pageBytes,
         place.written - before.writtenBytes);
   }
