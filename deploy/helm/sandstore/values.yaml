@@ -135,8 +135,13 @@ backup:
   schedule: "43 2 * * *"
   # The directory to back up.
   source: /
-  # Includes users, groups and S3 keys.
-  accounts: false
+  # Starts no scheduled backup. Set it in a new cluster until the restore is complete.
+  suspend: false
+  # Includes all users with their grants and quotas, groups and the names of S3 keys, but no secret.
+  accounts: true
+  # After each backup, deletes those that no rule keeps, as the --keep options of 'sandstore backup --prune' do.
+  # "within" is a time such as 30d. Without any rule, all backups are kept.
+  keep: {last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0, within: ""}
   # The repository: a PersistentVolumeClaim of yours, or s3://BUCKET/PREFIX.
   claim: ""
   url: ""

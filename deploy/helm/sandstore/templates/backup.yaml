@@ -6,6 +6,9 @@ metadata:
   labels: { {{ include "sandstore.labels" $ }}, component: backup}
 spec:
   schedule: {{ .Values.backup.schedule | default "43 2 * * *" | quote }}
+  {{- if .Values.backup.suspend }}
+  suspend: true
+  {{- end }}
   concurrencyPolicy: Forbid
   jobTemplate:
     metadata:
@@ -34,8 +37,17 @@ spec:
       image: {{ quote .Values.image }}
       args:
         - backup
-        {{- if $backup.accounts }}
+        {{- if or $backup.accounts (not (hasKey $backup "accounts")) }}
         - --accounts
+        {{- end }}
+        {{- $keep := default dict $backup.keep }}
+        {{- if compact (values $keep) }}
+        - --prune
+        {{- end }}
+        {{- range $rule, $value := $keep }}
+        {{- if $value }}
+        - --keep-{{ $rule }}={{ $value }}
+        {{- end }}
         {{- end }}
         {{- if $backup.keySecret }}
         - --key-file=/key/key

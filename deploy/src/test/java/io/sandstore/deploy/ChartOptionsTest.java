@@ -138,11 +138,30 @@ class ChartOptionsTest {
             print(
                 objects(
                     "backup.enabled=true backup.url=s3://a/$(b) backup.store.secret=login"
-                        + " backup.keySecret=key backup.accounts=true"),
+                        + " backup.keySecret=key"),
                 "CronJob",
                 "sandstore-backup",
                 "{%1$s.args[*]}|{%1$s.env[*].valueFrom.secretKeyRef.name}".formatted(container)))
         .isEqualTo("backup --accounts --key-file=/key/key / s3://a/$$(b)|login login login");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "backup.keep.daily=0, |backup --accounts",
+    "backup.accounts=false backup.suspend=true, true|backup",
+    "backup.accounts=null backup.keep=null, |backup --accounts",
+    "backup.keep.daily=7 backup.keep.within=2d,"
+        + " |backup --accounts --prune --keep-daily=7 --keep-within=2d"
+  })
+  void backupIncludesAccountsByDefaultAndPrunesOnlyWithARule(String values, String expected)
+      throws Exception {
+    assertThat(
+            print(
+                objects("backup.enabled=true backup.claim=backups " + values),
+                "CronJob",
+                "sandstore-backup",
+                "{.spec.suspend}|{.spec.jobTemplate.spec.template.spec.containers[0].args[*]}"))
+        .isEqualTo(expected + " / /backup/repository");
   }
 
   @Test

@@ -188,6 +188,8 @@ class ChartTest {
         "backup.enabled=true | either backup.claim or backup.url",
         "backup.enabled=true backup.url=s3://a | needs backup.store.secret",
         "backup.schedule=daily | schedule",
+        "backup.keep.daily=-1 | daily",
+        "backup.keep.days=7 | days",
         "csi.enabled=true csi.inline=null | --reset-then-reuse-values",
         "csi.inline.maxSize=0Gi | maxSize",
         "csi.kubeletDir=relative | kubeletDir",
