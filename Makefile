@@ -112,7 +112,7 @@ check: no-stale-outputs lint ## 'make lint', and 'make test' without the tests t
 	@echo "Not run: the tests tagged slow (make test) and the long suites (make test-long)."
 
 # A test that is named runs even if it is in a long suite, unless it would wipe a Kubernetes cluster.
-NAMED_TESTS = -Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=kubernetes,environments,install
+NAMED_TESTS = -Dtest='$(TEST)' -Dsurefire.failIfNoSpecifiedTests=false -Dtest.excluded=kubernetes,kubernetes-drill,environments,install
 
 test: | jdk tools no-stale-outputs ## the Java tests of the gate, or some tests: MODULE=raft TEST=LogStoreTest, TEST='LogStoreTest#aTorn*'
 	@bin/test-names '$(MODULE)' '$(TEST)'

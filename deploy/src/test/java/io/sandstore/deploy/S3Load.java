@@ -29,18 +29,22 @@ final class S3Load implements AutoCloseable {
   S3Load(Shell shell) throws Exception {
     String[] key =
         Files.readString(shell.secret("sandstore-s3").resolve("keys")).strip().split(" ", 2);
-    s3 =
-        S3Client.builder()
-            .endpointOverride(URI.create("http://" + shell.machine() + ":30900"))
-            .region(Region.US_EAST_1)
-            .forcePathStyle(true)
-            .credentialsProvider(
-                StaticCredentialsProvider.create(AwsBasicCredentials.create(key[0], key[1])))
-            .overrideConfiguration(options -> options.retryStrategy(AwsRetryStrategy.doNotRetry()))
-            .httpClientBuilder(UrlConnectionHttpClient.builder())
-            .build();
+    s3 = connect(shell, key[0], key[1]);
     s3.createBucket(request -> request.bucket(BUCKET));
     writer = Thread.ofPlatform().start(this::write);
+  }
+
+  /** Returns a client of the gateways that does not retry. */
+  static S3Client connect(Shell shell, String key, String secret) throws Exception {
+    return S3Client.builder()
+        .endpointOverride(URI.create("http://" + shell.machine() + ":30900"))
+        .region(Region.US_EAST_1)
+        .forcePathStyle(true)
+        .credentialsProvider(
+            StaticCredentialsProvider.create(AwsBasicCredentials.create(key, secret)))
+        .overrideConfiguration(options -> options.retryStrategy(AwsRetryStrategy.doNotRetry()))
+        .httpClientBuilder(UrlConnectionHttpClient.builder())
+        .build();
   }
 
   private void write() {
