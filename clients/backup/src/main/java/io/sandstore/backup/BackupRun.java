@@ -92,7 +92,11 @@ final class BackupRun {
               reusable.addWrittenPack(pack, length, index);
             });
     PackWriter pages =
-        writer(lock, BackupFiles.PAGES, Math.min(settings.packBytes(), PAGE_FILE_BYTES), this::putPages);
+        writer(
+            lock,
+            BackupFiles.PAGES,
+            Math.min(settings.packBytes(), PAGE_FILE_BYTES),
+            this::putPages);
     boolean verify = options.contains(Backup.Option.VERIFY);
     DataCopy data =
         new DataCopy(source, suspects, reusable, packs, verify, settings.parallel(), progress);
@@ -178,7 +182,8 @@ final class BackupRun {
     return new PackWriter(
         tree.getClusterId(),
         bytes,
-        () -> BackupFiles.name(folder, settings.clock().instant(), settings.random()) + lock.suffix(),
+        () ->
+            BackupFiles.name(folder, settings.clock().instant(), settings.random()) + lock.suffix(),
         sink);
   }
 

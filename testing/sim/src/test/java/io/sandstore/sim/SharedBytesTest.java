@@ -226,7 +226,7 @@ class SharedBytesTest {
   }
 
   private long heldBytes() throws IOException {
-    return new Snapshots(client).list("/d").stream().mapToLong(each -> each.heldBytes()).sum();
+    return new Snapshots(client).held().bytes();
   }
 
   private List<Piece> extents() throws IOException, InterruptedException {

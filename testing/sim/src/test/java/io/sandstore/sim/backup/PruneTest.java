@@ -329,7 +329,8 @@ class PruneTest {
           BackupPlace old = new BackupDirectory(Path.of("src/test/resources/formats", fixture));
           for (String folder : List.of("packs", "pages", "spare-pages", "trees", "spare-trees")) {
             for (var file : old.list(folder).entrySet()) {
-              store.files.put(file.getKey(), old.read(file.getKey(), 0, file.getValue().intValue()));
+              store.files.put(
+                  file.getKey(), old.read(file.getKey(), 0, file.getValue().intValue()));
             }
           }
           String name = Backups.list(place).getLast().name();

@@ -168,10 +168,7 @@ public final class QuotaCommands {
     List<QuotaUsage> page =
         quotas.records.live.tailMap(op.getAfter(), false).values().stream()
             .filter(QuotaTable::isLimited)
-            .filter(
-                quota ->
-                    quota.getDirectory() == 0
-                        || hasDirectory(state, quota))
+            .filter(quota -> quota.getDirectory() == 0 || hasDirectory(state, quota))
             .limit(PAGE)
             .map(this::withUsage)
             .toList();

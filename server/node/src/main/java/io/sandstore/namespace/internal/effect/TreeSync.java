@@ -367,9 +367,7 @@ public final class TreeSync {
         rules
             .owned(source, directory, replaced, frozen ? source.ctimeMs() : state.time.dateMs())
             .copied(
-                firstInode + numbersUsed,
-                source.isDirectory() ? source.links() : 1,
-                directory.id())
+                firstInode + numbersUsed, source.isDirectory() ? source.links() : 1, directory.id())
             .tagged(
                 frozen ? Inode.SNAPSHOT : Inode.CLONED,
                 frozen ? directory.project() : new ProjectWalk(state).projectOf(directory));

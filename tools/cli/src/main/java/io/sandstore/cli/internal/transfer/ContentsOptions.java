@@ -18,9 +18,7 @@ import picocli.CommandLine.Option;
 /** The options and output of {@code backup --ls}. */
 final class ContentsOptions {
 
-  @Option(
-      names = "--ls",
-      description = "list the contents of a backup in PLACE")
+  @Option(names = "--ls", description = "list the contents of a backup in PLACE")
   boolean enabled;
 
   @Option(

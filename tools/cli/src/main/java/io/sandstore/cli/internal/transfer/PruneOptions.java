@@ -23,7 +23,8 @@ final class PruneOptions {
 
   @Option(
       names = "--prune",
-      description = "remove the backups that no --keep rule selects, and unused data; with SOURCE, after a successful backup")
+      description =
+          "remove the backups that no --keep rule selects, and unused data; with SOURCE, after a successful backup")
   boolean enabled;
 
   @Option(
@@ -74,14 +75,13 @@ final class PruneOptions {
       description = "with --prune, remove this backup; can be repeated")
   List<String> forget = new ArrayList<>();
 
-  @Option(
-      names = "--dry-run",
-      description = "with --prune, show the result and change nothing")
+  @Option(names = "--dry-run", description = "with --prune, show the result and change nothing")
   boolean dryRun;
 
   @Option(
       names = "--assume-idle",
-      description = "with --prune, do not wait for killed backups or older clients; no backup may be running")
+      description =
+          "with --prune, do not wait for killed backups or older clients; no backup may be running")
   boolean assumeIdle;
 
   /** Rejects invalid options before anything is changed. */

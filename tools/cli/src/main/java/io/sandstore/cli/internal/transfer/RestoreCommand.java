@@ -37,13 +37,15 @@ public final class RestoreCommand extends RepositoryCommand {
   @Option(
       names = "--backup",
       paramLabel = "NAME",
-      description = "name or name prefix of the backup (default: the latest; with --overwrite, that of TARGET)")
+      description =
+          "name or name prefix of the backup (default: the latest; with --overwrite, that of TARGET)")
   String backup = "";
 
   @Option(
       names = "--path",
       paramLabel = "PATH",
-      description = "restore only this file or subtree into TARGET; relative to the backup's source")
+      description =
+          "restore only this file or subtree into TARGET; relative to the backup's source")
   @Nullable String path;
 
   @Option(
