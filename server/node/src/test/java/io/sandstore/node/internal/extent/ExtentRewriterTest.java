@@ -87,6 +87,22 @@ class ExtentRewriterTest {
   }
 
   @Test
+  void compactionLeavesOutABlockThatWasCopiedSinceTheScan() throws Exception {
+    String copy = "copy_range { source: FILE source_offset: 8 target: FILE length: 2 }";
+    assertThat(rewrite(Kind.COMPACT, 3, 2, copy)).isEqualTo(new Rewrite.Result(2, 0));
+    assertThat(committed.getFirst().getCompact().getMovesList())
+        .extracting(move -> move.getOffset() + " to " + move.getNewOffset())
+        .containsExactly("4 to 0", "12 to 2");
+  }
+
+  @Test
+  void compactionMovesABlockWhoseExtentWasOnlySplitSinceTheScan() throws Exception {
+    String split = "allocate { inode: FILE offset: 7 length: 1 how: ZERO }";
+    assertThat(rewrite(Kind.COMPACT, 1, 3, split)).isEqualTo(new Rewrite.Result(1, 0));
+    assertThat(namespace.piecesFrom(0, 0, 10)).hasSize(2);
+  }
+
+  @Test
   void formerPrimaryStopsCopying() throws Exception {
     readsAsPrimary = 1;
     assertThat(rewrite(Kind.MERGE, 3, 2).rewritten()).isZero();
@@ -109,7 +125,8 @@ class ExtentRewriterTest {
   }
 
   /** Rewrites a file whose extents alternate with holes of the same length. */
-  private Rewrite.Result rewrite(Kind kind, int count, int length) throws Exception {
+  private Rewrite.Result rewrite(Kind kind, int count, int length, String... afterScan)
+      throws Exception {
     namespace.configure(
         Configuration.newBuilder().addMembers(Member.newBuilder().setId(7).setName("n")).build());
     long inode = apply("create { location { path: '/f' } }").getAttributes().getInode();
@@ -123,6 +140,9 @@ class ExtentRewriterTest {
         namespace.piecesFrom(0, 0, count).stream()
             .map(piece -> new SparseBlock(length, List.of(piece)))
             .toList();
+    for (String command : afterScan) {
+      apply(command.replace("FILE", Long.toString(inode)));
+    }
     Cluster cluster =
         proxy(
             Cluster.class,
