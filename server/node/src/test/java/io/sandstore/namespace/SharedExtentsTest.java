@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -78,6 +79,24 @@ class SharedExtentsTest {
     long clone = own.inode("/w/f").id();
     assertThat(own.state.extents.areEqual(clone, own.inode("/t/.snapshots/s/f").id())).isTrue();
     assertThat(own.state.extents.areEqual(clone, own.inode("/t/f").id())).isFalse();
+  }
+
+  @Test
+  void mergedAppendsLeaveOneSavedRowInAnOlderSnapshot() {
+    trees.ok(mkdir("/t"), put("/t/f", ""), snapshot("/t", "old"));
+    file = trees.inode("/t/f").id();
+    write(0, 1);
+    long rows = trees.state.history.saved.rows.size();
+    for (int offset = 1; offset < SIZE; offset++) {
+      write(offset, 1);
+      trees.ok(snapshot("/t", "recent"));
+      merge(0, 2);
+      trees.ok(deleteSnapshot("/t", "recent"));
+      trees.reap();
+    }
+    assertThat(read(trees.state, file)).isEqualTo(live);
+    assertThat(read(trees.state, trees.inode("/t/.snapshots/old/f").id())).isEmpty();
+    assertThat(trees.state.history.saved.rows.size()).isEqualTo(rows);
   }
 
   private void toggleSnapshot(String name) {
