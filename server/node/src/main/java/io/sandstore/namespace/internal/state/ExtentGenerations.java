@@ -60,6 +60,18 @@ public final class ExtentGenerations {
     return present <= generation;
   }
 
+  /**
+   * Drops the newest saved versions of a position while they record its absence. They are redundant
+   * once the position has no live row.
+   */
+  void forget(Keys.Offset at) {
+    var last = history.saved.rows.last(key(at, 0), key(at, Long.MAX_VALUE));
+    while (last != null && Saved.ABSENT.equals(last.getValue())) {
+      history.saved.remove(last.getKey());
+      last = history.saved.rows.last(key(at, 0), last.getKey());
+    }
+  }
+
   private static Saved.Key key(Keys.Offset at, long snapshot) {
     return new Saved.Key(at.inode(), Saved.Kind.EXTENT, "", at.offset(), snapshot);
   }

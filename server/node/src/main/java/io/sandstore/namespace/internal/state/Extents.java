@@ -146,6 +146,7 @@ public final class Extents {
           blocks.release(row.getValue().block());
         }
         runs.stored().put(first, joined);
+        rows.subList(from + 1, to).forEach(row -> generations.forget(row.getKey()));
       } else {
         insert(inode, first.offset(), joined);
       }
