@@ -14,6 +14,7 @@ import static io.sandstore.namespace.TestTrees.restore;
 import static io.sandstore.namespace.TestTrees.set;
 import static io.sandstore.namespace.TestTrees.snapshot;
 import static io.sandstore.namespace.TestTrees.unlink;
+import static io.sandstore.namespace.TestTrees.xattr;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.wire.Command;
@@ -75,6 +76,42 @@ class RevivalTest {
       assertThat(trees.diff("/t/.snapshots/full0", "/t")).isEmpty();
       assertThat(trees.state.tree.isEmpty(trees.inode("/t/.snapshots/empty" + round))).isTrue();
     }
+  }
+
+  @Test
+  void snapshotOfTheEmptiedDirectoryStaysEmptyWithoutSavedNames() {
+    trees.ok(snapshot("/t", "s"), unlink("/t/d/f"), snapshot("/t", "emptied"));
+    long emptied = trees.inode("/t/.snapshots/emptied/d").id();
+    undelete("s", "d");
+    assertThat(trees.state.history.saved.rows.all().keySet())
+        .noneMatch(key -> key.name().equals("f"));
+    assertThat(trees.state.tree.entries(emptied)).isEmpty();
+    assertThat(trees.diff("/t/.snapshots/s", "/t/.snapshots/emptied")).isNotEmpty();
+    assertThat(trees.diff("/t/.snapshots/emptied", "/t")).isNotEmpty();
+
+    trees.ok(unlink("/t/d/f"));
+    assertThat(trees.inode("/t/.snapshots/s/d/f").size()).isEqualTo(4);
+    trees.ok(deleteSnapshot("/t", "s"));
+    trees.reap();
+    assertThat(trees.state.tree.entries(emptied)).isEmpty();
+    assertThat(trees.state.tree.child(emptied, "f")).isEmpty();
+  }
+
+  @Test
+  void ownerGetsBucketSettingsBackOnlyIfItWroteThemAll() {
+    trees.ok(as(7, mkdir("/t/own")), as(7, mkdir("/t/mixed")));
+    trees.ok(xattr("/t/own", "trusted.s3.policy", "1 7 ann"));
+    trees.ok(xattr("/t/mixed", "trusted.s3.policy", "1 7 ann"));
+    trees.ok(xattr("/t/mixed", "trusted.s3.lifecycle", "1 70 admin"));
+    trees.ok(snapshot("/t", "s"), deleteTree("/t/own"), deleteTree("/t/mixed"));
+    trees.ok(as(7, part("s", "", "")));
+    assertThat(trees.state.xattrs.of(trees.inode("/t/own").id())).hasSize(1);
+    assertThat(trees.state.xattrs.of(trees.inode("/t/mixed").id())).isEmpty();
+
+    trees.ok(deleteTree("/t/own"), deleteTree("/t/mixed"), as(8, part("s", "own", "")));
+    undelete("s", "mixed");
+    assertThat(trees.state.xattrs.of(trees.inode("/t/own").id())).isEmpty();
+    assertThat(trees.state.xattrs.of(trees.inode("/t/mixed").id())).hasSize(2);
   }
 
   @Test

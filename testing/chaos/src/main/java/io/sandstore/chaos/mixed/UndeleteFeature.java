@@ -30,6 +30,7 @@ final class UndeleteFeature implements Feature {
     world.journal.log("schedule snapshots");
     schedules.set(Tree.ROOT, Duration.ofSeconds(10), Duration.ofHours(1));
     String time = schedules.covering(Tree.ROOT).getFirst().lastRun().toString();
+    undeleteInPlace(world, file, time);
     world.work(40);
 
     world.journal.log("undelete " + file);
@@ -40,5 +41,18 @@ final class UndeleteFeature implements Feature {
         restored.equals(saved.get(file).contents()), "undelete changed the contents of " + file);
     world.admin().unlink(RESTORED);
     schedules.purge(world.admin().openDirectory(Tree.ROOT));
+  }
+
+  /** Leaves the model as it is. Skips hard links, and quotas, which may be exceeded already. */
+  private static void undeleteInPlace(World world, String file, String time) throws Exception {
+    Tree model = world.model;
+    List<String> limited = model.paths(Tree.ROOT, each -> each.attributes().containsKey(Entry.QUOTA));
+    if (model.links(file).size() > 1 || limited.stream().anyMatch(top -> Tree.contains(top, file))) {
+      return;
+    }
+    world.journal.log("delete and undelete " + file);
+    world.admin().unlink(file);
+    new CliClient(Actor.ADMIN, world.deployment).run("undelete", file, "--at", time);
+    world.audit(Tree.ROOT);
   }
 }
