@@ -31,6 +31,7 @@ final class DirectoryEntries {
   private final NodeIds ids;
   private final KernelNotifier notifier;
   private final Clock clock;
+  private final DirectoryGenerations generations;
 
   /** Unfinished drops, by the thread whose lookup started them. */
   private final Map<Integer, CompletableFuture<Void>> drops = new ConcurrentHashMap<>();
@@ -46,6 +47,20 @@ final class DirectoryEntries {
     this.ids = ids;
     this.notifier = notifier;
     this.clock = clock;
+    this.generations = new DirectoryGenerations(id -> notifier.invalidateAttributes(ids.node(id)));
+  }
+
+  /** Returns the generation for the response to a lookup of a directory. */
+  int generation(long inode) {
+    return generations.found(inode);
+  }
+
+  /** Records an rmdir through this mount. */
+  void deleted(Entry entry) {
+    Long inode = remove(entry);
+    if (inode != null) {
+      generations.removed(inode);
+    }
   }
 
   /** Must precede each response that gives the kernel a directory's entry. */
@@ -77,6 +92,8 @@ final class DirectoryEntries {
     }
     if (exchange && target != null) {
       put(from, target);
+    } else if (target != null) {
+      generations.removed(target);
     }
   }
 

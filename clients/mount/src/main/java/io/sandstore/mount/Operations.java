@@ -233,6 +233,7 @@ final class Operations implements FuseSession.Handler {
       found = kernel.pages().lookupExtends(found.stat()) ? stat(inode) : found;
       return Replies.entry(
           ids.node(inode),
+          found.stat().isDirectory() ? entries.generation(inode) : 0,
           attributes(found.stat(), found.holeBytes()),
           kernel.nameTimeout(request.node(), name, found.stat()));
     } catch (PosixException e) {
@@ -293,6 +294,7 @@ final class Operations implements FuseSession.Handler {
     try {
       if (isDirectory) {
         directory.rmdir(name);
+        entries.deleted(new Entry(request.node(), name));
       } else {
         directory.unlink(name);
       }
