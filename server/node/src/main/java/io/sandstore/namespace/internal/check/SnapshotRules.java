@@ -93,7 +93,7 @@ final class SnapshotRules {
       findings.add(SNAPSHOT, key.inode(), "a row is saved for a snapshot that does not exist");
     } else if (!moment.isDeleted() && value instanceof Long child) {
       work.left -= ENTRY_WORK;
-      if (!exists(moment.base() + child)) {
+      if (!exists(moment.base() + child) && !mayBeOmitted(moment, child)) {
         findings.addEntry(
             SNAPSHOT,
             moment.base() + key.inode(),
@@ -101,6 +101,13 @@ final class SnapshotRules {
             "the entry refers to inode " + child + ", which the snapshot does not have");
       }
     }
+  }
+
+  /** The entry of a revived inode can be saved for a snapshot from while it was deleted. */
+  private boolean mayBeOmitted(Moment moment, long child) {
+    return state.semantics().revivesInodes()
+        && child < moment.number()
+        && state.history.inSnapshot(moment.root(), child) == 0;
   }
 
   /** Reading a snapshot's inode visits its ancestors, which would not end in a cycle. */

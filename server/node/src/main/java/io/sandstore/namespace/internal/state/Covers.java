@@ -102,6 +102,10 @@ final class Covers {
     return inode.isDirectory() ? List.of(inode.parent()) : linked.allDirectories(inode);
   }
 
+  boolean isPinned(long id) {
+    return pin(id) != null;
+  }
+
   private Saved.@Nullable Pin pin(long id) {
     return (Saved.Pin) saved.rows.get(Saved.Key.of(id, Saved.Kind.PIN));
   }

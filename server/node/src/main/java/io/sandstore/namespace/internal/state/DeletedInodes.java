@@ -77,10 +77,7 @@ public final class DeletedInodes {
   public void share(long inSnapshot, Keys.Dentry name, boolean unchanged) {
     Moment moment = Objects.requireNonNull(history.moments.of(inSnapshot));
     long id = inSnapshot - moment.base();
-    var entry = lastVersion(new Saved.Key(name.parent(), Saved.Kind.ENTRY, name.name(), 0, 0));
-    if (entry != null && entry.getValue() instanceof Long child && child == id) {
-      saved.remove(entry.getKey());
-    }
+    shareEntry(new Saved.Key(name.parent(), Saved.Kind.ENTRY, name.name(), 0, 0), id);
     boolean sharesContents = shareContents(id, moment.number());
     var last = lastVersion(Saved.Key.of(id, Saved.Kind.INODE));
     if (last != null && last.getValue() instanceof Inode old) {
@@ -90,6 +87,28 @@ public final class DeletedInodes {
       } else if (old.has(Inode.DELETED)) {
         saved.rows.put(last.getKey(), old.with(Inode.DELETED, false));
       }
+    }
+  }
+
+  /** A snapshot omits the entries of inodes that it lacks, so it need not save their absence. */
+  private void shareEntry(Saved.Key row, long id) {
+    var last = lastVersion(row);
+    if (last == null) {
+      return;
+    }
+    if (last.getValue() instanceof Long child) {
+      if (child == id) {
+        saved.remove(last.getKey());
+      }
+      return;
+    }
+    var previous = saved.rows.last(row, last.getKey());
+    if (previous != null
+        && previous.getValue() instanceof Long named
+        && named == id
+        && history.cover(id).newest(false) <= previous.getKey().snapshot()) {
+      saved.remove(last.getKey());
+      saved.remove(previous.getKey());
     }
   }
 

@@ -53,7 +53,7 @@ public final class History {
     this.tables =
         new Tables(
             new VersionedTable<>(inodes, RowMapping.inodes(inodes), shared),
-            new VersionedTable<>(live.dentries(), RowMapping.entries(inodes), shared),
+            new VersionedTable<>(live.dentries(), RowMapping.entries(inodes, covers), shared),
             new VersionedTable<>(live.extents(), RowMapping.extents(), shared),
             live.blocks(),
             new VersionedTable<>(live.xattrs(), RowMapping.xattrs(), shared),

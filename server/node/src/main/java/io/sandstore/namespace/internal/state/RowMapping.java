@@ -37,6 +37,11 @@ abstract class RowMapping<K, V> {
     return value;
   }
 
+  /** Returns true if a snapshot omits a value, which is the live one or a saved one. */
+  boolean omits(Moment moment, Object value, boolean isLive) {
+    return false;
+  }
+
   /** Returns true if no snapshot can tell the two values apart. */
   boolean isInvisible(K key, @Nullable V old, @Nullable V value) {
     return false;
@@ -84,7 +89,7 @@ abstract class RowMapping<K, V> {
     };
   }
 
-  static RowMapping<Keys.Dentry, Long> entries(Table<Long, Inode> inodes) {
+  static RowMapping<Keys.Dentry, Long> entries(Table<Long, Inode> inodes, Covers covers) {
     return new RowMapping<>(Saved.Kind.ENTRY, Long.class) {
       @Override
       long inode(Keys.Dentry key) {
@@ -99,6 +104,14 @@ abstract class RowMapping<K, V> {
       @Override
       Keys.Dentry key(Saved.Key row, long base) {
         return new Keys.Dentry(row.inode() + base, row.name());
+      }
+
+      // The entry of a revived inode also spans the snapshots from while it was deleted.
+      @Override
+      boolean omits(Moment moment, Object value, boolean isLive) {
+        return value instanceof Long child
+            && (!isLive || covers.isPinned(child))
+            && !covers.of(child).contains(moment.series(), moment.number());
       }
 
       @Override

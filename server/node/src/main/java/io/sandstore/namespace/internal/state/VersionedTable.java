@@ -107,11 +107,12 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
 
   private @Nullable V read(Moment moment, Saved.Key row) {
     var saved = snapshots.saved.first(row.in(moment.number()), Long.MAX_VALUE);
-    return shown(moment, row, saved == null ? live.get(mapping.live(row)) : saved.getValue());
+    Object value = saved == null ? live.get(mapping.live(row)) : saved.getValue();
+    return shown(moment, row, value, saved == null);
   }
 
-  private @Nullable V shown(Moment moment, Saved.Key row, @Nullable Object value) {
-    return value == null || Saved.ABSENT.equals(value)
+  private @Nullable V shown(Moment moment, Saved.Key row, @Nullable Object value, boolean isLive) {
+    return value == null || Saved.ABSENT.equals(value) || mapping.omits(moment, value, isLive)
         ? null
         : mapping.shown(moment, row, mapping.type.cast(value));
   }
@@ -209,25 +210,26 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
         if (row == null) {
           return false;
         }
-        V value = shown(moment, row, takeValue(row));
+        V value = takeValue(row);
         next = value == null ? null : Map.entry(mapping.key(row, moment.base()), value);
       }
       return true;
     }
 
     /** Passes all versions of a row, and returns the one that the snapshot sees. */
-    private @Nullable Object takeValue(Saved.Key row) {
+    private @Nullable V takeValue(Saved.Key row) {
       Object value = null;
       for (; saved != null && saved.getKey().compareRow(row) == 0; saved = take(savedRows)) {
         if (value == null && saved.getKey().snapshot() >= moment.number()) {
           value = saved.getValue();
         }
       }
+      boolean isLive = value == null;
       if (present != null && mapping.saved(present.getKey(), 0).compareRow(row) == 0) {
         value = value == null ? present.getValue() : value;
         present = take(liveRows);
       }
-      return value;
+      return shown(moment, row, value, isLive);
     }
 
     @Override
