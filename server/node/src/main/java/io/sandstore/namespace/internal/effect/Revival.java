@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.state.DeletedInodes;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
@@ -99,7 +100,23 @@ final class Revival {
         && copy.gid() == source.gid()
         && copy.mode() == source.mode()
         && (rules.preserves()
-            || rules.xattrs(state.xattrs, source).size() == state.xattrs.of(source.id()).size());
+            || state.xattrs.of(source.id()).entrySet().stream()
+                .allMatch(each -> mayReturn(source, each.getKey().name(), each.getValue())));
+  }
+
+  /**
+   * A bucket setting acts with the rights of its author, whose uid follows the format version. The
+   * owner gets only those back that it could write again.
+   */
+  private boolean mayReturn(Inode owned, String xattr, ByteString value) {
+    if (rules.copies(xattr, value)) {
+      return true;
+    }
+    String header = "1 " + Integer.toUnsignedString(owned.uid()) + " ";
+    return owned.isDirectory()
+        && owned.uid() != 0
+        && xattr.startsWith("trusted.s3.")
+        && value.startsWith(ByteString.copyFromUtf8(header));
   }
 
   private boolean canReviveDirectory(long id) {

@@ -463,7 +463,8 @@ public final class TreeSync {
         tree.inodes.put(original.id(), original.with(Inode.CLONED, true));
       }
     }
-    copyXattrs(rules, copy.source, copy.result.id());
+    CopyRules applied = isRevived(copy.result.id()) ? CopyRules.PRESERVE : rules;
+    copyXattrs(applied, copy.source, copy.result.id());
   }
 
   private void copyXattrs(CopyRules applied, Inode source, long target) {
