@@ -81,14 +81,14 @@ public final class SavingCost {
     if (op.getSnapshots()) {
       return 0;
     }
-    long bytes = new TreeReaper(state).savedBytes(op.getUnusedSinceMs());
+    long bytes = 0;
     int left = REAPED_MAX;
     for (Map.Entry<Long, Long> orphan : state.orphans.live.entrySet()) {
       if (left <= 0) {
         break;
       }
       long id = orphan.getKey();
-      if (orphan.getValue() >= op.getUnusedSinceMs()) {
+      if (orphan.getValue() >= op.getUnusedSinceMs() || state.tree.unnamed.records.get(id) != null) {
         continue;
       }
       left--;
@@ -104,6 +104,7 @@ public final class SavingCost {
               + Weights.SAVED_ROW * state.linked.of(id).size();
       bytes += Math.max(0, saved - (inode == null ? 0 : REAPED_FILE_BYTES));
     }
-    return bytes;
+    // Deleted trees get only the work that the orphans leave.
+    return bytes + (left > 0 ? new TreeReaper(state).savedBytes(op.getUnusedSinceMs()) : 0);
   }
 }
