@@ -22,9 +22,13 @@ public final class SnapshotRestore {
   /** An open file can stall the deletion of a tree. After this many pauses, the tree is copied. */
   private static final int PAUSES_MAX = 120;
 
+  /** Deleted files release their heap after a grace period, by default of 30 seconds. */
+  private static final int MEMORY_PAUSES_MAX = 40;
+
   private final SandstoreClient client;
   private final MetadataClient metadata;
   private int pauses;
+  private int memoryPauses;
 
   public SnapshotRestore(SandstoreClient client) {
     this.client = client;
@@ -79,10 +83,23 @@ public final class SnapshotRestore {
     op.setAfter("");
     try {
       do {
-        op.setAfter(send(op).getResumeAfter());
+        op.setAfter(sendPart(op).getResumeAfter());
       } while (!op.getAfter().isEmpty());
     } catch (PosixException e) {
       throw explained(e, op);
+    }
+  }
+
+  private Outcome sendPart(RestoreSnapshot.Builder op) throws IOException {
+    while (true) {
+      try {
+        return send(op);
+      } catch (PosixException e) {
+        if (!lacksMemory(e) || !canUndelete() || ++memoryPauses > MEMORY_PAUSES_MAX) {
+          throw e;
+        }
+        Waits.sleep(client.parts().host().clock(), PAUSE);
+      }
     }
   }
 
@@ -110,7 +127,7 @@ public final class SnapshotRestore {
     String message = String.valueOf(e.getMessage());
     if (lacksMemory(e)) {
       message =
-          "not enough memory to restore snapshot %s: keep it, because it may hold the only copy; retry in a minute, delete other files, or give the nodes a larger heap"
+          "not enough memory to restore snapshot %s: keep it, because it may hold the only copy; delete other files, or give the nodes a larger heap"
               .formatted(op.getName());
     }
     if (!op.getAfter().isEmpty()) {
