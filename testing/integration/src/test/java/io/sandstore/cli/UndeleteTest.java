@@ -278,7 +278,9 @@ class UndeleteTest {
     write("/held/f", "x".repeat(2048));
     ok("snapshot create /held s");
     client.truncate("/held/f", 0);
-    assertThat(ok("df").out()).contains("2.0 KiB  /held/.snapshots/s");
+    assertThat(ok("df").out())
+        .contains("of deleted or overwritten data. The largest:", "2.0 KiB  /held/.snapshots/s")
+        .contains("FREES DATA", "shares blocks");
     assertThat(ok("snapshot list /held").lines().getLast()).endsWith("2.0 KiB  s");
   }
 

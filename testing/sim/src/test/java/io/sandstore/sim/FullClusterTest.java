@@ -1,7 +1,11 @@
 package io.sandstore.sim;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.backup.Backup;
+import io.sandstore.backup.BackupDirectory;
+import io.sandstore.backup.Progress;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
@@ -19,7 +23,11 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.SnapshotPurpose;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -29,6 +37,7 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -151,10 +160,14 @@ class FullClusterTest {
     "raft, DISK", "raft, HEAP", "raft, QUOTA",
     "large, DISK", "large, HEAP", "large, QUOTA"
   })
-  void followingTheAdviceFreesSpace(String profile, Resource scarce) {
+  void followingTheAdviceFreesSpace(String profile, Resource scarce, @TempDir Path backups)
+      throws IOException {
     for (long seed = 1; seed <= SEEDS; seed++) {
       start(seed, profile, scarce);
       Random random = new Random(seed * 1_000_003 + (profile + scarce).hashCode());
+      assertThat(rejection(6, () -> files.add(add()))).isEmpty();
+      Path repository = Files.createDirectory(backups.resolve("seed" + seed));
+      cluster.inClient(() -> backUp(repository, random));
       // Reaching the limit early is as good as reaching it below.
       var _ = rejection(12, () -> addFilesAndHolder(random));
       if (scarce == Resource.HEAP && profile.equals("large")) {
@@ -181,6 +194,12 @@ class FullClusterTest {
     }
   }
 
+  private void backUp(Path repository, Random random) throws IOException, InterruptedException {
+    InstantSource clock = InstantSource.fixed(Instant.EPOCH);
+    var settings = new Backup.Settings(1, 1 << 20, false, false, clock, random);
+    new Backup(client, new BackupDirectory(repository), settings).run("/q", Progress.NONE);
+  }
+
   private void addFilesAndHolder(Random random) throws IOException {
     for (int i = 0; i < 7; i++) {
       files.add(add());
@@ -193,12 +212,7 @@ class FullClusterTest {
       case 1 -> new Workspaces(client).clone(child, "/q/clone" + created);
       case 2 -> new Schedules(client).set(directory, INTERVAL, HOUR);
       case 3 -> automatic.take(directory, SnapshotPurpose.BEFORE_DELETE, HOUR);
-      default -> {
-        automatic.take(directory, SnapshotPurpose.BACKUP, HOUR);
-        if (random.nextBoolean()) {
-          automatic.keepAsBase(automatic.list(directory, SnapshotPurpose.BACKUP).getLast());
-        }
-      }
+      default -> automatic.take(directory, SnapshotPurpose.BACKUP, HOUR); // As after a kill.
     }
     if (random.nextBoolean()) {
       deleteFile();
@@ -286,11 +300,95 @@ class FullClusterTest {
         });
   }
 
+  @ParameterizedTest
+  @CsvSource({"raft, snapshot", "large, snapshot", "raft, clone", "large, clone"})
+  void deletionFreesWhatWasPromised(String profile, String kind) {
+    start(1, profile, Resource.QUOTA);
+    cluster.inClient(
+        () -> {
+          for (int i = 0; i < 60; i++) {
+            files.add(add());
+          }
+          if (kind.equals("clone")) {
+            new Workspaces(client).clone("/q", "/c");
+          } else {
+            new Snapshots(client).create("/q", "s");
+          }
+          while (!files.isEmpty()) {
+            deleteFile();
+          }
+          cluster.sleep(Duration.ofSeconds(90));
+          SpaceReport.Holder promised = holder(kind);
+          long heap = heapWithoutSessions();
+          long data = holder("total_with_files").heldBytes();
+
+          runCommandIn(promised.command());
+          cluster.sleep(Duration.ofSeconds(90));
+
+          assertThat(promised.freedBytes())
+              .isEqualTo(60 * 60_000L)
+              .isEqualTo(data - holder("total_with_files").heldBytes());
+          long freed = heap - heapWithoutSessions();
+          long margin = freed / 10 + 256; // Released block IDs are recorded for a while.
+          assertThat(promised.metadataBytes()).isBetween(freed - margin, freed + margin);
+        });
+  }
+
+  private long heapWithoutSessions() throws IOException {
+    long bytes = 0;
+    for (SpaceReport.Holder holder : SpaceReport.holders(client)) {
+      bytes += holder.kind().equals("total_with_files") ? holder.metadataBytes() : 0;
+      bytes -= holder.kind().equals("sessions") ? holder.metadataBytes() : 0;
+    }
+    return bytes;
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void onlyAdminsSeeCachesUploadsTheLogAndPrivateSnapshots(String profile) {
+    start(1, profile, Resource.QUOTA);
+    cluster.inClient(
+        () -> {
+          for (String cache : List.of("/cache", "/cache/nested")) {
+            client.mkdirs(cache);
+            client.xattrs(cache).set("user.sandstore.cache", "on".getBytes(UTF_8));
+          }
+          write("/cache/nested/f", 60_000);
+          client.mkdirs("/s3/.s3-uploads");
+          write("/s3/.s3-uploads/part", 50_000);
+          new Snapshots(client).create("/q/0", "private");
+          client.setattr("/q", AttributeChange.NONE.withMode(0700));
+
+          assertThat(holder("cache_directories").heldBytes()).isEqualTo(60_000);
+          assertThat(holder("multipart_uploads").freedBytes()).isEqualTo(50_000);
+          assertThat(holder("log_and_metadata").heldBytes()).isPositive();
+          assertThat(SpaceReport.holders(client.as(Identity.of(7, 7)))).isEmpty();
+        });
+  }
+
+  @Test
+  void adviceQuotesControlCharactersInNames() {
+    start(1, "raft", Resource.DISK);
+    cluster.inClient(
+        () -> {
+          client.mkdirs("/a\n'b");
+          write("/a\n'b/f", 60_000);
+          new Snapshots(client).create("/a\n'b", "s");
+          client.truncate("/a\n'b/f", 0);
+        });
+    assertThat(rejection(1000, () -> files.add(add())))
+        .doesNotContain("\n")
+        .contains("sandstore snapshot delete $'/a\\012\\047b' s");
+  }
+
   private long freedBy(String path) throws IOException {
+    return holder(path).freedBytes();
+  }
+
+  private SpaceReport.Holder holder(String pathOrKind) throws IOException {
     return SpaceReport.holders(client).stream()
-        .filter(holder -> holder.path().equals(path))
+        .filter(holder -> holder.path().equals(pathOrKind) || holder.kind().equals(pathOrKind))
         .findFirst()
-        .orElseThrow()
-        .freedBytes();
+        .orElseThrow();
   }
 }

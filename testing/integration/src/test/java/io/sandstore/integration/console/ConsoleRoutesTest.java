@@ -168,6 +168,7 @@ class ConsoleRoutesTest {
     assertThat(many.get("bytes").asLong()).isEqualTo(200 * 201 / 2);
     assertThat(many.findValuesAsText("path")).hasSize(100).startsWith("/many/f200");
     assertThat(api.get("space/holders").toString()).contains("sessions", "freedBytes");
+    assertThat(api.get("space/capacity").get("fileBytes").asLong()).isGreaterThan(800);
     assertThat(api.get("space/capacity").get("files").asLong()).isGreaterThan(200);
   }
 
