@@ -331,6 +331,11 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   }
 
   @Override
+  public long weight(K key, V value) {
+    return 0;
+  }
+
+  @Override
   public long liveBytes() {
     return 0;
   }

@@ -278,6 +278,11 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
   }
 
   @Override
+  public long weight(K key, V value) {
+    return codec.weight(codec.pack(key, value));
+  }
+
+  @Override
   public long liveBytes() {
     return pages.liveBytes();
   }

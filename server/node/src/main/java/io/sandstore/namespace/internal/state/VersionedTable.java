@@ -303,6 +303,11 @@ final class VersionedTable<K extends Comparable<K>, V> implements Table<K, V> {
   }
 
   @Override
+  public long weight(K key, V value) {
+    return live.weight(key, value);
+  }
+
+  @Override
   public long liveBytes() {
     return live.liveBytes();
   }

@@ -197,6 +197,11 @@ public final class FrozenMap<K extends Comparable<K>, V> implements HeapTable<K,
   }
 
   @Override
+  public long weight(K key, V value) {
+    return weight.of(key, value);
+  }
+
+  @Override
   public long liveBytes() {
     return bytes;
   }

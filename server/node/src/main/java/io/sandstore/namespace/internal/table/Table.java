@@ -74,6 +74,9 @@ public interface Table<K extends Comparable<K>, V> {
   /** Returns {@link #bytes} without what the end of a snapshot frees. */
   long liveBytes();
 
+  /** Returns what a row adds to {@link #liveBytes}. */
+  long weight(K key, V value);
+
   /** Returns how much more heap the rows take in a release that does not pack them. */
   default long savedBytes() {
     return 0;

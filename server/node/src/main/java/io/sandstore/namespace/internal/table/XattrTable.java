@@ -148,6 +148,11 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
   }
 
   @Override
+  public long weight(Keys.Xattr key, ByteString value) {
+    return XattrRow.of(key, value).weight();
+  }
+
+  @Override
   public long liveBytes() {
     return rows.liveBytes();
   }
