@@ -8,7 +8,10 @@ import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.SpaceHolder;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.LongPredicate;
 
 /**
  * Measures what deleting some snapshots and trees would free, within a limit of rows to read. A
@@ -21,6 +24,7 @@ public final class Reclaimable {
   private final History history;
   private final Map<Long, Integer> releasedReferences = new HashMap<>();
   private final Map<Long, Integer> removedLinks = new HashMap<>();
+  private final Set<Long> visitedDirectories = new HashSet<>();
   private int rowsLeft;
   private long heldBytes;
   private long freedBytes;
@@ -49,9 +53,12 @@ public final class Reclaimable {
         return;
       }
       Saved.Key key = row.key();
-      Object value = key.kind() == Saved.Kind.PIN ? null : history.saved.rows.get(key);
-      if (value != null && !isInherited(key)) {
-        metadataBytes += Weights.saved(key, value) + Weights.INDEXED;
+      boolean pin = key.kind() == Saved.Kind.PIN;
+      Saved.Key stored = pin ? Saved.Key.of(key.inode(), Saved.Kind.PIN) : key;
+      Object value = history.saved.rows.get(stored);
+      if (value != null && (pin ? olderSnapshot(key) == 0 : !isInherited(key))) {
+        metadataBytes +=
+            history.saved.rows.weight(stored, value) + history.saved.index.weight(row, true);
         if (value instanceof Keys.Run run) {
           release(run);
         }
@@ -59,13 +66,29 @@ public final class Reclaimable {
     }
   }
 
+  private long olderSnapshot(Saved.Key key) {
+    return history
+        .moments
+        .before(history.cover(key.inode()), key.snapshot())
+        .newest(key.kind() == Saved.Kind.EXTENT);
+  }
+
   private boolean isInherited(Saved.Key key) {
-    long older =
-        history
-            .moments
-            .before(history.cover(key.inode()), key.snapshot())
-            .newest(key.kind() == Saved.Kind.EXTENT);
+    long older = olderSnapshot(key);
     return older != 0 && history.saved.first(key.in(older), key.snapshot()) == null;
+  }
+
+  /** Adds the directories among some inodes that match a condition. Each inode counts as a row. */
+  public void addDirectories(Iterable<Long> inodes, LongPredicate wanted) {
+    for (long id : inodes) {
+      if (!takeRow()) {
+        return;
+      }
+      Inode inode = wanted.test(id) ? state.tree.inodes.get(id) : null;
+      if (inode != null && inode.isDirectory()) {
+        addTree(id);
+      }
+    }
   }
 
   /** Adds a live file or tree. The files in it that a snapshot contains free nothing. */
@@ -74,7 +97,8 @@ public final class Reclaimable {
     addName(top, 0, directories);
     while (!directories.isEmpty() && isComplete()) {
       for (var entry : state.tree.entries(directories.pop()).entrySet()) {
-        addName(entry.getValue(), Weights.dentry(entry.getKey(), entry.getValue()), directories);
+        long nameBytes = state.tree.dentries.weight(entry.getKey(), entry.getValue());
+        addName(entry.getValue(), nameBytes, directories);
         if (!isComplete()) {
           return;
         }
@@ -84,7 +108,7 @@ public final class Reclaimable {
 
   private void addName(long id, long nameBytes, ArrayDeque<Long> directories) {
     Inode inode = takeRow() && id < Moments.FIRST_INODE ? state.tree.inodes.get(id) : null;
-    if (inode == null) {
+    if (inode == null || (inode.isDirectory() && !visitedDirectories.add(id))) {
       return;
     }
     if (inode.isDirectory()) {
@@ -93,17 +117,18 @@ public final class Reclaimable {
       return;
     }
     boolean freed = !history.covers(id);
-    long bytes = nameBytes + Weights.inode(id, inode);
+    long bytes = nameBytes + state.tree.inodes.weight(id, inode);
     for (var xattr : state.xattrs.of(id).entrySet()) {
       rowsLeft--;
-      bytes += Weights.xattr(xattr.getKey(), xattr.getValue());
+      bytes += state.xattrs.values.weight(xattr.getKey(), xattr.getValue());
     }
-    for (Keys.Run run : state.extents.of(id).values()) {
+    for (var extent : state.extents.of(id).entrySet()) {
       if (!takeRow()) {
         break;
       }
+      Keys.Run run = extent.getValue();
       heldBytes += run.length();
-      bytes += Weights.EXTENT;
+      bytes += state.extents.runs.weight(extent.getKey(), run);
       if (freed) {
         release(run);
       }
@@ -115,7 +140,7 @@ public final class Reclaimable {
     Keys.Block block = state.blocks.require(run.block());
     if (releasedReferences.merge(run.block(), 1, Integer::sum) == block.references()) {
       freedBytes += block.length();
-      metadataBytes += Weights.BLOCK;
+      metadataBytes += state.blocks.blocks.weight(run.block(), block);
     }
   }
 
