@@ -1,5 +1,7 @@
 package io.sandstore.text.internal;
 
+import io.sandstore.text.Escapes;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -57,6 +59,22 @@ public final class ShellSyntax {
   /** Quotes text if a shell would not read it as one literal word. */
   public static String word(String text) {
     return text.matches("[\\w/.,:=@%+-]+") ? text : "'" + text.replace("'", "'\\''") + "'";
+  }
+
+  /** As {@link #word}, but writes text with control characters as {@code $'...'}, in ASCII. */
+  public static String printableWord(String text) {
+    if (Escapes.value(text).equals(text)) {
+      return word(text);
+    }
+    StringBuilder quoted = new StringBuilder("$'");
+    for (byte each : text.getBytes(StandardCharsets.UTF_8)) {
+      if (each >= ' ' && each <= '~' && "'\\!".indexOf(each) < 0) {
+        quoted.append((char) each);
+      } else {
+        quoted.append("\\%03o".formatted(Byte.toUnsignedInt(each)));
+      }
+    }
+    return quoted.append('\'').toString();
   }
 
   /** Quotes a value if a settings file would not return it unchanged. */

@@ -120,10 +120,10 @@ final class HolderListing {
     }
     String path = current.get();
     if (copy.isClone()) {
-      return holder.setPath(path).setCommand("sandstore discard " + ShellSyntax.word(path));
+      return holder.setPath(path).setCommand("sandstore discard " + ShellSyntax.printableWord(path));
     }
     String name = tree.getName();
-    String arguments = ShellSyntax.word(path) + " " + ShellSyntax.word(name);
+    String arguments = ShellSyntax.printableWord(path) + " " + ShellSyntax.printableWord(name);
     return holder
         .setPath((path.equals("/") ? "" : path) + "/" + Tree.SNAPSHOTS + "/" + name)
         .setCommand("sandstore snapshot delete " + (name.startsWith("-") ? "-- " : "") + arguments);

@@ -4,6 +4,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.Cost;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.ShellSyntax;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
@@ -151,9 +152,9 @@ final class SpaceHolders {
   }
 
   private HeldSpace find(Optional<Credentials> caller) {
-    Ask.Builder ask =
-        Ask.newBuilder()
-            .setQuery(Query.newBuilder().setGetHeldSpace(GetHeldSpace.newBuilder().setRanked(1)));
+    // Several, because the largest has no command if its current path is not found.
+    var op = GetHeldSpace.newBuilder().setRanked(NAMED_MAX);
+    Ask.Builder ask = Ask.newBuilder().setQuery(Query.newBuilder().setGetHeldSpace(op));
     caller.ifPresent(ask::setCredentials);
     return namespace.apply(ask.build()).getHeldSpace();
   }
@@ -172,6 +173,8 @@ final class SpaceHolders {
   }
 
   private static String describe(TreeRecord snapshot) {
-    return snapshot.getName() + " of " + snapshot.getSourcePath();
+    return ShellSyntax.printableWord(snapshot.getName())
+        + " of "
+        + ShellSyntax.printableWord(snapshot.getSourcePath());
   }
 }
