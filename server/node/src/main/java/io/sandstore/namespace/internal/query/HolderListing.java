@@ -7,7 +7,11 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Reclaimable;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
+import io.sandstore.namespace.internal.table.CacheMark;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Moment;
+import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.text.internal.ShellSyntax;
 import io.sandstore.tree.internal.SnapshotPurposes;
@@ -26,6 +30,12 @@ import java.util.stream.Stream;
  */
 final class HolderListing {
   private static final int RANKED_MAX = 10;
+  private static final int MEASURED_TOTALS = 3;
+
+  /** The directory in which an S3 gateway stores parts, directly below its root. */
+  private static final String S3_UPLOADS = ".s3-uploads";
+
+  private static final int GATEWAY_ROOTS_MAX = 1000;
 
   private record Copy(TreeRecord tree, long bytes, long files) {
     boolean isClone() {
@@ -57,17 +67,25 @@ final class HolderListing {
     if (!op.getMeasure()) {
       return largest.stream().map(copy -> describe(copy).build()).toList();
     }
-    int rowsEach = state.tree.walkLimit / (largest.size() + 1);
+    int rowsEach = state.tree.walkLimit / (largest.size() + MEASURED_TOTALS);
     List<SpaceHolder> holders = new ArrayList<>();
     largest.forEach(copy -> holders.add(measure(copy, rowsEach)));
     holders.add(total("other_snapshots", snapshots));
     holders.add(total("other_clones", clones));
     if (caller.isRoot()) {
+      holders.add(caches(rowsEach));
+      holders.add(multipartUploads(rowsEach));
       holders.add(unnamed(rowsEach));
       holders.add(deletedSnapshots());
       holders.addAll(tables());
     }
-    return holders.stream().filter(holder -> holder.getMetadataBytes() > 0).toList();
+    return holders.stream()
+        .filter(
+            holder ->
+                holder.getMetadataBytes() > 0
+                    || holder.getHeldBytes() > 0
+                    || holder.getKind().equals("total_with_files"))
+        .toList();
   }
 
   /** A copied tree has the size that it was created with, plus the files that changed since. */
@@ -158,6 +176,29 @@ final class HolderListing {
       metadata += Weights.message(0L, copy.tree);
     }
     return row(kind, metadata).setHeldBytes(bytes).build();
+  }
+
+  private SpaceHolder caches(int rowsMax) {
+    Reclaimable space = new Reclaimable(state, rowsMax);
+    space.addDirectories(
+        state.xattrs.marked,
+        id -> state.xattrs.cacheMark(id).filter(CacheMark::evictable).isPresent());
+    return space.fillIn(row("cache_directories", 0));
+  }
+
+  /** Covers the gateways whose root is "/" or directly below it. Nodes know no gateway's root. */
+  private SpaceHolder multipartUploads(int rowsMax) {
+    Reclaimable space = new Reclaimable(state, rowsMax);
+    List<Long> roots = new ArrayList<>(List.of(Inode.ROOT));
+    Table.head(state.tree.entries(Inode.ROOT), GATEWAY_ROOTS_MAX)
+        .forEach(entry -> roots.add(entry.getValue()));
+    for (long root : roots) {
+      Long uploads = state.tree.dentries.get(new Keys.Dentry(root, S3_UPLOADS));
+      if (uploads != null) {
+        space.addTree(uploads);
+      }
+    }
+    return space.fillIn(row("multipart_uploads", 0));
   }
 
   private SpaceHolder unnamed(int rowsMax) {

@@ -48,7 +48,7 @@ final class DirectoryUsage {
     return blockBytes.get() + otherBytes;
   }
 
-  private static long measureOthers(Disk disk) throws IOException {
+  static long measureOthers(Disk disk) throws IOException {
     long bytes = 0;
     for (String name : disk.list("")) {
       bytes += name.equals(BLOCKS) ? 0 : disk.usedBytes(name);

@@ -182,6 +182,11 @@ public final class LimitedDisk implements Disk {
         .build();
   }
 
+  /** Measures the data directory without its blocks. */
+  public long logAndMetadataBytes() throws IOException {
+    return DirectoryUsage.measureOthers(disk);
+  }
+
   private long directoryBytes() throws IOException {
     return usage.isPresent() ? usage.get().bytes() : 0;
   }

@@ -12,6 +12,7 @@ import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.Configuration;
 import io.sandstore.wire.FileSystemStats;
+import io.sandstore.wire.HeldSpace;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
@@ -108,6 +109,26 @@ public final class ClusterSpace {
       stats.setAvailableBytes(share * members / replicas);
     }
     describeLimits(stats);
+  }
+
+  /** Adds this node's use of disk and heap outside the namespace, if the listing is an admin's. */
+  public void addOverhead(HeldSpace.Builder held) throws IOException {
+    if (held.getHoldersList().stream().noneMatch(row -> row.getKind().equals("total_with_files"))) {
+      return;
+    }
+    long files = disk.logAndMetadataBytes();
+    long referenced =
+        Configurations.byId(namespace.configuration(), memberId)
+            .map(member -> namespace.census().heldBy(member).bytes())
+            .orElse(0L);
+    BlockPlane.Capacity own = blocks.capacity();
+    long other = Math.max(0, own.totalBytes() - own.freeBytes() - referenced - files);
+    held.addHoldersBuilder().setKind("log_and_metadata").setHeldBytes(files).setComplete(true);
+    held.addHoldersBuilder().setKind("other_disk_use").setHeldBytes(other);
+    long index = budget.heapUsage().indexBytes();
+    if (index > 0) {
+      held.addHoldersBuilder().setKind("block_index").setMetadataBytes(index).setComplete(true);
+    }
   }
 
   private void describeLimits(FileSystemStats.Builder stats) {

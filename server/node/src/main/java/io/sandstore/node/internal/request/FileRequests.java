@@ -166,6 +166,9 @@ public final class FileRequests {
     if (answer.getAnswer().hasStats() && !ask.getForwarded()) {
       space.describe(answer.getAnswerBuilder().getStatsBuilder(), deadline);
     }
+    if (answer.getAnswer().hasHeldSpace()) {
+      space.addOverhead(answer.getAnswerBuilder().getHeldSpaceBuilder());
+    }
     return answer;
   }
 

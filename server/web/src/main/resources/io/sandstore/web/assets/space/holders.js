@@ -1,7 +1,7 @@
 import { loaded, useQuery } from "../console/load.js";
 import { bytes, visible } from "../lib/format.js";
 import { span } from "../lib/tags.js";
-import { dataTable, panel } from "../lib/widgets.js";
+import { dataTable, notice, panel } from "../lib/widgets.js";
 
 /** @import { Holder } from "../console/types.js" */
 
@@ -19,9 +19,14 @@ export function Holders() {
           { title: "Path", kind: "wide", cell: pathCell },
           { title: "Held", kind: "minor", cell: (row) => bytes(row.heldBytes) },
           { title: "Frees data", kind: "number", cell: (row) => freed(row, row.freedBytes) },
-          { title: "Frees metadata", kind: "minor", cell: (row) => freed(row, row.metadataBytes) },
+          { title: "Frees heap", kind: "minor", cell: (row) => freed(row, row.metadataBytes) },
         ],
       }),
+    ),
+    notice(
+      "plain",
+      "A snapshot or clone frees less than it holds if it shares blocks with other copies or ",
+      "with live files. Delete the oldest first; compaction then frees mostly unused blocks.",
     ),
   );
 }

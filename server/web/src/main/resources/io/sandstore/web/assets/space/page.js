@@ -27,7 +27,7 @@ function Capacity() {
     loaded(useQuery("space/capacity"), (space) =>
       div(
         { class: "grid" },
-        tile("Size of all files", bytes(space.fileBytes)),
+        tile("Stored data", bytes(space.fileBytes)),
         tile("Available", bytes(space.availableBytes)),
         tile("Files", count(space.files)),
         tile("Held by snapshots", bytes(space.snapshotBytes)),

@@ -9,6 +9,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
+import io.sandstore.wire.SpaceLimit;
 import java.io.IOException;
 import java.util.List;
 
@@ -52,7 +53,13 @@ record SpaceRoutes(SandstoreClient client) {
   private Capacity capacity() throws IOException {
     FileSystemStats stats = client.statfs();
     long held = new Snapshots(client).held().bytes();
-    return new Capacity(stats.getAvailableBytes(), stats.getFileBytes(), stats.getFiles(), held);
+    // Nodes sum the sizes of files only under a quota, so this is the size of all blocks.
+    long stored =
+        stats.getLimitsList().stream()
+            .filter(limit -> List.of("disk", "memory").contains(limit.getResource()))
+            .mapToLong(SpaceLimit::getUsed)
+            .sum();
+    return new Capacity(stats.getAvailableBytes(), stored, stats.getFiles(), held);
   }
 
   private Usage usage(Call call) throws IOException {

@@ -360,9 +360,9 @@ public final class FileCommands {
             s.getBlocks(),
             s.getUnderReplicatedBlocks());
         FirstLimit.of(s).ifPresent(first -> System.out.println(first.line()));
-        if (holders.isEmpty()) {
-          print(held); // Older nodes report only this.
-        } else {
+        print(held);
+        boolean nearlyFull = s.getAvailableBytes() <= s.getCapacityBytes() / 10;
+        if (holders.stream().anyMatch(holder -> nearlyFull || !holder.path().isEmpty())) {
           printHolders(holders);
         }
       }
@@ -389,7 +389,7 @@ public final class FileCommands {
 
     private static void printHolders(List<SpaceReport.Holder> holders) {
       System.out.printf(
-          "%n%-18s %11s %14s %10s  %s%n", "HOLDER", "FREES DATA", "FREES METADATA", "HELD", "PATH");
+          "%n%-18s %11s %14s %10s  %s%n", "HOLDER", "FREES DATA", "FREES HEAP", "HELD", "PATH");
       for (SpaceReport.Holder holder : holders) {
         String more = holder.complete() ? "" : "+";
         System.out.printf(
@@ -400,6 +400,11 @@ public final class FileCommands {
             Text.bytes(holder.heldBytes()),
             holder.path().isEmpty() ? "-" : Escapes.value(holder.path()));
       }
+      System.out.println(
+          """
+          A snapshot or clone frees less than it holds if it shares blocks with other copies or
+          with live files. Delete the oldest first; compaction then frees mostly unused blocks.\
+          """);
     }
 
     private static void print(Snapshots.Held held) {
