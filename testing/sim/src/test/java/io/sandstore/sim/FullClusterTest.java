@@ -197,7 +197,8 @@ class FullClusterTest {
   private void backUp(Path repository, Random random) throws IOException, InterruptedException {
     InstantSource clock = InstantSource.fixed(Instant.EPOCH);
     var settings = new Backup.Settings(1, 1 << 20, false, false, clock, random);
-    new Backup(client, new BackupDirectory(repository), settings).run("/q", Progress.NONE);
+    new Backup(client, new BackupDirectory(repository), settings)
+        .run("/q", Set.of(Backup.Option.KEEP_SNAPSHOT), Progress.NONE);
   }
 
   private void addFilesAndHolder(Random random) throws IOException {
@@ -351,7 +352,7 @@ class FullClusterTest {
         () -> {
           for (String cache : List.of("/cache", "/cache/nested")) {
             client.mkdirs(cache);
-            client.xattrs(cache).set("user.sandstore.cache", "on".getBytes(UTF_8));
+            client.xattrs(cache).set("user.sandstore.cache", "ttl=3600".getBytes(UTF_8));
           }
           write("/cache/nested/f", 60_000);
           client.mkdirs("/s3/.s3-uploads");

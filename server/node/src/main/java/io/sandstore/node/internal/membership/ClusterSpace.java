@@ -116,14 +116,19 @@ public final class ClusterSpace {
     if (held.getHoldersList().stream().noneMatch(row -> row.getKind().equals("total_with_files"))) {
       return;
     }
-    long files = disk.logAndMetadataBytes();
+    long files;
+    try {
+      files = disk.logAndMetadataBytes();
+      held.addHoldersBuilder().setKind("log_and_metadata").setHeldBytes(files).setComplete(true);
+    } catch (IOException unmeasurable) {
+      files = 0; // Not every disk can measure a directory. The next row then includes it.
+    }
     long referenced =
         Configurations.byId(namespace.configuration(), memberId)
             .map(member -> namespace.census().heldBy(member).bytes())
             .orElse(0L);
     BlockPlane.Capacity own = blocks.capacity();
     long other = Math.max(0, own.totalBytes() - own.freeBytes() - referenced - files);
-    held.addHoldersBuilder().setKind("log_and_metadata").setHeldBytes(files).setComplete(true);
     held.addHoldersBuilder().setKind("other_disk_use").setHeldBytes(other);
     long index = budget.heapUsage().indexBytes();
     if (index > 0) {

@@ -166,7 +166,7 @@ public final class FileRequests {
     if (answer.getAnswer().hasStats() && !ask.getForwarded()) {
       space.describe(answer.getAnswerBuilder().getStatsBuilder(), deadline);
     }
-    if (answer.getAnswer().hasHeldSpace()) {
+    if (answer.getAnswer().hasHeldSpace() && !ask.getForwarded()) {
       space.addOverhead(answer.getAnswerBuilder().getHeldSpaceBuilder());
     }
     return answer;
