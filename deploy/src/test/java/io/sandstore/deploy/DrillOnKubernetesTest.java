@@ -103,7 +103,7 @@ class DrillOnKubernetesTest {
     populate();
     follow("Install the backup job");
     String[] omitted = {"clone of /lab/project", "monday", "tokens of ann", "keys file"};
-    assertThat(follow("Start backups")).contains("created backup").contains(omitted);
+    assertThat(follow("Start backups")).contains("created backup").doesNotContain("omits");
 
     here.kubectl("delete", "secret", "backup-key");
     follow("Deploy again");

@@ -82,7 +82,7 @@ class BackupAccountsTest {
           original.addAll(List.of(user(book, "ann"), user(book, "bob")));
           Backup.Report report = backup(client, Backup.Option.ACCOUNTS);
           assertThat(report.accounts()).isEqualTo(4);
-          assertThat(report.warnings()).hasSize(2).anyMatch(text -> text.contains("tokens of ann"));
+          assertThat(report.warnings()).isEmpty();
         });
     byte[] file = place.files.lastEntry().getValue();
     BackupTree tree = BackupTree.parseFrom(Arrays.copyOf(file, file.length - 16));

@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Progress;
+import io.sandstore.backup.Prune;
 import io.sandstore.backup.Restore;
+import io.sandstore.backup.Retention;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
 import io.sandstore.client.BatchWriter;
@@ -201,6 +203,26 @@ class BackupCorruptBlockTest {
             }
           }
           assertThat(failed).isEqualTo(sharingTheChunkOf(40));
+        });
+  }
+
+  @Test
+  void incompleteBackupsExpireButDoNotDisplaceTheLastCompleteOne() throws Exception {
+    cluster.run(
+        () -> {
+          cluster.fill(FILES, BYTES);
+          cluster.client.rename("/d/40", "/later");
+          backup();
+          backup();
+          cluster.client.rename("/later", "/d/40");
+          corrupt(40);
+          assertThat(backup().incomplete()).isNotEmpty();
+          assertThat(backup().incomplete()).isNotEmpty();
+          Retention last = new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO);
+          Prune prune = new Prune(place, () -> Instant.ofEpochMilli(now.get()), new Random(1));
+          assertThat(prune.run(last, Set.of(), Set.of(Prune.Option.DRY_RUN)).backups())
+              .extracting(Prune.Decision::isKept)
+              .containsExactly(false, true, false, true);
         });
   }
 }

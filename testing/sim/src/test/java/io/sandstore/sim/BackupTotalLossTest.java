@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import static io.sandstore.sim.BackupTest.write;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Progress;
@@ -15,9 +16,12 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.wire.Account;
+import io.sandstore.wire.ListSnapshots;
+import io.sandstore.wire.Query;
 import io.sandstore.wire.SnapshotRecord;
 import java.io.IOException;
 import java.time.Duration;
@@ -29,6 +33,8 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** After the loss of a cluster, each kind of state is restored or reported. */
 class BackupTotalLossTest {
@@ -98,17 +104,24 @@ class BackupTotalLossTest {
     new Schedules(book.as("ann", 0)).set("/data/home", DAY, DAY);
   }
 
-  @Test
-  void everyKindOfStateIsRestoredOrReported() throws Exception {
-    List<List<String>> reports = new ArrayList<>();
-    Simulated.cluster(
-        (host, client) -> {
-          populate(client);
-          reports.add(backup(client, "/", Backup.Option.ACCOUNTS));
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void everyKindOfStateIsRestoredOrReported(String profile) throws Exception {
+    List<String> warnings = new ArrayList<>();
+    CalmCluster lost =
+        new CalmCluster(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8"));
+    lost.run(
+        host -> {
+          lost.awaitAll(host);
+          try (SandstoreClient client = CalmCluster.client(host)) {
+            populate(client);
+            assertOnlyRootListsCopies(client);
+            assertThat(backup(client, "/", Backup.Option.ACCOUNTS)).isEmpty();
+          }
         });
     Simulated.cluster(
         (host, client) -> {
-          reports.add(restore(client, "/", Restore.Option.ACCOUNTS, Restore.Option.OVERWRITE));
+          warnings.addAll(restore(client, "/", Restore.Option.ACCOUNTS, Restore.Option.OVERWRITE));
           assertThat(schedules(client))
               .containsExactlyInAnyOrder("/data 0 PT1H PT24H", "/data/home 501 PT24H PT24H");
           SandstoreClient ann = new AccountBook(client).as("ann", 0);
@@ -122,14 +135,11 @@ class BackupTotalLossTest {
                 .isEqualTo(setting.getValue().getBytes(UTF_8));
           }
         });
-    assertThat(reports).hasSize(2);
-    for (List<String> warnings : reports) {
-      assertReported(warnings, "/data/work: ", "clone of /data/home", "sandstore diff");
-      assertReported(warnings, "/data/home: ", "2 snapshots", "monday");
-      assertReported(warnings, "tokens of ann", "sandstore token add");
-      assertReported(warnings, "keys file", "gateway");
-      assertReported(warnings, "certificates", "node settings", "multipart uploads");
-    }
+    assertReported(warnings, "/data/work: ", "clone of /data/home", "sandstore diff");
+    assertReported(warnings, "/data/home: ", "2 snapshots", "monday");
+    assertReported(warnings, "tokens of ann", "sandstore token add");
+    assertReported(warnings, "keys file", "gateway");
+    assertReported(warnings, "certificates", "node settings", "multipart uploads");
   }
 
   @Test
@@ -140,7 +150,7 @@ class BackupTotalLossTest {
           new Schedules(client.as(Identity.of(77, 77))).set("/data/home", HOUR, HOUR);
           List<String> warnings = backup(client, "/data/home");
           assertReported(warnings, "omits accounts", "--accounts");
-          assertThat(warnings).noneMatch(warning -> warning.contains("/data/work"));
+          assertThat(warnings).hasSize(1);
         });
     Simulated.cluster(
         (host, client) -> {
@@ -175,7 +185,7 @@ class BackupTotalLossTest {
         new Build(FeatureLevel.RELEASE_0_4, HOUR),
         (host, client) -> {
           populate(client);
-          assertReported(backup(client, "/data"), "snapshots", "feature level 12");
+          backup(client, "/data");
         });
     Simulated.cluster(
         (host, client) -> {
@@ -192,7 +202,8 @@ class BackupTotalLossTest {
           for (int i = 0; i < CLONES; i++) {
             new Workspaces(client).clone("/data/source", "/data/" + i);
           }
-          List<String> warnings = backup(client, "/data");
+          assertThat(backup(client, "/data")).isEmpty();
+          List<String> warnings = restore(client, "/back");
           assertThat(warnings).hasSize(LISTED_MAX + 1).doesNotHaveDuplicates();
           assertReported(warnings, "omits " + (CLONES - LISTED_MAX) + " more");
         });
@@ -208,5 +219,36 @@ class BackupTotalLossTest {
     assertThat(SnapshotRecord.getDescriptor().getFields().stream().map(f -> f.getName()).toList())
         .as("a backup must restore or report a new kind of state, unless it is internal")
         .containsExactlyInAnyOrder(String.join(" ", restored, reported, internal).split(" ", -1));
+  }
+
+  @Test
+  void restoreOfOnePathSetsItsSchedulesAndNamesThoseAboveIt() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          populate(client);
+          new Schedules(client).set("/data/home", HOUR.multipliedBy(2), DAY);
+          backup(client, "/");
+        });
+    Simulated.cluster(
+        (host, client) -> {
+          Restore restore = new Restore(client, place, 1);
+          var warnings = restore.runPath("", "data/home", "/to", false, Progress.NONE).warnings();
+          assertThat(schedules(client)).containsExactly("/to/home 0 PT2H PT24H");
+          assertReported(warnings, "/to/home: ", "uid 501");
+          assertReported(warnings, "/to/home: ", "monday");
+          assertReported(warnings, "/to: ", "above the restored path", "--every 3600s");
+          assertThat(warnings).hasSize(3);
+        });
+  }
+
+  private static void assertOnlyRootListsCopies(SandstoreClient client) throws IOException {
+    var home = MetadataClient.location(client.stat("/data/home").inode());
+    var op = ListSnapshots.newBuilder().setDirectory(home).setSubtreeAfter(0);
+    for (SandstoreClient owner :
+        List.of(client.as(Identity.of(ANN, ANN)), new AccountBook(client).as("ann", 0))) {
+      assertThatThrownBy(
+              () -> owner.parts().metadata().query(Query.newBuilder().setListSnapshots(op)))
+          .hasMessageContaining("only root");
+    }
   }
 }

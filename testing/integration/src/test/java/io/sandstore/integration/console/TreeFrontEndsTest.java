@@ -174,6 +174,48 @@ class TreeFrontEndsTest {
     assertThat(requests() - before).isLessThan(50);
   }
 
+  private static String runOn(Path place, boolean succeeds, String line) {
+    List<String> words = new ArrayList<>(List.of(line.split(" ", -1)));
+    words.replaceAll(word -> word.equals("PLACE") ? place.toString() : word);
+    TestCluster.Run run = cluster.run(words.toArray(String[]::new));
+    assertThat(run.code() == 0).as("%s: %s", line, run).isEqualTo(succeeds);
+    return succeeds ? run.out() : run.err();
+  }
+
+  @Test
+  void backupsArePrunedListedAndRestoredByPath(@TempDir Path place) throws Exception {
+    client.mkdirs("/nightly");
+    runOn(place, true, "backup /nightly PLACE");
+    runOn(place, true, "backup /nightly PLACE");
+    Map.of(
+            "backup --keep-last=1 /nightly PLACE", "need --prune",
+            "backup --prune --keep-last=-1 PLACE", "negative",
+            "backup --prune --keep-within=6m PLACE", "hours or days",
+            "backup --prune --keep-last=1 --forget=2 PLACE", "full name",
+            "backup --prune --dry-run /nightly PLACE", "one argument",
+            "backup --ls --prune PLACE", "exclude each other",
+            "backup --ls --path=missing PLACE", "not in this backup",
+            "restore --path=../nightly PLACE /one", "not in this backup",
+            "restore --path=/ PLACE /one", "names no entry",
+            "restore --path=a --accounts PLACE /one", "exclude each other")
+        .forEach((line, error) -> assertThat(runOn(place, false, line)).contains(error));
+    assertThat(runOn(place, true, "backup --prune --keep-last=1 --dry-run PLACE"))
+        .contains("would remove 1 of 2 backups");
+    assertThat(runOn(place, true, "backup --list PLACE")).hasLineCount(2);
+
+    // Like a full repository, this one cannot store a pack.
+    Path broken = Files.createSymbolicLink(place.resolve("packs"), place.resolve("missing"));
+    TestCluster.write(client, "/nightly/a", new byte[] {7});
+    String nightly = "backup --prune --keep-last=1 /nightly PLACE";
+    runOn(place, false, nightly);
+    assertThat(runOn(place, true, "backup --list PLACE")).hasLineCount(1);
+    Files.delete(broken);
+    assertThat(runOn(place, true, nightly)).contains("removed 1 of 2 backups");
+    assertThat(runOn(place, true, "backup --ls PLACE")).endsWith(" /a\n");
+    runOn(place, true, "restore --path=a PLACE /one");
+    assertThat(client.readAll("/one/a")).containsExactly(7);
+  }
+
   @Test
   void textSearchReadsInBatchesAndItsPagesHaveEachLineOnce() throws Exception {
     List<String> files = createTree("/text");

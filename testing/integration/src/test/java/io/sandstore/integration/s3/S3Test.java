@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
+import io.sandstore.backup.Prune;
 import io.sandstore.backup.Restore;
+import io.sandstore.backup.Retention;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.WholeFiles;
@@ -37,6 +39,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
@@ -193,7 +196,23 @@ class S3Test {
       assertThat(TestCluster.read(door.client, "/kept-back" + file.getKey()))
           .isEqualTo(file.getValue());
     }
-    String pack = place.list("packs").firstKey();
+    door.client.unlink("/kept/inside/a b+" + (5 << 20));
+    new Backup(door.client, place, settings).run("/kept", Progress.NONE);
+    Prune.Report pruned =
+        new Prune(place, InstantSource.system(), new Random(2))
+            .run(new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO), Set.of(), Set.of());
+    assertThat(pruned.freedBytes()).isGreaterThan(4 << 20);
+    assertThat(Backups.list(place)).hasSize(1);
+    assertThat(place.list("locks")).isEmpty();
+    assertThat(place.list("pruned-packs")).isNotEmpty();
+    assertThat(Backups.check(place, Progress.NONE)).isEmpty();
+    new Restore(door.client, place, 4).run("", "/kept-pruned", false, Progress.NONE);
+    assertThat(TestCluster.read(door.client, "/kept-pruned/inside/a b+40000"))
+        .isEqualTo(files.get("/inside/a b+40000"));
+
+    TestCluster.write(door.client, "/kept/new", new byte[] {1});
+    new Backup(door.client, place, settings).run("/kept", Progress.NONE);
+    String pack = place.list("packs").lastKey();
     s3.deleteObject(b -> b.bucket("backups").key("of/laptop/" + pack));
     assertThat(Backups.check(place, Progress.NONE).toString()).contains(pack + ": is missing");
   }

@@ -21,17 +21,23 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.DayOfWeek;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDate;
+import java.time.YearMonth;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,7 +46,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Retention and pruning, and the use of what remains. */
 class PruneTest {
 
-  private static final int YEAR_FILES = Integer.getInteger("prune.files", 200);
   private static final int FILE_BYTES = 16 << 10;
   private static final Retention LAST = new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO);
 
@@ -54,6 +59,11 @@ class PruneTest {
   private BackupPlace place = store;
   private Instant now = Instant.parse("2024-01-01T00:00:00Z");
   private int counter;
+
+  /** Returns the distance between the steps at which a prune is interrupted. */
+  int stride() {
+    return 3;
+  }
 
   private static byte[] bytes(int seed, int count) {
     byte[] bytes = new byte[count];
@@ -120,31 +130,54 @@ class PruneTest {
     }
   }
 
+  /** Returns the names of 7 daily, 4 weekly and 3 monthly backups, given one for each day. */
+  private static Set<String> expectedToStay(NavigableMap<LocalDate, String> backups) {
+    LocalDate today = backups.lastKey();
+    Set<LocalDate> days = new HashSet<>();
+    for (int i = 0; i < 7; i++) {
+      days.add(today.minusDays(i));
+    }
+    for (int i = 1; i < 4; i++) {
+      days.add(today.minusWeeks(i).with(DayOfWeek.SUNDAY));
+    }
+    for (int i = 1; i < 3; i++) {
+      days.add(YearMonth.from(today).minusMonths(i).atEndOfMonth());
+    }
+    return days.stream().filter(backups::containsKey).map(backups::get).collect(Collectors.toSet());
+  }
+
   @Test
-  void yearOfDailyBackupsTakesAtMostOneAndAHalfTimesTheRetainedData() throws Exception {
+  void dailyBackupsTakeAtMostOneAndAHalfTimesTheRetainedData() throws Exception {
+    backUpDaily(40, 40, 2);
+  }
+
+  /** Compares all stored bytes with the distinct file versions that the calendar retains. */
+  final void backUpDaily(int days, int files, int changesPerDay) throws Exception {
     Simulated.cluster(
         (host, client) -> {
-          for (int file = 0; file < YEAR_FILES; file++) {
+          for (int file = 0; file < files; file++) {
             write(client, file);
           }
           Retention policy = new Retention(0, 0, 7, 4, 3, 0, Duration.ZERO);
+          NavigableMap<LocalDate, String> backups = new TreeMap<>();
           double ratio = 0;
-          for (int day = 0; day < 365; day++) {
-            for (int i = 0; i < YEAR_FILES / 100; i++) {
-              write(client, random.nextInt(YEAR_FILES));
+          for (int day = 0; day < days; day++) {
+            for (int file : random.ints(0, files).distinct().limit(changesPerDay).toArray()) {
+              write(client, file);
             }
-            backup(client);
+            String name = backup(client).name();
+            backups.put(LocalDate.ofInstant(now, ZoneOffset.UTC), name);
+            prune(policy);
+            Set<String> expected = expectedToStay(backups);
+            assertThat(Backups.list(place))
+                .extracting(Backups.Summary::name)
+                .containsExactlyInAnyOrderElementsOf(expected);
             Set<Integer> retained = new HashSet<>();
-            for (Prune.Decision decision : prune(policy).backups()) {
-              if (decision.isKept()) {
-                retained.addAll(models.get(decision.name()).values());
-              }
-            }
+            expected.forEach(kept -> retained.addAll(models.get(kept).values()));
             ratio = Math.max(ratio, (double) store.size() / retained.size() / FILE_BYTES);
           }
-          System.out.printf("repository / retained data, highest of 365 days: %.3f%n", ratio);
+          System.out.printf("repository / retained data, highest of %d days: %.3f%n", days, ratio);
           assertThat(ratio).isBetween(1.0, 1.5);
-          assertThat(Backups.list(place)).hasSizeBetween(9, 12);
           assertIntact();
           assertRestores(client, Backups.list(place).getFirst().name());
           assertRestores(client, "");
@@ -180,7 +213,7 @@ class PruneTest {
           int step = 0;
           for (boolean killed = true; killed; step++) {
             store.reset(before);
-            store.after(step, store::kill);
+            store.after(stride() * step, store::kill);
             try {
               prune(LAST);
             } catch (IOException e) {
@@ -192,12 +225,13 @@ class PruneTest {
             assertThat(store.size()).isEqualTo(pruned);
             assertIntact();
           }
-          assertThat(step).isGreaterThan(15);
+          assertThat(stride() * step).isGreaterThan(15);
         });
   }
 
-  @Test
-  void backupDuringAnyStepOfASleepingPruneIsIntact() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void backupDuringAnyStepOfASleepingPruneIsIntact(boolean mayDelete) throws Exception {
     Simulated.cluster(
         (host, client) -> {
           history(client);
@@ -205,11 +239,18 @@ class PruneTest {
           int step = 0;
           do {
             store.reset(before);
-            store.after(step++, () -> backup(client));
+            store.after(
+                stride() * step++,
+                () -> {
+                  store.deniesDeletion = !mayDelete;
+                  Backup.Done done = backup(client);
+                  store.deniesDeletion = false;
+                  return done;
+                });
             prune(LAST);
             assertIntact();
           } while (store.disarm());
-          assertThat(step).isGreaterThan(15);
+          assertThat(stride() * step).isGreaterThan(15);
         });
   }
 
@@ -339,6 +380,19 @@ class PruneTest {
           assertIntact();
           new Restore(client, place, 1).runPath(name, "dir", "/old", false, Progress.NONE);
           assertThat(client.readAll("/old/dir/file")).asString().isEqualTo("content");
+        });
+  }
+
+  @Test
+  void backupWithACorruptPackDoesNotDisplaceTheLastIntactOne() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          store.files.get(store.list("packs").lastKey())[0] ^= 1;
+          assertThat(Backups.check(place, Progress.NONE)).isNotEmpty();
+          List<Prune.Decision> backups = prune(LAST).backups();
+          assertThat(backups).extracting(Prune.Decision::isKept).containsExactly(false, true, true);
+          assertRestores(client, backups.get(1).name());
         });
   }
 }

@@ -16,6 +16,7 @@ final class SteppedPlace implements BackupPlace {
   long capacity = Long.MAX_VALUE;
   boolean dead;
   boolean deletes = true;
+  boolean deniesDeletion;
   private int countdown = -1;
   private Callable<?> action = () -> 0;
 
@@ -84,6 +85,9 @@ final class SteppedPlace implements BackupPlace {
   @Override
   public void delete(String name) throws IOException {
     step();
+    if (deniesDeletion) {
+      throw new IOException("access denied");
+    }
     files.remove(name);
   }
 
