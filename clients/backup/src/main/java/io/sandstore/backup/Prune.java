@@ -9,6 +9,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -83,7 +84,7 @@ public final class Prune {
       }
       Optional<String> writer = lock.findWriter(clock.instant(), assumeIdle, !dryRun);
       Catalog catalog = new Catalog(place);
-      List<Decision> decisions = decide(catalog, policy, forget, warnings);
+      List<Decision> decisions = decide(catalog, new Completeness(place), policy, forget, warnings);
       try (UsedRanges used = new UsedRanges(place)) {
         markKept(catalog, decisions, used);
         Sweep sweep = new Sweep(place, used, lock, options, random, warnings::add);
@@ -124,8 +125,12 @@ public final class Prune {
   }
 
   private List<Decision> decide(
-      Catalog catalog, Retention policy, Set<String> forget, List<String> warnings)
-      throws IOException {
+      Catalog catalog,
+      Completeness completeness,
+      Retention policy,
+      Set<String> forget,
+      List<String> warnings)
+      throws IOException, InterruptedException {
     for (String name : forget) {
       if (!catalog.names().contains(name)) {
         throw new NoSuchFileException(name, null, "no such backup; --forget takes a full name");
@@ -133,6 +138,7 @@ public final class Prune {
     }
     List<Decision> decisions = new ArrayList<>();
     Map<Manifest.Source, List<Backups.Summary>> groups = new HashMap<>();
+    Set<String> complete = new HashSet<>();
     for (String name : catalog.names().reversed()) {
       Manifest manifest = catalog.tryRead(name, warnings::add).orElse(null);
       String source = manifest == null ? "" : manifest.tree().getSource();
@@ -141,6 +147,9 @@ public final class Prune {
       } else if (manifest == null) {
         decisions.add(new Decision(name, source, List.of("unreadable")));
       } else {
+        if (completeness.test(manifest)) {
+          complete.add(name);
+        }
         Instant time = Instant.ofEpochMilli(manifest.tree().getTimeMs());
         groups
             .computeIfAbsent(manifest.source(), _ -> new ArrayList<>())
@@ -148,10 +157,12 @@ public final class Prune {
       }
     }
     for (List<Backups.Summary> group : groups.values()) {
-      List<List<String>> reasons =
-          policy.reasons(group.stream().map(Backups.Summary::time).toList(), clock.instant());
-      for (int i = 0; i < group.size(); i++) {
-        decisions.add(new Decision(group.get(i).name(), group.get(i).source(), reasons.get(i)));
+      // Damaged backups have the newest data, but must not take the places of complete ones.
+      Map<String, List<String>> kept = select(policy, group);
+      kept.putAll(select(policy, group.stream().filter(b -> complete.contains(b.name())).toList()));
+      for (Backups.Summary backup : group) {
+        List<String> reasons = kept.getOrDefault(backup.name(), List.of());
+        decisions.add(new Decision(backup.name(), backup.source(), reasons));
       }
     }
     if (decisions.stream().noneMatch(Decision::isKept)) {
@@ -159,5 +170,18 @@ public final class Prune {
           Errno.EINVAL, "cannot forget every backup: delete the repository instead");
     }
     return decisions.stream().sorted(Comparator.comparing(Decision::name)).toList();
+  }
+
+  /** Returns the rules that keep each selected backup, by its name. */
+  private Map<String, List<String>> select(Retention policy, List<Backups.Summary> latestFirst) {
+    List<List<String>> reasons =
+        policy.reasons(latestFirst.stream().map(Backups.Summary::time).toList(), clock.instant());
+    Map<String, List<String>> kept = new HashMap<>();
+    for (int i = 0; i < latestFirst.size(); i++) {
+      if (!reasons.get(i).isEmpty()) {
+        kept.put(latestFirst.get(i).name(), reasons.get(i));
+      }
+    }
+    return kept;
   }
 }

@@ -25,6 +25,7 @@ final class RepositoryLock implements AutoCloseable {
   private static final String BACKUP = BackupFiles.LOCKS + "/backup-";
   private static final String PRUNE = BackupFiles.LOCKS + "/prune-";
   private static final String CLAIM = BackupFiles.LOCKS + "/claim-";
+  private static final String REVOKED = "-revoked";
 
   /** A prune revokes the lock of a backup that has started no file for this long. */
   private static final Duration IDLE_MAX = Duration.ofHours(12);
@@ -55,16 +56,36 @@ final class RepositoryLock implements AutoCloseable {
     if (place.supportsDelete()) {
       place.put(file, new byte[0], 0);
       taken = true;
-      for (String other : list(place, PRUNE)) {
+      List<String> listed = list(place, PRUNE);
+      for (String other : listed.stream().map(n -> n.replace(REVOKED, "")).distinct().toList()) {
         if (!other.equals(file)) {
-          place.delete(other);
+          revokePrune(other, listed.contains(other + REVOKED));
         }
       }
     }
   }
 
+  /** Deletes a lock, or writes a marker if the credentials do not allow that. */
+  private void revokePrune(String lock, boolean hasMarker) throws IOException {
+    try {
+      place.delete(lock);
+      if (hasMarker) {
+        place.delete(lock + REVOKED);
+      }
+    } catch (IOException e) {
+      if (!hasMarker) {
+        place.put(lock + REVOKED, new byte[0], 0);
+      }
+    }
+  }
+
   boolean isRevoked() throws IOException {
-    return taken && !place.list(BackupFiles.LOCKS).containsKey(file);
+    // A listing is not atomic, so these are checked in the reverse order of their deletion.
+    return taken && ((file.startsWith(PRUNE) && exists(file + REVOKED)) || !exists(file));
+  }
+
+  private boolean exists(String name) throws IOException {
+    return place.list(BackupFiles.LOCKS).containsKey(name);
   }
 
   /** Returns the suffix for the names of the owner's files. They show that it is still active. */

@@ -13,6 +13,8 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.channels.ClosedByInterruptException;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -220,6 +222,11 @@ public final class BackupCommand extends RepositoryCommand {
     try (ProgressBar bar = bar("backup");
         var _ = new InterruptOnSignal()) {
       report = backup.run(source, options, bar);
+    } catch (PosixException | InterruptedIOException | ClosedByInterruptException e) {
+      throw e;
+    } catch (IOException e) {
+      prune.runAfterFailedBackup(place, json);
+      throw e;
     }
     report.warnings().forEach(BackupPlaces::warn);
     report
@@ -229,10 +236,11 @@ public final class BackupCommand extends RepositoryCommand {
       mentionSnapshot(client, source, Backup.snapshotName(report.done().name()));
     }
     summarize(source, report);
-    report.requireComplete();
-    if (prune.enabled) {
+    // One unreadable file must not stop retention for good. The rules keep complete backups too.
+    if (prune.enabled && (report.incomplete().isEmpty() || prune.forget.isEmpty())) {
       prune.run(place, json);
     }
+    report.requireComplete();
   }
 
   private static void mentionSnapshot(SandstoreClient client, String source, String snapshot) {

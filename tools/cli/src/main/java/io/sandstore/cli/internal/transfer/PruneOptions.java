@@ -24,7 +24,7 @@ final class PruneOptions {
   @Option(
       names = "--prune",
       description =
-          "remove the backups that no --keep rule selects, and unused data; with SOURCE, after a successful backup")
+          "remove the backups that no --keep rule selects, and unused data; with SOURCE, after the backup")
   boolean enabled;
 
   @Option(
@@ -112,9 +112,7 @@ final class PruneOptions {
     if (assumeIdle) {
       options.add(Prune.Option.ASSUME_IDLE);
     }
-    Prune.Report report =
-        new Prune(place, InstantSource.system(), ThreadLocalRandom.current())
-            .run(policy(), Set.copyOf(forget), options);
+    Prune.Report report = prune(place, options);
     report.warnings().forEach(BackupPlaces::warn);
     if (json) {
       Map<String, Object> fields = new LinkedHashMap<>();
@@ -140,6 +138,32 @@ final class PruneOptions {
         names(report, false).size(),
         BackupPlaces.count(report.backups().size(), "backup"),
         Text.bytes(report.freedBytes()));
+  }
+
+  /**
+   * Applies stricter rules to a repository that may be full. If no backup has expired, it keeps the
+   * data from which the failed backup resumes.
+   */
+  void runAfterFailedBackup(BackupPlace place, boolean json) throws InterruptedException {
+    if (!enabled || !forget.isEmpty()) {
+      return;
+    }
+    try {
+      if (names(prune(place, Set.of(Prune.Option.DRY_RUN)), false).isEmpty()) {
+        BackupPlaces.warn("no backup has expired; if PLACE is full, enlarge it or keep fewer");
+      } else {
+        run(place, json);
+        BackupPlaces.warn("removed the expired backups; if PLACE was full, run the backup again");
+      }
+    } catch (IOException e) {
+      BackupPlaces.warn("not pruned: " + e.getMessage());
+    }
+  }
+
+  private Prune.Report prune(BackupPlace place, Set<Prune.Option> options)
+      throws IOException, InterruptedException {
+    return new Prune(place, InstantSource.system(), ThreadLocalRandom.current())
+        .run(policy(), Set.copyOf(forget), options);
   }
 
   private static List<String> names(Prune.Report report, boolean kept) {

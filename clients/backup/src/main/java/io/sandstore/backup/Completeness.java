@@ -1,0 +1,58 @@
+package io.sandstore.backup;
+
+import java.io.IOException;
+import java.util.Set;
+
+/** Detects backups that lack data of the cluster or use a pack that is marked as corrupt. */
+final class Completeness {
+
+  private final SuspectPacks repository;
+  private final Set<String> marked;
+
+  Completeness(PrunedPlace place) throws IOException {
+    this.repository = new SuspectPacks(place);
+    this.marked = Set.copyOf(repository.marked());
+  }
+
+  /** Returns true if a backup has no known damage. Reads no file data. */
+  boolean test(Manifest manifest) throws IOException, InterruptedException {
+    // A manifest names its snapshot only if the cluster supplied all data.
+    if (manifest.tree().hasSnapshot()
+        && manifest.tree().getFilesList().stream()
+            .noneMatch(file -> !file.getSuspect() && isMarked(file.getName()))) {
+      return true;
+    }
+    Search search = new Search();
+    manifest.walk(repository, true, search, _ -> !search.found);
+    return !search.found;
+  }
+
+  private boolean isMarked(String file) {
+    return marked.contains(Catalog.nameOf(file));
+  }
+
+  private final class Search implements Manifest.Visitor<Boolean> {
+    boolean found;
+
+    @Override
+    public Boolean enter(Boolean parent, Entry directory) {
+      return true;
+    }
+
+    @Override
+    public void file(Boolean parent, Entry file) {
+      for (Entry.Piece piece : file.pieces()) {
+        StoredRange range = piece.range();
+        found |= range == null || isMarked(range.pack());
+      }
+    }
+
+    @Override
+    public void leave(Boolean directory, Entry entry) {}
+
+    @Override
+    public void damaged(Boolean directory, DamagedBackupException error) {
+      found = true;
+    }
+  }
+}
