@@ -123,7 +123,7 @@ final class BackupRun {
     commit(name, lock);
     deleteSnapshots(source, isBase && keepsSnapshot(root));
 
-    Omissions.reportAll(tree, warnings::add);
+    Omissions.reportAccounts(tree, warnings::add);
     data.warn(warnings::add, settings.anew());
     for (String file : suspects.corruptPageFiles()) {
       warnings.add(file + ": is corrupt, so this backup stored all pages again");

@@ -26,6 +26,7 @@ final class InventoryRestore {
   private record Key(long directory, int creator, long everyMs) {}
 
   private final SandstoreClient client;
+  private final Manifest manifest;
   private final BackupTree tree;
   private final BackupInventory inventory;
   private final @Nullable AccountRestore accounts;
@@ -41,6 +42,7 @@ final class InventoryRestore {
       @Nullable AccountRestore accounts,
       RestoreLog log) {
     this.client = client;
+    this.manifest = manifest;
     this.tree = manifest.tree();
     this.inventory = tree.getInventory();
     this.accounts = accounts;
@@ -73,12 +75,12 @@ final class InventoryRestore {
   /** Call it after files and accounts are restored: a schedule starts with a snapshot. */
   void finish(String target) throws IOException {
     restoreSchedules();
-    if (inventory.getOuterSchedulesCount() > 0) {
-      List<Schedules.Schedule> covering = new Schedules(client).covering(target);
-      for (ScheduleRecord outer : inventory.getOuterSchedulesList()) {
-        if (covering.stream().noneMatch(each -> each.every().toMillis() == outer.getEveryMs())) {
-          skip(outer, target, "it was on " + outer.getPath() + ", above the backup");
-        }
+    for (ScheduleRecord outer : inventory.getOuterSchedulesList()) {
+      skipUnlessCovered(outer, target, "it was on " + outer.getPath() + ", above the backup");
+    }
+    for (ScheduleRecord stored : inventory.getSchedulesList()) {
+      if (manifest.isBelow(stored.getDirectory())) {
+        skipUnlessCovered(stored, target, "it was above the restored path");
       }
     }
     for (BackupOmission omission : inventory.getOmissionsList()) {
@@ -92,7 +94,18 @@ final class InventoryRestore {
     if (accounts != null) {
       Omissions.reportSecrets(tree, log::warn);
     }
-    Omissions.reportCluster(tree, log::warn);
+    Omissions.reportUnlisted(tree, log::warn);
+    if (!manifest.isPartial()) {
+      Omissions.reportCluster(tree, log::warn);
+    }
+  }
+
+  private void skipUnlessCovered(ScheduleRecord stored, String target, String reason)
+      throws IOException {
+    List<Schedules.Schedule> covering = new Schedules(client).covering(target);
+    if (covering.stream().noneMatch(each -> each.every().toMillis() == stored.getEveryMs())) {
+      skip(stored, target, reason);
+    }
   }
 
   private void restoreSchedules() throws IOException {

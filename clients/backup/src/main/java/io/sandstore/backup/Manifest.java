@@ -61,14 +61,17 @@ final class Manifest {
   /** The only entry of the top directory, after {@link #select}. */
   private final @Nullable Entry selected;
 
+  private final Set<Long> aboveSelected;
+
   /** The directory of which a backup was made. */
   record Source(String cluster, List<String> path) {}
 
-  private Manifest(Manifest whole, Entry selected) {
+  private Manifest(Manifest whole, Entry selected, Set<Long> aboveSelected) {
     this.tree = whole.tree;
     this.root = whole.root;
     this.directories = whole.directories;
     this.selected = selected;
+    this.aboveSelected = aboveSelected;
   }
 
   /**
@@ -81,6 +84,7 @@ final class Manifest {
     this.tree = tree;
     this.directories = new HashMap<>();
     this.selected = null;
+    this.aboveSelected = Set.of();
     if (!tree.hasTop()) {
       root = new Entry(tree.getRoot(), List.of());
       indexFormat1(file);
@@ -165,7 +169,9 @@ final class Manifest {
   Manifest select(SuspectPacks repository, List<String> path) throws IOException {
     PageBudget budget = new PageBudget();
     Entry at = root;
+    Set<Long> above = new HashSet<>();
     for (String name : path) {
+      above.add(at.inode());
       Entry child = at.isDirectory() ? find(list(repository, at, budget, _ -> true), name) : null;
       if (child == null) {
         throw new NoSuchFileException(
@@ -175,7 +181,7 @@ final class Manifest {
       }
       at = child;
     }
-    return path.isEmpty() ? this : new Manifest(this, at);
+    return path.isEmpty() ? this : new Manifest(this, at, above);
   }
 
   /** A corrupt page is an error only if no other page has the name. */
@@ -200,6 +206,11 @@ final class Manifest {
   /** Returns true for a view of one path. Its walk does not visit the top directory. */
   boolean isPartial() {
     return selected != null;
+  }
+
+  /** Returns true if this is a view of one path below that directory. */
+  boolean isBelow(long directory) {
+    return aboveSelected.contains(directory);
   }
 
   /** Walks the tree, with one page in memory for each directory on the current path. */

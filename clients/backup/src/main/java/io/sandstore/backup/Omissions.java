@@ -7,20 +7,9 @@ import io.sandstore.wire.BackupTreeOrBuilder;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Describes the state that a backup omits, with its remedy, for both backup and restore. */
+/** Describes the state that a backup omits, with its remedy. */
 final class Omissions {
   private Omissions() {}
-
-  /** Reports everything, under the paths of the cluster that is being backed up. */
-  static void reportAll(BackupTreeOrBuilder tree, Consumer<String> warnings) {
-    for (BackupOmission omission : tree.getInventory().getOmissionsList()) {
-      String path =
-          omission.getPath().isEmpty() ? "inode " + omission.getDirectory() : omission.getPath();
-      reportDirectory(omission, path, omission.getSourcePath(), warnings);
-    }
-    reportSecrets(tree, warnings);
-    reportCluster(tree, warnings);
-  }
 
   static void reportDirectory(
       BackupOmission omission, String path, String sourcePath, Consumer<String> warnings) {
@@ -66,8 +55,8 @@ final class Omissions {
     }
   }
 
-  /** Reports the omissions that belong to no single directory or account. */
-  static void reportCluster(BackupTreeOrBuilder tree, Consumer<String> warnings) {
+  /** Reports the omissions that the inventory does not list by directory. */
+  static void reportUnlisted(BackupTreeOrBuilder tree, Consumer<String> warnings) {
     BackupInventory inventory = tree.getInventory();
     if (!tree.hasInventory()) {
       warnings.accept(
@@ -84,11 +73,20 @@ final class Omissions {
           "the backup omits %d more snapshots or origins of clones, which are not listed"
               .formatted(inventory.getUnlistedCopies()));
     }
-    if (inventory.getAccountsOmitted()) {
+  }
+
+  /** Reports the only omission that an option avoids, and so the only one that a backup prints. */
+  static void reportAccounts(BackupTreeOrBuilder tree, Consumer<String> warnings) {
+    if (tree.getInventory().getAccountsOmitted()) {
       warnings.accept(
           "the backup omits accounts with their grants, keys and quotas; back up with --accounts,"
               + " or add them to a new cluster with 'sandstore user add NAME --uid UID'");
     }
+  }
+
+  /** Reports the omissions that belong to no directory. */
+  static void reportCluster(BackupTreeOrBuilder tree, Consumer<String> warnings) {
+    reportAccounts(tree, warnings);
     if (tree.getSource().equals("/")) {
       warnings.accept(
           "the backup omits certificates, node settings, audit logs and sessions; for a new"

@@ -121,13 +121,10 @@ public final class Restore {
             .map(RestoreMarker::backup)
             .filter(catalog.names()::contains)
             .orElse(backup);
-    String name =
-        options.contains(Option.OVERWRITE)
-            ? catalog.findToOverwrite(wanted, client.clusterId(), target, List.of())
-            : catalog.find(wanted);
+    boolean overwrite = options.contains(Option.OVERWRITE);
+    String name = choose(catalog, wanted, overwrite, target, List.of());
     RestoreLog log = new RestoreLog();
     Manifest manifest = readManifest(catalog, name, log);
-    boolean overwrite = options.contains(Option.OVERWRITE);
     AccountRestore accounts = null;
     if (options.contains(Option.ACCOUNTS)) {
       if (!manifest.tree().hasAccounts()) {
@@ -137,9 +134,6 @@ public final class Restore {
       accounts = new AccountRestore(new AccountBook(client), manifest, overwrite, log);
     } else if (manifest.tree().hasAccounts()) {
       log.warn("this backup also has users, groups and keys; --accounts restores them");
-    }
-    if (manifest.tree().getLive()) {
-      log.warn("this backup was read from the live tree, so it may not show one point in time");
     }
 
     client.mkdirs(target);
@@ -160,9 +154,39 @@ public final class Restore {
     EntryWriter writer =
         new EntryWriter(
             client, empty, keepExisting, resumed.isPresent() ? startMs : Long.MAX_VALUE, log);
-    QuotaRestore quotas = new QuotaRestore(client, manifest, log);
     EntryWriter.Directory top =
         writer.openTarget(target, manifest.root().metadata().getAttributes());
+    Report report = write(name, manifest, top, writer, accounts, log, progress);
+    if (report.failures.isEmpty()) {
+      xattrs.remove(RestoreMarker.XATTR);
+    } else {
+      new RestoreMarker(name, startMs, true).write(xattrs);
+    }
+    return report;
+  }
+
+  private String choose(
+      Catalog catalog, String prefix, boolean overwrite, String target, List<String> below)
+      throws IOException {
+    return overwrite
+        ? catalog.findToOverwrite(prefix, client.clusterId(), target, below)
+        : catalog.find(prefix);
+  }
+
+  /** Restores the entries, and then the quotas, accounts and schedules that refer to them. */
+  private Report write(
+      String name,
+      Manifest manifest,
+      EntryWriter.Directory top,
+      EntryWriter writer,
+      @Nullable AccountRestore accounts,
+      RestoreLog log,
+      Progress progress)
+      throws IOException, InterruptedException {
+    if (manifest.tree().getLive()) {
+      log.warn("this backup was read from the live tree, so it may not show one point in time");
+    }
+    QuotaRestore quotas = new QuotaRestore(client, manifest, log);
     try (TreeRestore tree = new TreeRestore(client, place, top, writer, log, parallel, progress)) {
       InventoryRestore inventory = new InventoryRestore(client, manifest, accounts, log);
       tree.run(manifest, inventory.after(new Bindings(quotas, accounts)));
@@ -172,12 +196,7 @@ public final class Restore {
         restoredAccounts = accounts.run();
         quotas.finishUsers(accounts::isForeign);
       }
-      inventory.finish(target);
-      if (log.failures().isEmpty()) {
-        xattrs.remove(RestoreMarker.XATTR);
-      } else {
-        new RestoreMarker(name, startMs, true).write(xattrs);
-      }
+      inventory.finish(top.path().toString());
       return new Report(
           name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
     }
@@ -219,10 +238,7 @@ public final class Restore {
     client.ping();
     Catalog catalog = new Catalog(place);
     List<String> parent = names.subList(0, names.size() - 1);
-    String name =
-        overwrite
-            ? catalog.findToOverwrite(backup, client.clusterId(), target, parent)
-            : catalog.find(backup);
+    String name = choose(catalog, backup, overwrite, target, parent);
     RestoreLog log = new RestoreLog();
     Manifest manifest =
         readManifest(catalog, name, log).select(new SuspectPacks(new PrunedPlace(place)), names);
@@ -236,12 +252,7 @@ public final class Restore {
               .formatted(top.path().resolve(names.getLast())));
     }
     EntryWriter writer = new EntryWriter(client, false, false, Long.MAX_VALUE, log);
-    QuotaRestore quotas = new QuotaRestore(client, manifest, log);
-    try (TreeRestore tree = new TreeRestore(client, place, top, writer, log, parallel, progress)) {
-      tree.run(manifest, new Bindings(quotas, null));
-      quotas.finishDirectories();
-      return new Report(name, tree.files(), tree.bytes(), 0, log.failures(), log.warnings());
-    }
+    return write(name, manifest, top, writer, null, log, progress);
   }
 
   /** Returns the time by the clock that dates the restored files. */
