@@ -23,6 +23,8 @@ import java.util.Map;
  * need a feature level at which a backup has the live inode numbers.
  */
 final class Inventory {
+  static final int VERSION = 1;
+
   private static final int DIRECTORIES_MAX = 1000;
   private static final int NAMES_MAX = 10;
 
@@ -35,7 +37,7 @@ final class Inventory {
     Inventory reader = new Inventory();
     reader.readSchedules(new Schedules(client), path, top);
     reader.readCopies(client.parts(), top);
-    return reader.inventory.build();
+    return reader.inventory.setVersion(VERSION).build();
   }
 
   private void readSchedules(Schedules schedules, String path, long top) throws IOException {

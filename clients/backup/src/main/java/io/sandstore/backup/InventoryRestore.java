@@ -74,6 +74,12 @@ final class InventoryRestore {
 
   /** Call it after files and accounts are restored: a schedule starts with a snapshot. */
   void finish(String target) throws IOException {
+    if (inventory.getVersion() > Inventory.VERSION) {
+      log.warn(
+          "schedules were not restored: their format version is %d, not %d; use a later release"
+              .formatted(inventory.getVersion(), Inventory.VERSION));
+      return;
+    }
     restoreSchedules();
     for (ScheduleRecord outer : inventory.getOuterSchedulesList()) {
       skipUnlessCovered(outer, target, "it was on " + outer.getPath() + ", above the backup");

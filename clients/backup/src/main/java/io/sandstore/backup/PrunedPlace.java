@@ -24,7 +24,7 @@ import java.util.regex.Pattern;
  * page or manifest has to change. Removed ranges read as zeros and are absent from the index.
  * Thread-safe.
  *
- * <p>The pruned copy of {@code F} is {@code pruned-F~GENERATION~ID~SIZE~INDEX_BYTES}. It consists
+ * <p>The pruned copy of {@code F} is {@code pruned-F~GENERATION~ID~SIZE~INDEX_BYTES~v1}. It consists
  * of the index, the remaining ranges in the index's order, and the index again. If an interrupted
  * prune has left several copies of a file, the oldest is read.
  */
@@ -32,7 +32,8 @@ final class PrunedPlace implements BackupPlace {
 
   private static final String PREFIX = "pruned-";
   private static final Pattern NAME =
-      Pattern.compile(PREFIX + "(.+)~(\\d{9})~[0-9a-f]{8}~(\\d{1,10})~(\\d{1,9})");
+      Pattern.compile(PREFIX + "(.+)~(\\d{9})~[0-9a-f]{8}~(\\d{1,10})~(\\d{1,9})~v\\d+");
+  private static final String VERSION = "~v1";
   private static final int LAYOUTS_MAX = 64;
 
   /**
@@ -140,12 +141,13 @@ final class PrunedPlace implements BackupPlace {
     String name =
         String.format(
             Locale.ROOT,
-            "%s~%09d~%08x~%d~%d",
+            "%s~%09d~%08x~%d~%d%s",
             PREFIX + file,
             generation,
             random.nextInt(),
             newest.originalSize,
-            footer.length);
+            footer.length,
+            VERSION);
     Copy copy = new Copy(name, sizeOf(index), generation, newest.originalSize, footer.length);
     Layout layout = new Layout(copy, index);
     ByteBuffer out = ByteBuffer.allocate(Math.toIntExact(copy.size)).put(footer);
@@ -268,6 +270,9 @@ final class PrunedPlace implements BackupPlace {
 
   /** Reads the first intact index of a pruned copy. */
   BackupPack index(Copy copy) throws IOException {
+    if (!copy.name.endsWith(VERSION)) {
+      throw new DamagedBackupException(copy.name, "is from a later release: its version is not 1");
+    }
     try {
       return BackupFiles.pack(place, copy.name, copy.indexBytes);
     } catch (DamagedBackupException e) {

@@ -14,21 +14,27 @@ import io.sandstore.backup.Backups;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.EncryptedPlace;
 import io.sandstore.backup.Progress;
+import io.sandstore.backup.Prune;
 import io.sandstore.backup.Restore;
+import io.sandstore.backup.Retention;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Schedules;
+import io.sandstore.client.Snapshots;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.BackupTree;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -44,7 +50,7 @@ class BackupFormatTest {
   }
 
   private void load(String name) throws IOException {
-    for (String folder : List.of("packs", "trees")) {
+    for (String folder : List.of("packs", "pruned-packs", "pages", "trees")) {
       for (var file : fixture(name).list(folder).entrySet()) {
         place.files.put(
             file.getKey(), fixture(name).read(file.getKey(), 0, file.getValue().intValue()));
@@ -168,6 +174,58 @@ class BackupFormatTest {
             assertThat(Backups.check(place, Progress.NONE)).hasSize(1);
           }
           assertThat(client.readdir("/")).isEmpty();
+        });
+  }
+
+  private static void recordPruned(BackupPlace to) throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdir("/data", 0755);
+          write(client, "/data/gone", bytes(1, 2000));
+          write(client, "/data/kept", "content");
+          new Snapshots(client).create("/data", "monday");
+          new Schedules(client).set("/data", Duration.ofHours(1), Duration.ofDays(1));
+          AtomicLong seconds = new AtomicLong(1_600_000_000);
+          InstantSource clock = () -> Instant.ofEpochSecond(seconds.getAndIncrement());
+          var settings = new Backup.Settings(1, 100_000, false, false, clock, new Random(1));
+          new Backup(client, to, settings).run("/data", Progress.NONE);
+          client.unlink("/data/gone");
+          new Backup(client, to, settings).run("/data", Progress.NONE);
+          new Prune(to, clock, new Random(2))
+              .run(new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO), Set.of(), Set.of());
+        });
+  }
+
+  /** {@code -Dformats.write=true} records the fixture if it is missing. */
+  @Test
+  void prunedFixtureRestoresWithItsInventoryAndLaterVersionsAreReported() throws Exception {
+    String name = "backup-v2-pruned";
+    if (Boolean.getBoolean("formats.write") && fixture(name).list("trees").isEmpty()) {
+      recordPruned(fixture(name));
+    }
+    assertThat(Backups.check(fixture(name), Progress.NONE)).isEmpty();
+    load(name);
+    Simulated.cluster(
+        (host, client) -> {
+          Restore restore = new Restore(client, place, 1);
+          assertThat(restore.run("", "/top", Set.of(), Progress.NONE).warnings())
+              .anyMatch(warning -> warning.contains("monday"));
+          assertThat(client.readAll("/top/kept")).asString().isEqualTo("content");
+
+          BackupTree.Builder later = latestManifest().toBuilder();
+          assertThat(later.getInventory().getVersion()).isOne();
+          later.getInventoryBuilder().setVersion(2);
+          byte[] manifest = BackupTest.file(later.build());
+          manifest[manifest.length - 1] = 2;
+          place.files.put(place.files.lastKey(), manifest);
+          String pack = place.list("pruned-packs").firstKey();
+          place.files.put(pack.replace("~v1", "~v2"), place.files.remove(pack));
+          Restore.Report report = restore.run("", "/later", Set.of(), Progress.NONE);
+          assertThat(report.warnings().toString()).contains("format version is 2");
+          assertThat(report.failures().toString()).contains("later release");
+          assertThat(new Schedules(client).list())
+              .extracting(Schedules.Schedule::path)
+              .containsExactly("/top");
         });
   }
 }
