@@ -24,9 +24,9 @@ import java.util.regex.Pattern;
  * page or manifest has to change. Removed ranges read as zeros and are absent from the index.
  * Thread-safe.
  *
- * <p>The pruned copy of {@code F} is {@code pruned-F~GENERATION~ID~SIZE~INDEX_BYTES~v1}. It consists
- * of the index, the remaining ranges in the index's order, and the index again. If an interrupted
- * prune has left several copies of a file, the oldest is read.
+ * <p>The pruned copy of {@code F} is {@code pruned-F~GENERATION~ID~SIZE~INDEX_BYTES~v1}. It
+ * consists of the index, the remaining ranges in the index's order, and the index again. If an
+ * interrupted prune has left several copies of a file, the oldest is read.
  */
 final class PrunedPlace implements BackupPlace {
 

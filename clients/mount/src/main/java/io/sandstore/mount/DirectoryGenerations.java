@@ -11,7 +11,9 @@ import java.util.function.LongPredicate;
  * Only a different generation makes the kernel create another inode for the same number.
  */
 final class DirectoryGenerations {
-  /** At least this many directories that the kernel holds are tracked, and at most twice as many. */
+  /**
+   * At least this many directories that the kernel holds are tracked, and at most twice as many.
+   */
   static final int HELD_MAX = 4096;
 
   private record State(int generation, boolean dead) {}

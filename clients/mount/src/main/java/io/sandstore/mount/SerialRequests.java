@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * work. During a series the other readers therefore stand by, and the remaining one polls briefly
  * before it blocks.
  *
- * <p>A second caller ends the series at once. A slow request or a pause ends it within two checks.
- * Thread-safe.
+ * <p>A second caller's request ends the series. A slow request or a pause ends it within two
+ * checks, which bounds the added delay. Thread-safe.
  */
 final class SerialRequests {
 

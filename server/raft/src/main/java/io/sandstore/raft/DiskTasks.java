@@ -11,7 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks work on a member's directory outside the Raft and apply threads, so that closing the member waits for it. Thread-safe.
+ * Tracks work on a member's directory outside the Raft and apply threads, so that closing the
+ * member waits for it. Thread-safe.
  */
 final class DiskTasks {
 
@@ -63,7 +64,9 @@ final class DiskTasks {
     }
     try {
       clock.await(ended, STOP_TIMEOUT);
-    } catch (InterruptedException e) { Thread.currentThread().interrupt(); } catch (ExecutionException | TimeoutException e) {
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (ExecutionException | TimeoutException e) {
       log.warn(
           "a snapshot transfer or disk probe did not stop within {} s", STOP_TIMEOUT.toSeconds());
     }

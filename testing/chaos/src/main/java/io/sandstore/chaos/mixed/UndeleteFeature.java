@@ -46,8 +46,10 @@ final class UndeleteFeature implements Feature {
   /** Leaves the model as it is. Skips hard links, and quotas, which may be exceeded already. */
   private static void undeleteInPlace(World world, String file, String time) throws Exception {
     Tree model = world.model;
-    List<String> limited = model.paths(Tree.ROOT, each -> each.attributes().containsKey(Entry.QUOTA));
-    if (model.links(file).size() > 1 || limited.stream().anyMatch(top -> Tree.contains(top, file))) {
+    List<String> limited =
+        model.paths(Tree.ROOT, each -> each.attributes().containsKey(Entry.QUOTA));
+    if (model.links(file).size() > 1
+        || limited.stream().anyMatch(top -> Tree.contains(top, file))) {
       return;
     }
     world.journal.log("delete and undelete " + file);

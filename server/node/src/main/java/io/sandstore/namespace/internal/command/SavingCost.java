@@ -88,7 +88,8 @@ public final class SavingCost {
         break;
       }
       long id = orphan.getKey();
-      if (orphan.getValue() >= op.getUnusedSinceMs() || state.tree.unnamed.records.get(id) != null) {
+      if (orphan.getValue() >= op.getUnusedSinceMs()
+          || state.tree.unnamed.records.get(id) != null) {
         continue;
       }
       left--;

@@ -138,7 +138,9 @@ final class HolderListing {
     }
     String path = current.get();
     if (copy.isClone()) {
-      return holder.setPath(path).setCommand("sandstore discard " + ShellSyntax.printableWord(path));
+      return holder
+          .setPath(path)
+          .setCommand("sandstore discard " + ShellSyntax.printableWord(path));
     }
     String name = tree.getName();
     String arguments = ShellSyntax.printableWord(path) + " " + ShellSyntax.printableWord(name);
