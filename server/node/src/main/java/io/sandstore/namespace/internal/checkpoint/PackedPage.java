@@ -1,5 +1,7 @@
 package io.sandstore.namespace.internal.checkpoint;
 
+import org.jspecify.annotations.Nullable;
+import java.util.Objects;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.namespace.internal.table.Packed;
@@ -13,7 +15,7 @@ import java.util.List;
 
 /**
  * Consecutive saved rows in one array, each key encoded relative to the one before. Long names and
- * values stay objects, so that a row and its index entry share them. Immutable, and never stored.
+ * values stay objects, so that a row and its index entry share them. Its rows never change, and it is never stored.
  */
 final class PackedPage {
   /** A row whose value is an encoded {@code byte[]}, or else the value itself. */
@@ -32,10 +34,25 @@ final class PackedPage {
   /** The sum of the rows' weights, in bytes. */
   final long weight;
 
-  private final byte[] bytes;
-  private final List<Object> objects;
+  private byte[] bytes = {};
+  private List<Object> objects = List.of();
+
+  /** The rows until {@link #pack} has run. Clearing this publishes the packed form. */
+  private volatile @Nullable List<Row> unpacked;
 
   PackedPage(List<Row> rows, long weight) {
+    this.unpacked = rows;
+    this.weight = weight;
+  }
+
+  /** Returns the rows if they are not packed yet. */
+  @Nullable List<Row> unpacked() {
+    return unpacked;
+  }
+
+  /** Encodes the rows. Call it once, when the page is unlikely to be replaced soon. */
+  void pack() {
+    List<Row> rows = Objects.requireNonNull(unpacked);
     Packed.Out out = new Packed.Out(24 * rows.size());
     List<Object> shared = new ArrayList<>();
     long[] snapshots = new long[KINDS.size()];
@@ -70,9 +87,9 @@ final class PackedPage {
         shared.add(row.value);
       }
     }
-    this.weight = weight;
-    this.bytes = Arrays.copyOf(out.bytes(), out.length());
-    this.objects = List.copyOf(shared);
+    bytes = Arrays.copyOf(out.bytes(), out.length());
+    objects = List.copyOf(shared);
+ unpacked = null;
   }
 
   static boolean isInline(String name) {
@@ -84,6 +101,7 @@ final class PackedPage {
   }
 
   List<Row> unpack() {
+ List<Row> known = unpacked; if (known != null) {return known;}
     List<Row> rows = new ArrayList<>();
     Packed.In in = new Packed.In(bytes);
     Iterator<Object> shared = objects.iterator();

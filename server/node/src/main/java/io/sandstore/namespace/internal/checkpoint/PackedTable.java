@@ -46,6 +46,9 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
   /** By their first key. No page is empty. */
   private final FrozenMap<K, PackedPage> pages = new FrozenMap<>((_, page) -> page.weight);
 
+  /** The pages changed last, oldest first. They stay unpacked, since changes come in runs. */
+  private final ArrayDeque<PackedPage> changed = new ArrayDeque<>();
+
   private final ArrayDeque<Row> frozenRows = new ArrayDeque<>();
   private final Watchers<K, V> watchers = new Watchers<>();
   private Observer<V> observer = (_, _) -> {};
@@ -63,21 +66,23 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
     if (page == null) {
       return List.of();
     }
+    List<Row> unpacked = page.getValue().unpacked();
+    if (unpacked != null) {return unpacked;}
     for (Unpacked each : cached) {
       if (each.page.equals(page.getValue())) {
         return each.rows;
       }
     }
     List<Row> rows = page.getValue().unpack();
-    cache(page.getValue(), rows, null);
+    cache(page.getValue(), rows);
     return rows;
   }
 
-  private void cache(PackedPage page, List<Row> rows, @Nullable PackedPage replaced) {
+  private void cache(PackedPage page, List<Row> rows) {
     List<Unpacked> recent = new ArrayList<>(CACHED_PAGES);
     recent.add(new Unpacked(page, rows));
     for (Unpacked each : cached) {
-      if (recent.size() < CACHED_PAGES && !each.page.equals(replaced)) {
+      if (recent.size() < CACHED_PAGES) {
         recent.add(each);
       }
     }
@@ -137,8 +142,7 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
   private void change(K key, @Nullable V old, @Nullable V value) {
     Map.Entry<K, PackedPage> page = pageFor(key);
     List<Row> rows = new ArrayList<>(rowsOf(page));
-    PackedPage replaced = page == null ? null : pages.remove(page.getKey());
-    long weight = replaced == null ? 0 : replaced.weight;
+long weight = page == null ? 0 : removePage(page);
     int at = rank(rows, key);
     if (old != null) {
       weight -= codec.weight(rows.remove(at));
@@ -155,24 +159,31 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
         rows.size() < PAGE_ROWS_MIN ? pages.live.higherEntry(key) : null;
     if (next != null) {
       rows.addAll(rowsOf(next));
-      weight += next.getValue().weight;
-      pages.remove(next.getKey());
+weight += removePage(next);
     }
-    store(rows, weight, replaced);
+    store(rows, weight);
     watchers.changed(key, old, value);
     observer.changed(old, value);
   }
 
-  private void store(List<Row> rows, long weight, @Nullable PackedPage replaced) {
+  /** Returns the page's weight. */
+  private long removePage(Map.Entry<K, PackedPage> page) {
+    pages.remove(page.getKey());
+    changed.removeLastOccurrence(page.getValue());
+    return page.getValue().weight;
+  }
+
+  private void store(List<Row> rows, long weight) {
     if (rows.size() > PAGE_ROWS_MAX) {
       List<Row> lower = rows.subList(0, rows.size() / 2);
       long lowerWeight = lower.stream().mapToLong(codec::weight).sum();
-      store(lower, lowerWeight, replaced);
-      store(rows.subList(lower.size(), rows.size()), weight - lowerWeight, replaced);
+      store(lower, lowerWeight);
+      store(rows.subList(lower.size(), rows.size()), weight - lowerWeight);
     } else if (!rows.isEmpty()) {
       PackedPage page = new PackedPage(rows, weight);
       pages.put(keyOf(rows.getFirst()), page);
-      cache(page, rows, replaced);
+      changed.addLast(page);
+ if (changed.size() > CACHED_PAGES) {changed.removeFirst().pack();}
     }
   }
 
@@ -267,6 +278,7 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
   @Override
   public void clear() {
     pages.clear();
+changed.clear();
     cached = List.of();
     size = 0;
     unpackedBytes = 0;
