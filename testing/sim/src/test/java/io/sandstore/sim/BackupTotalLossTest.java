@@ -109,7 +109,10 @@ class BackupTotalLossTest {
   void everyKindOfStateIsRestoredOrReported(String profile) throws Exception {
     List<String> warnings = new ArrayList<>();
     CalmCluster lost =
-        new CalmCluster(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8"));
+        new CalmCluster(
+            profile.equals("large")
+                ? Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_SEGMENT_MB", "8")
+                : Map.of());
     lost.run(
         host -> {
           lost.awaitAll(host);

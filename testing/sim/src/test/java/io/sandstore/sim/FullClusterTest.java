@@ -51,7 +51,7 @@ class FullClusterTest {
   private static final int SEEDS = Integer.getInteger("full.seeds", 1);
   private static final int ROUNDS_MAX = 40;
   private static final Pattern COMMAND =
-      Pattern.compile("sandstore (?:snapshot delete (\\S+) ([\\w-]+)|discard ([\\w/]+))");
+      Pattern.compile("sandstore (?:snapshot delete (\\S+) ([\\w.-]+)|discard ([\\w/]+))");
 
   private enum Resource {
     DISK,

@@ -1,7 +1,5 @@
 package io.sandstore.namespace.internal.checkpoint;
 
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.namespace.internal.table.Packed;
@@ -12,10 +10,13 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Consecutive saved rows in one array, each key encoded relative to the one before. Long names and
- * values stay objects, so that a row and its index entry share them. Its rows never change, and it is never stored.
+ * values stay objects, so that a row and its index entry share them. Its rows never change, and it
+ * is never stored.
  */
 final class PackedPage {
   /** A row whose value is an encoded {@code byte[]}, or else the value itself. */
@@ -89,7 +90,7 @@ final class PackedPage {
     }
     bytes = Arrays.copyOf(out.bytes(), out.length());
     objects = List.copyOf(shared);
- unpacked = null;
+    unpacked = null;
   }
 
   static boolean isInline(String name) {
@@ -101,7 +102,10 @@ final class PackedPage {
   }
 
   List<Row> unpack() {
- List<Row> known = unpacked; if (known != null) {return known;}
+    List<Row> known = unpacked;
+    if (known != null) {
+      return known;
+    }
     List<Row> rows = new ArrayList<>();
     Packed.In in = new Packed.In(bytes);
     Iterator<Object> shared = objects.iterator();

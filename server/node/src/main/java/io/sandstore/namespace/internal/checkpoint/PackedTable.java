@@ -67,7 +67,9 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
       return List.of();
     }
     List<Row> unpacked = page.getValue().unpacked();
-    if (unpacked != null) {return unpacked;}
+    if (unpacked != null) {
+      return unpacked;
+    }
     for (Unpacked each : cached) {
       if (each.page.equals(page.getValue())) {
         return each.rows;
@@ -142,7 +144,7 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
   private void change(K key, @Nullable V old, @Nullable V value) {
     Map.Entry<K, PackedPage> page = pageFor(key);
     List<Row> rows = new ArrayList<>(rowsOf(page));
-long weight = page == null ? 0 : removePage(page);
+    long weight = page == null ? 0 : removePage(page);
     int at = rank(rows, key);
     if (old != null) {
       weight -= codec.weight(rows.remove(at));
@@ -159,7 +161,7 @@ long weight = page == null ? 0 : removePage(page);
         rows.size() < PAGE_ROWS_MIN ? pages.live.higherEntry(key) : null;
     if (next != null) {
       rows.addAll(rowsOf(next));
-weight += removePage(next);
+      weight += removePage(next);
     }
     store(rows, weight);
     watchers.changed(key, old, value);
@@ -183,7 +185,9 @@ weight += removePage(next);
       PackedPage page = new PackedPage(rows, weight);
       pages.put(keyOf(rows.getFirst()), page);
       changed.addLast(page);
- if (changed.size() > CACHED_PAGES) {changed.removeFirst().pack();}
+      if (changed.size() > CACHED_PAGES) {
+        changed.removeFirst().pack();
+      }
     }
   }
 
@@ -278,7 +282,7 @@ weight += removePage(next);
   @Override
   public void clear() {
     pages.clear();
-changed.clear();
+    changed.clear();
     cached = List.of();
     size = 0;
     unpackedBytes = 0;

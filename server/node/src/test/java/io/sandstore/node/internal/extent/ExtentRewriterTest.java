@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import com.google.protobuf.TextFormat;
 import io.sandstore.block.HolderMask;
 import io.sandstore.host.Clock;
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.extent.Rewrite.Kind;
 import io.sandstore.replication.BackgroundBudget;
@@ -31,13 +32,19 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ExtentRewriterTest {
   private final Namespace namespace =
-      new Namespace(proxy(BlockSink.class, (_, _, _) -> null), new HolderMask());
+      new Namespace(
+          proxy(BlockSink.class, (_, _, _) -> null),
+          new HolderMask(),
+          FeatureLevel.newest(),
+          FeatureLevel.newest(),
+          Optional.empty());
   private final List<String> written = new ArrayList<>();
   private final List<Command> committed = new ArrayList<>();
   private final List<Duration> sleeps = new ArrayList<>();
