@@ -137,6 +137,11 @@ class MetadataScanTest {
             "broken-snapshot", root, "does not have", s -> s.history.saved.rows.remove(savedInode)),
         new Damage(
             "broken-snapshot",
+            root,
+            "does not have",
+            s -> s.history.saved.rows.remove(Saved.Key.of(gone, Saved.Kind.PIN))),
+        new Damage(
+            "broken-snapshot",
             gone,
             "index",
             s -> s.history.saved.index.remove(new Saved.Indexed(savedExtent))),

@@ -22,9 +22,13 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Restores and undeletes that bring deleted inodes back under their own numbers. */
 class RevivalTest {
@@ -197,6 +201,61 @@ class RevivalTest {
     long source = trees.inode("/t/d").id();
     trees.ok(cloneOf("/t/d", "/w"), snapshot("/t", "s"), deleteTree("/t/d"), restore("/t", "s"));
     assertThat(trees.inode("/t/d").id()).isNotEqualTo(source);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/t", "/t/d", "/t/d/f"})
+  void revivedCacheFileStartsANewLifetime(String marked) {
+    long file = trees.inode("/t/d/f").id();
+    trees.ok(xattr(marked, "user.sandstore.cache", "ttl=60"));
+    trees.ok(snapshot("/t", "s"), deleteTree("/t/d"));
+    undelete("s", "d");
+    assertThat(trees.inode("/t/d/f").id()).isEqualTo(file);
+    assertThat(trees.inode("/t/d/f").ctimeMs()).isEqualTo(trees.state.time.dateMs());
+  }
+
+  @Test
+  void laterPartOfAnUndeleteCausesNoMergeConflictForOtherFiles() {
+    trees.ok(put("/t/d/g", "x"), snapshot("/t", "s"), unlink("/t/d/g"), cloneOf("/t", "/w"));
+    trees.ok(put("/w/d/f", "changed"), part("s", "d", "d/f"));
+    trees.ok(
+        command("promote_clone { workspace { path: '/w' } source { path: '/t' } merge: true }"));
+    assertThat(trees.inode("/t/d/f").size()).isEqualTo(7);
+    assertThat(trees.inode("/t/d/g").size()).isEqualTo(1);
+  }
+
+  @Test
+  void inodesOfATreeThatAwaitsTheReaperAreNotLeased() {
+    addFiles(300);
+    trees.ok(mkdir("/t/d/sub"));
+    List<Long> ids = List.of(trees.inode("/t/d/sub").id(), trees.inode("/t/d/f").id());
+    assertThat(trees.namespace.cacheStates(Optional.empty(), ids, List.of()).inodes()).hasSize(2);
+    trees.state.tree.walkLimit = 100;
+    trees.ok(deleteTree("/t/d"));
+    assertThat(trees.namespace.cacheStates(Optional.empty(), ids, List.of()).inodes()).isEmpty();
+  }
+
+  @Test
+  void revivedFileStaysOutOfALaterSnapshotThroughLinksRenamesAndTrimming() {
+    trees.ok(snapshot("/t", "s"), unlink("/t/d/f"));
+    trees.ok(snapshot("/t", "emptied"), snapshot("/t", "later"));
+    long emptied = trees.inode("/t/.snapshots/emptied/d").id();
+    undelete("s", "d");
+    for (Command change :
+        List.of(
+            deleteSnapshot("/t", "later"),
+            link("/t/d/f", "/outside"),
+            snapshot("/t", "linked"),
+            rename("/t/d/f", "/t/d/g"),
+            rename("/t/d", "/moved"),
+            deleteSnapshot("/t", "linked"),
+            rename("/outside", "/moved/f"))) {
+      trees.ok(change);
+      trees.reap();
+      assertThat(trees.state.tree.entries(emptied)).as("%s", change).isEmpty();
+      assertThat(trees.inode("/t/.snapshots/s/d/f").links()).isEqualTo(1);
+      assertThat(trees.namespace.scans().checkAll()).isEmpty();
+    }
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -167,6 +168,31 @@ class InodeCacheTest {
           made.unlink("file0");
           assertThat(cache.list(client, made.inode(), "").entries()).hasSize(19);
           assertThat(requests).isEmpty();
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"own rmdir", "other rmdir", "other rename"})
+  void revivedDirectoryIsNotCachedAsEmpty(String removal) throws Exception {
+    run(
+        () -> {
+          SandstoreClient remover = removal.startsWith("own") ? client : other;
+          other.mkdir("/d/sub", 0755);
+          write(other, "/d/sub/f", "data");
+          long sub = inode("sub");
+          new Snapshots(other).create("/d", "s");
+          remover.unlink("/d/sub/f");
+          assertThat(cache.list(client, sub, "").entries()).isEmpty();
+          if (removal.endsWith("rename")) {
+            remover.rename("/met", "/d/sub");
+          }
+          remover.rmdir("/d/sub");
+
+          new Snapshots(other).restore("/d", "s");
+
+          assertThat(inode("sub")).isEqualTo(sub);
+          assertThat(cache.lookup(client, sub, "f").stat().size()).isEqualTo(4);
+          assertThat(cache.list(client, sub, "").entries()).hasSize(1);
         });
   }
 
