@@ -62,6 +62,7 @@ public final class CacheStateQuery {
       if (inode != null
           && inode.links() > 0
           && bytes < BYTES_MAX
+          && !awaitsReaper(state.tree, inode)
           && mayLease(state, inode, caller)) {
         InodeState.Builder described = describe(state, queries, inode, caller, ids.size());
         if (inode.isDirectory() && caller.may(inode, Access.EXECUTE)) {
@@ -80,6 +81,12 @@ public final class CacheStateQuery {
       }
     }
     return new CacheStates(inodes, names);
+  }
+
+  /** The reaper removes these without an invalidation, and a restore may then revive them. */
+  private static boolean awaitsReaper(Tree tree, Inode inode) {
+    return (inode.isDirectory() || inode.links() == 1)
+        && tree.unnamed.deletedAround(Tree.scope(inode)).isPresent();
   }
 
   /** A lease shows what changes in a directory, so a confined caller must be able to list it. */

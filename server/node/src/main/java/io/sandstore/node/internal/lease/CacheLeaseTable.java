@@ -193,6 +193,10 @@ public final class CacheLeaseTable {
             NameState.newBuilder().setDirectory(directory).setName(hidden ? "" : name.name()));
       }
     }
+    // It may be removed, and a restore can revive it with other entries and no invalidation.
+    if (moves && !names.contains(new Touched.Name(directory, ""))) {
+      invalidation.addNames(NameState.newBuilder().setDirectory(directory));
+    }
     if (moves || changesPermissions) {
       invalidation.addDirectories(directory);
     }
