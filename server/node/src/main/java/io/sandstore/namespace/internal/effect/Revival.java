@@ -4,10 +4,13 @@ import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.state.DeletedInodes;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
+import io.sandstore.namespace.internal.table.CacheMark;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.RestoreSnapshot;
 import io.sandstore.wire.TreeRecord;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -40,6 +43,12 @@ final class Revival {
   /** Existing directories that record the arrival of their files. See {@link Arrivals}. */
   private final Set<Long> refilled = new TreeSet<>();
 
+  /** The sources of clones, without those of snapshots. */
+  private final Set<Long> promotionTargets = new HashSet<>();
+
+  /** Caches the results of {@link #needsNewCtimes}. */
+  private final Map<Long, Boolean> newCtimes = new HashMap<>();
+
   private boolean postponed;
 
   Revival(NamespaceState state, CopyRules rules, RestoreSnapshot op, TreeRecord snapshot) {
@@ -50,10 +59,16 @@ final class Revival {
     this.top = tree.inode(snapshot.getSource());
     this.bindings = new Bindings(state);
     snapshot.getBindingsList().forEach(binding -> bound.add(binding.getSource()));
-    state.copies.live.values().forEach(copy -> cloned.add(copy.getSource()));
+    for (TreeRecord copy : state.copies.live.values()) {
+      cloned.add(copy.getSource());
+      if (copy.getName().isEmpty()) {
+        promotionTargets.add(copy.getSource());
+      }
+    }
     for (var unnamed : tree.unnamed.records.live.values()) {
       cloned.add(unnamed.getClone().getRecord().getSource());
       cloned.add(unnamed.getClone().getParent());
+      promotionTargets.add(unnamed.getClone().getRecord().getSource());
     }
   }
 
@@ -86,13 +101,51 @@ final class Revival {
         !source.isDirectory()
             && source.links() == 1
             && state.history.original(wanted.key().parent()) == parent
-            && (includes(parent) || !op.getAfter().isEmpty());
+            && (includes(parent) || !op.getAfter().isEmpty())
+            && !hasLifetime(source.id())
+            && !needsNewCtimes(wanted.key().parent())
+            && !needsNewCtimes(parent);
     revived.put(id, new Revived(source.id(), new Keys.Dentry(parent, wanted.name()), unchanged));
     if (unchanged && !includes(parent)) {
       refilled.add(parent);
     }
     return (unchanged ? source.tagged(Inode.CLONED, copy.project()) : copy)
         .copied(id, copy.links(), parent);
+  }
+
+  /**
+   * Returns true at or below a cache with a lifetime or the source of a clone, because expiry and
+   * promotion read each file's ctime. The directory is live, revived or in the snapshot.
+   */
+  private boolean needsNewCtimes(long directory) {
+    List<Long> visited = new ArrayList<>();
+    long at = directory;
+    while (at != 0 && !newCtimes.containsKey(at)) {
+      if (hasLifetime(at) || promotionTargets.contains(at)) {
+        newCtimes.put(at, true);
+      } else {
+        visited.add(at);
+        at = parentOf(at);
+      }
+    }
+    boolean needed = newCtimes.getOrDefault(at, false);
+    visited.forEach(each -> newCtimes.put(each, needed));
+    return needed;
+  }
+
+  /** Returns 0 for the root, and for a copy that is only planned. */
+  private long parentOf(long directory) {
+    Revived planned = revived.get(directory);
+    if (planned != null) {
+      return planned.name.parent();
+    }
+    Inode stored = directory == Inode.ROOT ? null : tree.inodes.get(directory);
+    return stored == null ? 0 : stored.parent();
+  }
+
+  private boolean hasLifetime(long inode) {
+    ByteString mark = state.xattrs.values.get(new Keys.Xattr(inode, Keys.CACHE_MARK));
+    return mark != null && CacheMark.of(mark).ttlMs() > 0;
   }
 
   private boolean isFaithful(Inode source, Inode copy) {
