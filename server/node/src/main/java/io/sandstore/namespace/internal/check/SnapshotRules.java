@@ -103,10 +103,15 @@ final class SnapshotRules {
     }
   }
 
-  /** The entry of a revived inode can be saved for a snapshot from while it was deleted. */
+  /**
+   * The entry of a revived inode can be saved for a snapshot from while it was deleted. The inode
+   * itself is saved only for snapshots that contain it.
+   */
   private boolean mayBeOmitted(Moment moment, long child) {
+    Saved.Key inode = Saved.Key.of(child, Saved.Kind.INODE).in(moment.number());
     return state.semantics().revivesInodes()
         && child < moment.number()
+        && state.history.saved.rows.get(inode) == null
         && state.history.inSnapshot(moment.root(), child) == 0;
   }
 
