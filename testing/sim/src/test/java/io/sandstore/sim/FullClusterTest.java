@@ -53,7 +53,7 @@ class FullClusterTest {
   private static final Pattern COMMAND =
       Pattern.compile("sandstore (?:snapshot delete (\\S+) ([\\w.-]+)|discard ([\\w/]+))");
 
-  private enum Resource {
+  enum Resource {
     DISK,
     HEAP,
     QUOTA
