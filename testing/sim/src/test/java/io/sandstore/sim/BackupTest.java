@@ -516,7 +516,7 @@ class BackupTest {
           write(client, "/a/f", bytes(1, 50_000));
           write(client, "/b/f", bytes(2, 250_000));
           backup(client, "/a");
-          place.failsAtPut = place.puts + 3; // After the lock and one pack.
+          place.failsAtPut = place.puts + 2;
           assertThatThrownBy(() -> backup(client, "/b")).hasMessage("killed");
           place.failsAtPut = Integer.MAX_VALUE;
           assertThat(backup(client, "/a").bytes()).isZero();
