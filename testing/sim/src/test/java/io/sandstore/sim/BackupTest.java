@@ -514,13 +514,13 @@ class BackupTest {
           client.mkdirs("/a");
           client.mkdirs("/b");
           write(client, "/a/f", bytes(1, 50_000));
-          write(client, "/b/f", bytes(2, 250_000));
+          write(client, "/b/f", bytes(2, 190_000)); // Too few blocks for a background merge.
           backup(client, "/a");
           place.failsAtPut = place.puts + 2;
           assertThatThrownBy(() -> backup(client, "/b")).hasMessage("killed");
           place.failsAtPut = Integer.MAX_VALUE;
           assertThat(backup(client, "/a").bytes()).isZero();
-          assertThat(backup(client, "/b").bytes()).as("what broke off").isLessThan(250_000);
+          assertThat(backup(client, "/b").bytes()).as("what broke off").isLessThan(190_000);
           assertThat(backup(client, "/a").bytes()).isZero();
           assertThat(backup(client, "/b").bytes()).isZero();
         });
