@@ -67,6 +67,12 @@ public final class FilePrefetcher {
   /** Reads wait for a request until it is this old, and then fetch their files alone. */
   private static final Duration WAIT_LIMIT = Duration.ofSeconds(2);
 
+  /** An estimate of a tree's size visits thousands of entries, so it serves this many misses. */
+  private static final int MISSES_PER_ESTIMATE = 32;
+
+  /** Other searches end after passing this many files that they cannot fetch. */
+  private static final int PASSED_MAX = 8;
+
   private final Host host;
   private final ClusterClient cluster;
   private final CacheSession cache;
@@ -79,6 +85,8 @@ public final class FilePrefetcher {
   private long hitBytesSinceScan;
   private long lastReadNanos;
   private boolean largeTree;
+  private long estimatedTop;
+  private int missesSinceEstimate;
   private int requests;
   private int pass = 1;
   private int repeats;
@@ -181,23 +189,34 @@ public final class FilePrefetcher {
       return List.of();
     }
     hitBytesSinceScan = 0;
+    boolean estimate =
+        !hit && (top != estimatedTop || ++missesSinceEstimate == MISSES_PER_ESTIMATE);
+    if (estimate) {
+      estimatedTop = top;
+      missesSinceEstimate = 0;
+    }
     List<Answer> chosen =
-        choose(store, new Neighbors(store, file.scope, file.name(), top), caller, hit);
+        choose(store, new Neighbors(store, file.scope, file.name(), top), caller, hit, estimate);
     if (!hit && chosen.isEmpty()) {
       credit -= CREDIT_MIN; // The search has a cost too.
     }
     return chosen;
   }
 
-  /** Spends the credit on the nearest files. After a miss, also estimates the size of the tree. */
+  /** Spends the credit on the nearest files, and optionally estimates the size of the tree. */
   private List<Answer> choose(
-      CacheStore store, Neighbors neighbors, Optional<Credentials> caller, boolean hit) {
+      CacheStore store,
+      Neighbors neighbors,
+      Optional<Credentials> caller,
+      boolean hit,
+      boolean estimate) {
     List<Answer> chosen = new ArrayList<>();
     long room = (long) freeRequests() * FILE_BYTES_MAX;
     long horizon = hit ? WINDOW_BYTES : 2 * MEMORY_BYTES;
     long unread = 0;
+    int passed = 0;
     for (long id = neighbors.next(FileType.REGULAR);
-        id != 0 && unread < horizon;
+        id != 0 && unread < horizon && (estimate || passed < PASSED_MAX);
         id = neighbors.next(FileType.REGULAR)) {
       CachedInode file = store.peekLayout(id);
       if (file == null || !isSmall(file.answer())) {
@@ -207,9 +226,9 @@ public final class FilePrefetcher {
       boolean held = files.find(file.answer()) != null;
       boolean wanted = !held && file.fetchedInPass != pass;
       unread += held || wanted ? weight : 0;
-      if (wanted
-          && 2 * credit >= weight
-          && room > 0
+      if (wanted && (2 * credit < weight || room <= 0)) {
+        passed++;
+      } else if (wanted
           && file.allows(caller, CacheView.READ)
           && !smallReads.hasStartOf(file.answer().getExtents(0))) {
         file.fetchedInPass = pass;
@@ -218,7 +237,7 @@ public final class FilePrefetcher {
         room -= weight;
       }
     }
-    if (!hit) {
+    if (estimate) {
       largeTree = unread >= horizon || neighbors.isTruncated();
     }
     return chosen;

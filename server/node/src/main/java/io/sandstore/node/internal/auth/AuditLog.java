@@ -139,6 +139,9 @@ public final class AuditLog {
   /** Logs each denied item of a batch read or tree listing like a query for that item alone. */
   public static void deniedItems(Caller caller, String from, Header request, Answer answer) {
     deniedRanges(caller, from, request, answer.getFilesList());
+    if (answer.getListingsCount() == 0) {
+      return;
+    }
     List<Long> directories =
         TreeListings.directories(request.getAsk().getQuery().getReadTree(), answer);
     for (int i = 0; i < directories.size(); i++) {
