@@ -59,7 +59,8 @@
     <!-- C2 takes more CPU time than it saves, except in modules with simulations or large inputs, and there only with limited inlining. -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
     <test.compiler.c2>-XX:FreqInlineSize=60 -XX:InlineSmallCode=800 -XX:MaxInlineLevel=7 -XX:LoopOptsCount=5</test.compiler.c2>
-    <argLine>${test.compiler} -Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
+    <test.pages/>
+    <argLine>${test.compiler} ${test.pages} -Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
   </properties>
 
   <dependencyManagement>

@@ -3,6 +3,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# In this mode, Linux gives huge pages only to processes that request them.
+if grep -qsF '[madvise]' /sys/kernel/mm/transparent_hugepage/enabled; then
+  set -- -Dtest.pages=-XX:+UseTransparentHugePages "$@"
+fi
+
 # Every 13th simulation seed has a write-back client.
 exec testing/maven-tests.sh --threads 2 \
   -Dsim.seeds=26 -Dsim.otherSeeds=7 -Draft.seeds=200 -Dmodel.seeds=150 -Dchain.seeds=50 -Dnoroom.seeds=2 \
