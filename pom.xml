@@ -60,7 +60,10 @@
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
     <test.compiler.c2>-XX:FreqInlineSize=60 -XX:InlineSmallCode=800 -XX:MaxInlineLevel=7 -XX:LoopOptsCount=5</test.compiler.c2>
     <test.pages/>
-    <argLine>${test.compiler} ${test.pages} -Xmx1g -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
+    <test.memory>-Xmx1g</test.memory>
+    <!-- For modules that run for minutes: a small heap, metaspace or code cache causes full collections. -->
+    <test.memory.presized>-Xms1g -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m</test.memory.presized>
+    <argLine>${test.compiler} ${test.pages} ${test.memory} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
   </properties>
 
   <dependencyManagement>

@@ -5,7 +5,10 @@
   <artifactId>sandstore-node</artifactId>
   <name>Sand Store: node</name>
 
-  <properties><test.compiler>${test.compiler.c2}</test.compiler></properties>
+  <properties>
+    <test.compiler>${test.compiler.c2}</test.compiler>
+    <test.memory>${test.memory.presized} -Xmx1g</test.memory>
+  </properties>
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-replication</artifactId><version>${project.version}</version></dependency>

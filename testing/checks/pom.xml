@@ -6,6 +6,9 @@
   <name>Sand Store: checks</name>
   <description>Checks of the repository as a whole: architecture, compatibility and test tiers.</description>
 
+  <!-- ArchUnit, javac and japicmp each hold a model of all classes. -->
+  <properties><test.memory>${test.memory.presized} -Xms2g -Xmx2g</test.memory></properties>
+
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version><scope>test</scope></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-generators</artifactId><version>${project.version}</version><scope>test</scope></dependency>

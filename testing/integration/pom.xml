@@ -6,7 +6,10 @@
   <name>Sand Store: integration</name>
   <description>Tests that start real nodes, one package per subject.</description>
 
-  <properties><integration.forks>1</integration.forks></properties>
+  <properties>
+    <integration.forks>1</integration.forks>
+    <test.memory>${test.memory.presized} -Xmx1g</test.memory>
+  </properties>
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version><scope>test</scope></dependency>

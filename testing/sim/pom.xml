@@ -7,6 +7,7 @@
 
   <properties>
     <test.compiler>${test.compiler.c2}</test.compiler>
+    <test.memory>${test.memory.presized} -Xmx1g</test.memory>
     <maven.test.skip>false</maven.test.skip>
     <fuzz.skip>${maven.test.skip}</fuzz.skip>
   </properties>

@@ -32,6 +32,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
@@ -109,6 +110,12 @@ class ArchitectureTest {
     }
     all = new ClassFileImporter().importPaths(classes);
     assertThat(all.contain("io.sandstore.chaos.Chaos")).as("the modules are compiled").isTrue();
+  }
+
+  /** Frees the heap for the other checks in this JVM. */
+  @AfterAll
+  static void releaseClasses() {
+    all = null;
   }
 
   private static List<Path> modules(String group) throws IOException {
