@@ -59,7 +59,7 @@
             <goals><goal>run</goal></goals>
             <configuration>
               <target>
-                <exec executable="${project.basedir}/../create-aot-caches.sh"><arg value="0"/></exec>
+                <exec executable="${project.basedir}/../refresh-aot-caches.sh"/>
               </target>
             </configuration>
           </execution>
