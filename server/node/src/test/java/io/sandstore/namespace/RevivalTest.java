@@ -284,4 +284,25 @@ class RevivalTest {
           .containsExactlyElementsOf(trees.state.history.saved.rows.all().keySet());
     }
   }
+
+  @Test
+  void countOfRevivalsSurvivesChangesAndStaysOutOfSnapshots() {
+    trees.ok(snapshot("/t", "s"));
+    var saved = trees.inode("/t/.snapshots/s/d/f");
+    for (int round = 1; round <= 3; round++) {
+      trees.ok(deleteTree("/t/d"));
+      trees.reap();
+      trees.ok(restore("/t", "s"));
+      assertThat(trees.inode("/t/.snapshots/s/d/f")).isEqualTo(saved);
+    }
+    trees.ok(set("/t/d/f", "size: 1"), rename("/t/d", "/t/e"));
+    assertThat(trees.inode("/t/e").revivals()).isEqualTo(3);
+    assertThat(trees.inode("/t/e").arrivedMs()).isEqualTo(trees.state.time.dateMs());
+
+    var file = trees.inode("/t/e/f");
+    assertThat(file.revivals()).isEqualTo(3);
+    assertThat(file.revivedAfter(1022).revivals()).isEqualTo(1023);
+    assertThat(file.revivedAfter(1022).overwrites()).isEqualTo(1);
+    assertThat(file.revivedAfter(1023).revivals()).isEqualTo(1);
+  }
 }

@@ -93,6 +93,13 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
     };
   }
 
+  /** Binds a step to its subject, the first inode, as it is until it is next deleted. */
+  private static LocalChange change(
+      Step.Builder step, List<CachedInode> inodes, Map<Location, CachedNames.Target> names) {
+    step.setRevivals(inodes.getFirst().attributes().getRevivals());
+    return new LocalChange(step.build(), inodes, names);
+  }
+
   // --- Names ---
 
   private @Nullable LocalChange create(Step.Builder step, Location name, FileType type, int mode) {
@@ -120,8 +127,8 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
             .setTarget(step.getSymlink().getTarget())
             .build();
     CachedInode created = new CachedInode(answer, isDirectory ? newInode : parent.id(), false);
-    return new LocalChange(
-        step.setInode(newInode).build(),
+    return change(
+        step.setInode(newInode),
         List.of(created, touched(parent, isDirectory ? 1 : 0)),
         Map.of(name, new CachedNames.Target(newInode, type)));
   }
@@ -139,8 +146,8 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
       return null;
     }
     CachedInode linked = file.with(file.attributes().toBuilder().setLinks(2).setCtimeMs(nowMs));
-    return new LocalChange(
-        step.setLink(op).setInode(file.id()).build(),
+    return change(
+        step.setLink(op).setInode(file.id()),
         List.of(linked, touched(parent, 0)),
         Map.of(op.getTo(), new CachedNames.Target(file.id(), FileType.REGULAR)));
   }
@@ -154,8 +161,8 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
     if (step.hasUnlink()) {
       step.setPrecondition(sameContent(file));
     }
-    return new LocalChange(
-        step.setInode(file.id()).build(),
+    return change(
+        step.setInode(file.id()),
         List.of(unlinked(file), touched(parent, step.hasRmdir() ? -1 : 0)),
         Map.of(name, CachedNames.MISSING));
   }
@@ -185,11 +192,12 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
         return null;
       }
       step.setReplaced(replaced.id()).setPrecondition(sameContent(replaced));
+      step.setReplacedRevivals(replaced.attributes().getRevivals());
       changed.add(unlinked(replaced));
     }
     CachedNames.Target target = new CachedNames.Target(moved.id(), moved.attributes().getType());
-    return new LocalChange(
-        step.setRename(op).setInode(moved.id()).build(),
+    return change(
+        step.setRename(op).setInode(moved.id()),
         changed,
         Map.of(op.getFrom(), CachedNames.MISSING, op.getTo(), target));
   }
@@ -283,7 +291,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
       now.setMtimeMs(op.getMtimeMs()).setMtimeNs(op.getMtimeNs());
     }
     step.setPrecondition(op.hasSize() ? sameContent(file) : sameAttributes(file, op));
-    return new LocalChange(step.setSetAttributes(op).build(), List.of(file.with(now)), Map.of());
+    return change(step.setSetAttributes(op), List.of(file.with(now)), Map.of());
   }
 
   private boolean mayTruncate(CachedInode file, SetAttributes op) {
@@ -351,6 +359,6 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
     CachedInode written =
         file.with(modified(was).setSize(Math.max(was.getSize(), end)).setOverwrites(overwrites));
     step.setPrecondition(sameContent(file));
-    return new LocalChange(step.setWrite(op).build(), List.of(written), Map.of());
+    return change(step.setWrite(op), List.of(written), Map.of());
   }
 }

@@ -174,6 +174,12 @@ public record CompoundCommands(
         if (journal != null && step.hasFence()) {
           checkFence(step.getFence());
         }
+        if (journal != null && !creates(step)) {
+          requireNotRevived(command, inode(step), step.getRevivals());
+          if (step.getReplaced() != 0) {
+            requireNotRevived(command, step.getReplaced(), step.getReplacedRevivals());
+          }
+        }
         boolean current = checkPrecondition(command, step);
         state.time = step.getTimeMs() == 0 || !current ? now : backdated(now, step.getTimeMs());
         boolean prepaid = isPrepaid(command, step);
@@ -293,6 +299,16 @@ public record CompoundCommands(
       throw new Refused(Errno.ESTALE, Reason.INODE_CHANGED, file.id());
     }
     return current;
+  }
+
+  /** A file that was deleted and restored since a step was made counts as another file. */
+  private void requireNotRevived(Command command, long id, int seenRevivals) {
+    Inode file = state.tree.inodes.get(id);
+    if (file != null && file.revivals() != seenRevivals) {
+      Callers.identify(state, command.hasCredentials(), command.getCredentials())
+          .requireWayTo(file);
+      throw new Refused(Errno.ESTALE, Reason.INODE_CHANGED, id);
+    }
   }
 
   private static boolean matches(Compound.Precondition seen, Inode file) {

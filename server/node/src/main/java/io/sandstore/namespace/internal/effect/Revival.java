@@ -85,7 +85,8 @@ final class Revival {
   Inode plan(TreeWalk.Entry wanted, Inode copy) {
     Inode source = wanted.inode();
     long id = state.history.original(source.id());
-    if (includes(id) || !isFaithful(source, copy)) {
+    // A device has no room for the count of revivals.
+    if (includes(id) || source.isDevice() || !isFaithful(source, copy)) {
       return copy;
     }
     if (!(source.isDirectory() ? canReviveDirectory(id) : canReviveFile(source, id))) {
@@ -110,7 +111,8 @@ final class Revival {
       refilled.add(parent);
     }
     return (unchanged ? source.tagged(Inode.CLONED, copy.project()) : copy)
-        .copied(id, copy.links(), parent);
+        .copied(id, copy.links(), parent)
+        .revivedAfter(state.deleted.revivals(id));
   }
 
   /**

@@ -32,15 +32,29 @@ public final class DeletedInodes {
     return saved.rows.last(row.in(0), row.in(Long.MAX_VALUE));
   }
 
-  /** Records whether a file that was just removed had the contents of its last saved version. */
+  /**
+   * Records whether a file that was just removed had the contents of its last saved version. If so,
+   * and for a directory, that version also takes the count of revivals, which no snapshot shows.
+   */
   void recordRemoval(Inode file) {
-    if (file.isDirectory() || history.cover(file.id()).isEmpty()) {
+    if ((file.isDirectory() && file.revivals() == 0) || history.cover(file.id()).isEmpty()) {
       return;
     }
     var last = lastVersion(Saved.Key.of(file.id(), Saved.Kind.INODE));
     if (last != null && last.getValue() instanceof Inode old && haveSameVersion(old, file)) {
-      saved.rows.put(last.getKey(), old.with(Inode.DELETED, true));
+      Inode marked = file.isDirectory() ? old : old.with(Inode.DELETED, true);
+      saved.rows.put(last.getKey(), marked.withRevivals(file.revivals()));
     }
+  }
+
+  /** Returns the count of revivals with which an inode was deleted. */
+  public int revivals(long id) {
+    Inode orphan = live.inodes().get(id);
+    if (orphan != null) {
+      return orphan.revivals();
+    }
+    var last = lastVersion(Saved.Key.of(id, Saved.Kind.INODE));
+    return last != null && last.getValue() instanceof Inode old ? old.revivals() : 0;
   }
 
   public static boolean haveSameVersion(Inode one, Inode other) {
@@ -81,7 +95,7 @@ public final class DeletedInodes {
     boolean sharesContents = shareContents(id, moment.number());
     var last = lastVersion(Saved.Key.of(id, Saved.Kind.INODE));
     if (last != null && last.getValue() instanceof Inode old) {
-      Inode now = Objects.requireNonNull(live.inodes().get(id));
+      Inode now = Objects.requireNonNull(live.inodes().get(id)).withRevivals(old.revivals());
       if (unchanged && sharesContents && old.tagged(0, 0).equals(now.tagged(0, 0))) {
         saved.remove(last.getKey());
       } else if (old.has(Inode.DELETED)) {

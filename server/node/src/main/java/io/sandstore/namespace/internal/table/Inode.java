@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param atimeNs what the time has beyond its millisecond; as with all times that commands set, and
  *     0 of those that come from a batch
  * @param device number of a character or block device. To save memory, a regular file stores {@link
- *     #overwrites} and {@link #ARRIVED_LATER} here, and a directory {@link #arrivedMs}.
+ *     #overwrites} and {@link #ARRIVED_LATER} here, and a directory {@link #arrivedMs}. All but
+ *     devices also store {@link #revivals}.
  */
 public record Inode(
     long id,
@@ -61,6 +62,10 @@ public record Inode(
 
   /** Marks a regular file that got a name, or had its mtime set, since it was last written. */
   private static final long ARRIVED_LATER = 1L << 62;
+
+  private static final int REVIVALS_SHIFT = 52;
+  private static final int REVIVALS_MAX = 1023;
+  private static final long REVIVALS = (long) REVIVALS_MAX << REVIVALS_SHIFT;
 
   /**
    * What is to be made, wherever that will be.
@@ -188,7 +193,26 @@ public record Inode(
 
   /** Returns the number of commands that overwrote or removed bytes. Appends do not count. */
   public long overwrites() {
-    return isRegular() ? device & ~ARRIVED_LATER : 0;
+    return isRegular() ? device & ~(ARRIVED_LATER | REVIVALS) : 0;
+  }
+
+  /** Returns how often a restore has revived this inode. After 1,023 it continues with 1. */
+  public int revivals() {
+    return (int) (revivalBits() >>> REVIVALS_SHIFT);
+  }
+
+  private long revivalBits() {
+    return isDevice() ? 0 : device & REVIVALS;
+  }
+
+  /** Returns this inode with another count of revivals, which must be 0 for a device. */
+  public Inode withRevivals(int count) {
+    return withDevice((device & ~revivalBits()) | ((long) count << REVIVALS_SHIFT));
+  }
+
+  /** Returns this inode with the count of revivals that follows the given one. */
+  public Inode revivedAfter(int count) {
+    return withRevivals(count % REVIVALS_MAX + 1);
   }
 
   /** Returns this regular file with more overwrites. */
@@ -202,7 +226,7 @@ public record Inode(
    */
   public long arrivedMs() {
     if (isDirectory()) {
-      return device;
+      return device & ~REVIVALS;
     }
     return isRegular() && (device & ARRIVED_LATER) == 0 ? mtimeMs : ctimeMs;
   }
@@ -210,7 +234,7 @@ public record Inode(
   /** Advances {@link #arrivedMs}. For a file, the caller also sets the ctime. */
   public Inode arrived(long nowMs) {
     if (isDirectory()) {
-      return withDevice(nowMs);
+      return withDevice(nowMs | revivalBits());
     }
     return isRegular() && mtimeMs != nowMs ? withDevice(device | ARRIVED_LATER) : this;
   }
@@ -222,10 +246,10 @@ public record Inode(
   }
 
   public Inode withContent(long newSize, long nowMs) {
-    long count = overwrites();
+    long counts = overwrites() | revivalBits();
     return new Inode(
         id, type, bits, uid, gid, newSize, links, atimeMs, nowMs, nowMs, parent, target, atimeNs, 0,
-        count);
+        counts);
   }
 
   public Inode withLinks(int newLinks, long nowMs) {
@@ -237,11 +261,12 @@ public record Inode(
     return withLinksAndTimes(links + linkChange, atimeMs, atimeNs, nowMs, 0, nowMs);
   }
 
-  /** With all its times. */
+  /** With all its times. The count of revivals stays with the inode number. */
   public Inode copied(long newId, int newLinks, long newParent) {
+    long newDevice = newId == id ? device : device & ~revivalBits();
     return new Inode(
         newId, type, bits, uid, gid, size, newLinks, atimeMs, mtimeMs, ctimeMs, newParent, target,
-        atimeNs, mtimeNs, device);
+        atimeNs, mtimeNs, newDevice);
   }
 
   public Inode movedTo(long newParent, long nowMs) {
@@ -297,6 +322,7 @@ public record Inode(
         .setMtimeNs(mtimeNs)
         .setDevice(isDevice() ? device : 0)
         .setOverwrites(overwrites())
+        .setRevivals(revivals())
         .build();
   }
 
