@@ -17,6 +17,7 @@ import static io.sandstore.namespace.TestTrees.unlink;
 import static io.sandstore.namespace.TestTrees.xattr;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.effect.TreeReaper;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
@@ -304,5 +305,27 @@ class RevivalTest {
     assertThat(file.revivedAfter(1022).revivals()).isEqualTo(1023);
     assertThat(file.revivedAfter(1022).overwrites()).isEqualTo(1);
     assertThat(file.revivedAfter(1023).revivals()).isEqualTo(1);
+  }
+
+  @Test
+  void reapingIsChargedForADeletedTreeOnlyIfTheOrphansLeaveWorkForIt() {
+    addFiles(2100); // With their extents, more than one command reaps.
+    trees.ok(mkdir("/t/big"));
+    for (int i = 0; i < 300; i++) {
+      trees.ok(put("/t/big/" + i, "x"));
+    }
+    trees.ok(snapshot("/t", "s"), deleteTree("/t/d"));
+    long due = trees.namespace.ageMs() + 1;
+    Command reap = command("reap_orphans { unused_since_ms: %d }", due);
+    Cost ofOrphans = trees.namespace.cost(reap);
+
+    trees.state.tree.walkLimit = 100;
+    trees.ok(deleteTree("/t/big"));
+    long ofTree = new TreeReaper(trees.state).savedBytes(due);
+    assertThat(ofTree).isPositive();
+    assertThat(trees.namespace.cost(reap)).isEqualTo(ofOrphans);
+
+    trees.ok(reap);
+    assertThat(trees.namespace.cost(reap).heapBytes()).isGreaterThanOrEqualTo(ofTree);
   }
 }
