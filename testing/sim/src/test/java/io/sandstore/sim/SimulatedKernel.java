@@ -204,6 +204,11 @@ final class SimulatedKernel {
     return ask(1, ROOT, name.length() + 1, to -> to.put(ascii(name))).error == 0;
   }
 
+  /** Sends LOOKUP for a name in the root, and returns its generation. */
+  long generation(String name) throws IOException {
+    return done(1, ROOT, name.length() + 1, to -> to.put(ascii(name))).getLong(8);
+  }
+
   void mkdir(String name) throws IOException {
     done(9, ROOT, name.length() + 9, to -> to.putInt(0755).putInt(0).put(ascii(name)));
   }
