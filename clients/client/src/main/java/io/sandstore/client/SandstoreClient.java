@@ -776,7 +776,8 @@ public final class SandstoreClient implements Closeable {
    * @hidden
    */
   public ClientParts parts() {
-    return new ClientParts(host, cluster, level, metadata, batchPacker);
+    return new ClientParts(
+        host, cluster, level, metadata, batchPacker, Optional.ofNullable(handover));
   }
 
   // --- For the other entry points of this package ---

@@ -1,12 +1,14 @@
 package io.sandstore.mount;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.host.Clock;
 import io.sandstore.rpc.internal.Waits;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -43,11 +45,13 @@ final class DirectoryEntries {
   @GuardedBy("this")
   private final Map<Entry, Long> inodes = new HashMap<>();
 
-  DirectoryEntries(NodeIds ids, KernelNotifier notifier, Clock clock) {
+  DirectoryEntries(
+      NodeIds ids, KernelNotifier notifier, Clock clock, Optional<HandoverState> handover) {
     this.ids = ids;
     this.notifier = notifier;
     this.clock = clock;
-    this.generations = new DirectoryGenerations(id -> notifier.invalidateAttributes(ids.node(id)));
+    this.generations =
+        new DirectoryGenerations(id -> notifier.invalidateAttributes(ids.node(id)), handover);
   }
 
   /** Returns the generation for the response to a lookup of a directory. */

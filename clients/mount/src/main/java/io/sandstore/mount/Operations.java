@@ -96,7 +96,7 @@ final class Operations implements FuseSession.Handler {
     this.callers = new Callers(client);
     this.kernel = new KernelCache(client, ids, notifier, privileges);
     this.inodes = kernel.inodes();
-    this.entries = new DirectoryEntries(ids, notifier, inodes.clock());
+    this.entries = new DirectoryEntries(ids, notifier, inodes.clock(), client.parts().handover());
     this.durability = new Durability(client, writeBack);
     this.files = new FileOperations(client, callers, ids, kernel, durability, cachesWriters);
     this.unflushed = files.unflushed();

@@ -7,6 +7,7 @@ import io.sandstore.mount.DirectoryEntries.Entry;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
@@ -60,7 +61,8 @@ class DirectoryEntriesTest {
   }
 
   private final Kernel kernel = new Kernel();
-  private final DirectoryEntries entries = new DirectoryEntries(new NodeIds(0), kernel, kernel);
+  private final DirectoryEntries entries =
+      new DirectoryEntries(new NodeIds(0), kernel, kernel, Optional.empty());
 
   @Test
   void ownRenamesAndNewNamesInOneParentDropNothing() {

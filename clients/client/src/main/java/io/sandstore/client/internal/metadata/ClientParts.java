@@ -1,9 +1,11 @@
 package io.sandstore.client.internal.metadata;
 
 import io.sandstore.client.internal.commit.CompoundPacker;
+import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Host;
+import java.util.Optional;
 
 /** The components of a client that the higher internal layers use, with the client's identity. */
 public record ClientParts(
@@ -11,4 +13,5 @@ public record ClientParts(
     ClusterClient cluster,
     ClusterLevel level,
     MetadataClient metadata,
-    CompoundPacker packer) {}
+    CompoundPacker packer,
+    Optional<HandoverState> handover) {}

@@ -7,7 +7,10 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 
 /**
@@ -82,6 +85,9 @@ public final class HandoverState {
   private final List<Request> requests = new ArrayList<>();
   private final List<Open> files = new ArrayList<>();
 
+  /** By inode. Each borrows the place of an open file, with the negated inode as its id. */
+  private final SequencedMap<Long, Open> directories = new LinkedHashMap<>();
+
   public HandoverState(ByteBuffer memory, ClusterRecord cluster, LockRecord locks) {
     this.cluster = cluster;
     this.locks = locks;
@@ -110,8 +116,11 @@ public final class HandoverState {
       }
     }
     for (int place = OPEN_MAX - 1; place >= 0; place--) {
-      if (load(FILES + place * FILE_SIZE + ID) == 0) {
+      long id = load(FILES + place * FILE_SIZE + ID);
+      if (id == 0) {
         filePlaces.give(place);
+      } else if (id < 0) {
+        directories.put(-id, new Open(place));
       } else {
         files.add(new Open(place));
       }
@@ -216,6 +225,38 @@ public final class HandoverState {
     requestPlaces.give(place);
   }
 
+  // --- Directories ---
+
+  /** Returns the values of {@link #markDirectory} by inode. A kill during that call may leave 0. */
+  public synchronized Map<Long, Long> markedDirectories() {
+    Map<Long, Long> values = new LinkedHashMap<>();
+    directories.forEach((inode, mark) -> values.put(inode, mark.value()));
+    return values;
+  }
+
+  /**
+   * Stores a value for a directory, for as long as open files leave a place for it. Release 0.4
+   * takes it for an unused handle, and closes it.
+   */
+  public synchronized void markDirectory(long inode, long value) {
+    Open mark = directories.get(inode);
+    if (mark == null) {
+      if (filePlaces.isFull()) {
+        return;
+      }
+      mark = open(-inode, inode, new AccessMode(true, false, false));
+      directories.put(inode, mark);
+    }
+    mark.mark(0, value);
+  }
+
+  public synchronized void unmarkDirectory(long inode) {
+    Open mark = directories.remove(inode);
+    if (mark != null) {
+      mark.close();
+    }
+  }
+
   // --- Open files ---
 
   /** What the client before this one had open. */
@@ -228,9 +269,10 @@ public final class HandoverState {
     files.forEach(file -> file.forgetLossToldBut(requests));
   }
 
-  public Open open(long id, long inode, AccessMode mode) {
-    synchronized (this) {
-      store(SERIAL, Math.max(serial(), id));
+  public synchronized Open open(long id, long inode, AccessMode mode) {
+    store(SERIAL, Math.max(serial(), id));
+    if (filePlaces.isFull() && !directories.isEmpty()) {
+      directories.pollFirstEntry().getValue().close();
     }
     int place = filePlaces.take();
     int at = FILES + place * FILE_SIZE;
@@ -413,6 +455,10 @@ public final class HandoverState {
 
     Places(int all) {
       free = new int[all];
+    }
+
+    synchronized boolean isFull() {
+      return count == 0;
     }
 
     synchronized int take() {
