@@ -14,24 +14,34 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.RestoreSnapshot;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.function.Consumer;
 
 /** Restores a snapshot, or the deleted entries of one, on the server. For one operation. */
 public final class SnapshotRestore {
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
-  /** An open file can stall the deletion of a tree. After this many pauses, the tree is copied. */
+  /** A tree whose deletion has not advanced for this many pauses is copied. */
   private static final int PAUSES_MAX = 120;
 
   /** Deleted files release their heap after a grace period, by default of 30 seconds. */
   private static final int MEMORY_PAUSES_MAX = 40;
 
+  private static final Duration OUTAGE_LIMIT = Duration.ofMinutes(10);
+
   private final SandstoreClient client;
   private final MetadataClient metadata;
-  private int pauses;
-  private int memoryPauses;
+  private final Consumer<String> notices;
 
   public SnapshotRestore(SandstoreClient client) {
+    this(client, _ -> {});
+  }
+
+  /**
+   * @param notices gets a sentence for the user when a long wait starts
+   */
+  public SnapshotRestore(SandstoreClient client, Consumer<String> notices) {
     this.client = client;
+    this.notices = notices;
     this.metadata = client.parts().metadata();
   }
 
@@ -54,7 +64,11 @@ public final class SnapshotRestore {
     // The command reports a wrong name, which is no reason for a snapshot.
     if (new Snapshots(client)
         .listWithoutSizes(directory).stream().anyMatch(each -> each.name().equals(name))) {
-      protection.before(directory, directory);
+      try {
+        protection.before(directory, directory);
+      } catch (PosixException e) {
+        throw warnedIfFull(e, name);
+      }
     }
     RestoreSnapshot.Builder op = request(directory, name);
     try {
@@ -80,22 +94,26 @@ public final class SnapshotRestore {
   }
 
   private void restoreInParts(RestoreSnapshot.Builder op) throws IOException {
+    // Only an undelete waits. A restore would discard what others have written during the outage.
+    Outages outages =
+        new Outages(client, op.hasUndelete() ? OUTAGE_LIMIT : Duration.ZERO, notices::accept);
+    boolean revives = outages.get(this::canUndelete);
     op.setAfter("");
     try {
       do {
-        op.setAfter(sendPart(op).getResumeAfter());
+        op.setAfter(outages.get(() -> sendPart(op, revives)).getResumeAfter());
       } while (!op.getAfter().isEmpty());
     } catch (PosixException e) {
       throw explained(e, op);
     }
   }
 
-  private Outcome sendPart(RestoreSnapshot.Builder op) throws IOException {
-    while (true) {
+  private Outcome sendPart(RestoreSnapshot.Builder op, boolean awaitsMemory) throws IOException {
+    for (int pauses = 0; ; pauses++) {
       try {
         return send(op);
       } catch (PosixException e) {
-        if (!lacksMemory(e) || !canUndelete() || ++memoryPauses > MEMORY_PAUSES_MAX) {
+        if (!lacksMemory(e) || !awaitsMemory || pauses == MEMORY_PAUSES_MAX) {
           throw e;
         }
         Waits.sleep(client.parts().host().clock(), PAUSE);
@@ -104,13 +122,20 @@ public final class SnapshotRestore {
   }
 
   private Outcome send(RestoreSnapshot.Builder op) throws IOException {
+    long position = 0;
+    int pauses = 0;
     while (true) {
       Outcome outcome = metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op));
       if (!outcome.getPostponed()) {
         return outcome;
       }
+      if (pauses == 0) {
+        notices.accept("waiting for the background deletion of the tree; open files slow it down");
+      }
+      pauses = outcome.getValue() == position ? pauses + 1 : 1;
+      position = outcome.getValue();
       Waits.sleep(client.parts().host().clock(), PAUSE);
-      op.setAwaitDeletion(++pauses < PAUSES_MAX);
+      op.setAwaitDeletion(pauses < PAUSES_MAX);
     }
   }
 
@@ -119,22 +144,39 @@ public final class SnapshotRestore {
         && String.valueOf(e.getMessage()).contains("not enough memory");
   }
 
-  /** Adds the progress, and replaces the cluster's general advice to delete snapshots. */
+  /** Corrects a full cluster's advice to delete snapshots. Returns other errors as they are. */
+  public static PosixException sparing(PosixException e, String snapshot) {
+    if (!lacksMemory(e)) {
+      return warnedIfFull(e, snapshot);
+    }
+    return new PosixException(
+        e.errno(),
+        "not enough memory to restore snapshot %s: keep it, because it may hold the only copy; delete other files, or give the nodes a larger heap"
+            .formatted(snapshot));
+  }
+
+  private static PosixException warnedIfFull(PosixException e, String snapshot) {
+    return e.errno() == Errno.ENOSPC
+        ? extended(e, "keep snapshot %s, because it may hold the only copy".formatted(snapshot))
+        : e;
+  }
+
+  /** Adds the progress and the remedy. */
   private static PosixException explained(PosixException e, RestoreSnapshot.Builder op) {
-    if (!lacksMemory(e) && op.getAfter().isEmpty()) {
-      return e;
+    PosixException error = sparing(e, op.getName());
+    if (op.getAfter().isEmpty() && e.errno() != Errno.ETIMEDOUT) {
+      return error;
     }
-    String message = String.valueOf(e.getMessage());
-    if (lacksMemory(e)) {
-      message =
-          "not enough memory to restore snapshot %s: keep it, because it may hold the only copy; delete other files, or give the nodes a larger heap"
-              .formatted(op.getName());
-    }
-    if (!op.getAfter().isEmpty()) {
-      message +=
-          "; restored only the paths up to %s: run the restore again to complete it"
-              .formatted(op.getAfter());
-    }
-    return new PosixException(e.errno(), message);
+    String progress =
+        op.getAfter().isEmpty()
+            ? "some or all paths may have been restored"
+            : "restored only the paths up to " + op.getAfter();
+    return extended(error, progress + ": run the restore again to complete it");
+  }
+
+  private static PosixException extended(PosixException e, String more) {
+    PosixException extended = new PosixException(e.errno(), e.getMessage() + "; " + more);
+    extended.initCause(e.getCause());
+    return extended;
   }
 }

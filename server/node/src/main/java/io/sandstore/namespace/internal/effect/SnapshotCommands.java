@@ -192,15 +192,22 @@ public final class SnapshotCommands {
     }
     if (op.hasAfter() || op.hasUndelete()) {
       String last = new RestorePart(state, sync, op).run(snapshot, directory);
-      return Outcome.newBuilder().setResumeAfter(last).setPostponed(sync.awaitsDeletion()).build();
+      return sync.awaitsDeletion()
+          ? postponed()
+          : Outcome.newBuilder().setResumeAfter(last).build();
     }
     sync.planOnto(snapshot, directory);
     if (sync.awaitsDeletion()) {
-      return Outcome.newBuilder().setPostponed(true).build();
+      return postponed();
     }
     sync.demand.require();
     sync.apply();
     return Outcome.getDefaultInstance();
+  }
+
+  private Outcome postponed() {
+    long position = new TreeReaper(state).position();
+    return Outcome.newBuilder().setPostponed(true).setValue(position).build();
   }
 
   public Outcome delete(DeleteSnapshot op) {

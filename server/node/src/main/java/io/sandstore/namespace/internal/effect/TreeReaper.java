@@ -77,6 +77,18 @@ public final class TreeReaper {
         deleted.getRoot(), deleted.toBuilder().setUsedAgeMs(state.time.ageMs()).build());
   }
 
+  /** Returns a number that changes when the deletion of any tree advances. */
+  long position() {
+    long position = 0;
+    for (UnnamedTree deleted : tree.unnamed.records.live.values()) {
+      if (!deleted.hasClone()) {
+        var next = tree.entryAfter(Keys.Dentry.start(deleted.getDirectory()));
+        position += next == null ? deleted.getDirectory() : next.getValue();
+      }
+    }
+    return position;
+  }
+
   /** Returns the trees that were last worked on before a cluster age. */
   public List<UnnamedTree> due(long unusedSinceMs) {
     return tree.unnamed.records.live.values().stream()

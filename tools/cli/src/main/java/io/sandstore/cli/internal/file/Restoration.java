@@ -114,7 +114,7 @@ public final class Restoration {
   }
 
   private boolean undelete(String source, String live) throws IOException {
-    SnapshotRestore server = new SnapshotRestore(client);
+    SnapshotRestore server = new SnapshotRestore(client, notes);
     int at = source.lastIndexOf(SNAPSHOTS);
     if (at < 0 || !server.canUndelete()) {
       return false;
@@ -132,7 +132,11 @@ public final class Restoration {
    * @throws PosixException EEXIST if the target exists
    */
   void copy(String source, String target) throws IOException {
-    create(source, client.lstat(source), target);
+    try {
+      create(source, client.lstat(source), target);
+    } catch (PosixException e) {
+      throw SnapshotRestore.sparing(e, source);
+    }
     restored.accept(target);
   }
 
@@ -231,8 +235,12 @@ public final class Restoration {
   private long copyMissing(String source, String target) throws IOException {
     Copies copies = new Copies();
     MissingEntries entries = new MissingEntries(client, copies, this::skip);
-    entries.search(source, target);
-    copies.requests.finish();
+    try {
+      entries.search(source, target);
+      copies.requests.finish();
+    } catch (PosixException e) {
+      throw SnapshotRestore.sparing(e, source);
+    }
     return entries.different();
   }
 

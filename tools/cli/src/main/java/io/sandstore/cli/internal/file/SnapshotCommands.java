@@ -134,7 +134,8 @@ public final class SnapshotCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      new SnapshotRestore(client).run(absolute(directory), name, undo.protectionOfRestore(client));
+      new SnapshotRestore(client, Output::error)
+          .run(absolute(directory), name, undo.protectionOfRestore(client));
     }
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -34,15 +35,20 @@ public record Version(Instant time, String path, FileStat stat) {
     String path = withRealParent(client, given);
     long live = find(client, path).map(FileStat::inode).orElse(0L);
     List<Version> versions = new ArrayList<>();
+    RequestPipeline<Optional<Version>> lookups =
+        new RequestPipeline<>(client.parts().host(), found -> found.ifPresent(versions::add));
     for (String top = path; ; top = parent(top)) {
       String below = path.substring(top.length()).replaceFirst("^/", "");
       for (Snapshots.Details snapshot : snapshots(client, top)) {
         String inSnapshot = ClusterFiles.join(Snapshots.path(top, snapshot.name()), below);
-        find(client, inSnapshot)
-            .filter(stat -> stat.inode() != live) // A symbolic link led out of the snapshot.
-            .ifPresent(stat -> versions.add(new Version(snapshot.created(), inSnapshot, stat)));
+        lookups.add(
+            () ->
+                find(client, inSnapshot)
+                    .filter(stat -> stat.inode() != live) // A symlink led out of the snapshot.
+                    .map(stat -> new Version(snapshot.created(), inSnapshot, stat)));
       }
       if (top.equals("/")) {
+        lookups.finish();
         versions.sort(Comparator.comparing(Version::time));
         return versions;
       }
