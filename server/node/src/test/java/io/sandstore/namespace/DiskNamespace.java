@@ -3,6 +3,7 @@ package io.sandstore.namespace;
 import io.sandstore.block.HolderMask;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
+import io.sandstore.replication.SortedStore;
 import io.sandstore.replication.StateMachine;
 import io.sandstore.rocksdb.MetadataDirectory;
 import io.sandstore.rocksdb.RocksStore;
@@ -11,6 +12,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /** A namespace on a real RocksDB. */
 final class DiskNamespace implements AutoCloseable {
@@ -25,6 +27,10 @@ final class DiskNamespace implements AutoCloseable {
   final Namespace namespace;
 
   DiskNamespace(Path directory) throws IOException {
+    this(directory, UnaryOperator.<SortedStore>identity());
+  }
+
+  DiskNamespace(Path directory, UnaryOperator<SortedStore> wrapper) throws IOException {
     store = store(directory);
     namespace =
         new Namespace(
@@ -33,7 +39,7 @@ final class DiskNamespace implements AutoCloseable {
             FeatureLevel.newest(),
             FeatureLevel.newest(),
             Optional.empty(),
-            Optional.of(store));
+            Optional.of(wrapper.apply(store)));
     namespace.configure(TestNamespace.empty().configuration());
   }
 

@@ -72,6 +72,28 @@ class DiskTableTest {
   }
 
   @Test
+  void commitKeepsThePagesThatItDoesNotChange(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      AtomicInteger reads = new AtomicInteger();
+      DiskTables tables = new DiskTables(counting(store, reads));
+      Table<Long, Keys.Block> disk = tables.tables.blocks();
+      for (long id = 0; id < 6400; id++) {
+        disk.put(id, new Keys.Block(1, 1, 1));
+      }
+      for (long removed = 0; removed < 2; removed++) {
+        disk.remove(removed);
+        tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+        reads.set(0);
+        for (long id = 0; id < 6400; id++) {
+          assertThat(disk.first(id, id + 1) != null).isEqualTo(id > removed);
+        }
+      }
+
+      assertThat(reads).hasValueBetween(1, 5); // There are 100 pages.
+    }
+  }
+
+  @Test
   void sparsePagesShareTheirReads(@TempDir Path directory) throws IOException {
     try (RocksStore store = DiskNamespace.store(directory)) {
       AtomicInteger reads = new AtomicInteger();
@@ -198,7 +220,7 @@ class DiskTableTest {
     }
   }
 
-  private static SortedStore counting(SortedStore store, AtomicInteger calls) {
+  static SortedStore counting(SortedStore store, AtomicInteger calls) {
     return (SortedStore)
         Proxy.newProxyInstance(
             SortedStore.class.getClassLoader(),

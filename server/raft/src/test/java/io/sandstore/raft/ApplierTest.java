@@ -8,6 +8,8 @@ import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.wire.AllocateBlocks;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.Create;
+import io.sandstore.wire.ReapOrphans;
 import io.sandstore.wire.SnapshotMeta;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -184,6 +186,37 @@ class ApplierTest {
     member.apply(List.of(entry(2)));
     assertThat(discardable.poll(20, TimeUnit.SECONDS)).isEqualTo(2);
     member.close();
+  }
+
+  /** The applier's own thread is not started, so only the caller can apply. */
+  @ParameterizedTest
+  @CsvSource({"8, false, false, 1", "9, false, false, 0", "1, true, false, 0", "1, false, true, 0"})
+  void machineOnDiskAppliesAFewCreatesOnTheCallersThread(
+      int creates, boolean reaps, boolean lacksMemory, long applied) {
+    Applier member =
+        applier(
+            new Counter() {
+              @Override
+              public boolean isOnDisk() {
+                return true;
+              }
+
+              @Override
+              public long unwrittenBytes() {
+                return lacksMemory ? host.memory().stateBytesMax() : 0;
+              }
+            });
+    Batch.Builder batch = Batch.newBuilder();
+    for (int i = 0; i < creates; i++) {
+      batch.addCommands(Command.newBuilder().setCreate(Create.getDefaultInstance()));
+    }
+    if (reaps) {
+      batch.addCommands(Command.newBuilder().setReapOrphans(ReapOrphans.getDefaultInstance()));
+    }
+
+    member.apply(List.of(new Entry(1, 1, Entry.Kind.COMMANDS, batch.build().toByteArray())));
+
+    assertThat(member.applied()).isEqualTo(applied);
   }
 
   @Test

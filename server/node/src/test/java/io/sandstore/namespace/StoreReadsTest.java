@@ -1,0 +1,112 @@
+package io.sandstore.namespace;
+
+import static io.sandstore.namespace.TestTrees.cloneOf;
+import static io.sandstore.namespace.TestTrees.command;
+import static io.sandstore.namespace.TestTrees.deleteSnapshot;
+import static io.sandstore.namespace.TestTrees.mkdir;
+import static io.sandstore.namespace.TestTrees.promote;
+import static io.sandstore.namespace.TestTrees.put;
+import static io.sandstore.namespace.TestTrees.restore;
+import static io.sandstore.namespace.TestTrees.snapshot;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Outcome;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Counts the reads from RocksDB for which other commands wait, and compares with the heap. */
+class StoreReadsTest {
+  private static final int FILES = Integer.getInteger("reads.files", 3000);
+  private static final int PER_DIRECTORY = 100;
+
+  private final TestNamespace heap = new TestNamespace();
+  private final AtomicInteger reads = new AtomicInteger();
+  private DiskNamespace disk;
+
+  @TempDir Path directory;
+
+  @BeforeEach
+  void open() throws IOException {
+    disk = new DiskNamespace(directory, store -> DiskTableTest.counting(store, reads));
+    apply(mkdir("/d"));
+  }
+
+  @AfterEach
+  void close() {
+    disk.close();
+  }
+
+  @Test
+  void trimReadsTheRowsOfALargeDirectoryInRuns() throws IOException {
+    deleteSnapshotWithSavedNames();
+
+    while (disk.namespace.anySnapshotToTrim()) {
+      apply(command("reap_orphans { snapshots: true }"));
+      assertThat(reads).hasValueLessThan(2048 / 8);
+    }
+
+    assertThat(disk.namespace.digest()).isEqualTo(heap.namespace.digest());
+    assertThat(disk.namespace.state.history.saved.index.size())
+        .isGreaterThanOrEqualTo(FILES)
+        .isEqualTo(heap.namespace.state.history.saved.index.size());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void admissionLoadsTheRowsOfAPromotionOrRestore(boolean promotes) throws IOException {
+    Command replace = changeOneFilePerDirectory(promotes);
+
+    assertThat(disk.namespace.affectedBytes(replace)).isPositive();
+    apply(replace);
+
+    assertThat(reads).hasValueLessThan(FILES / PER_DIRECTORY);
+    assertThat(disk.namespace.digest()).isEqualTo(heap.namespace.digest());
+  }
+
+  private void deleteSnapshotWithSavedNames() throws IOException {
+    apply(snapshot("/d", "older"));
+    apply(snapshot("/d", "newer"));
+    for (int i = 0; i < FILES; i++) {
+      apply(put("/d/" + i, "x"));
+    }
+    apply(deleteSnapshot("/d", "newer"));
+    reload();
+  }
+
+  private Command changeOneFilePerDirectory(boolean inClone) throws IOException {
+    for (int i = 0; i < FILES; i++) {
+      if (i % PER_DIRECTORY == 0) {
+        apply(mkdir("/d/" + i / PER_DIRECTORY));
+      }
+      apply(put("/d/%d/%d".formatted(i / PER_DIRECTORY, i % PER_DIRECTORY), "x"));
+    }
+    apply(inClone ? cloneOf("/d", "/clone") : snapshot("/d", "s"));
+    for (int i = 0; i < FILES / PER_DIRECTORY; i++) {
+      apply(put((inClone ? "/clone/" : "/d/") + i + "/50", "changed"));
+    }
+    reload();
+    return inClone ? promote("/clone", "/d", false) : restore("/d", "s");
+  }
+
+  /** Moves all rows to the store and empties the caches. */
+  private void reload() throws IOException {
+    disk.namespace.restore(new ByteArrayInputStream(DiskNamespace.write(disk.namespace.freeze())));
+  }
+
+  /** Applies a command to both engines, and leaves its number of reads in {@link #reads}. */
+  private void apply(Command command) {
+    Outcome outcome = heap.apply(command.toBuilder());
+    assertThat(outcome.getFault().getMessage()).isEmpty();
+    reads.set(0);
+    assertThat(disk.namespace.apply(heap.log.size(), heap.log.getLast())).containsExactly(outcome);
+  }
+}
