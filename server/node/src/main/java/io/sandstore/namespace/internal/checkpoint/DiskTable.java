@@ -101,6 +101,11 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     return value;
   }
 
+  @Override
+  public void assume(K key, @Nullable V value) {
+    lastUsed.add(key, value);
+  }
+
   private @Nullable V oldValue(K key) {
     if (isNew(key)) {
       return null;

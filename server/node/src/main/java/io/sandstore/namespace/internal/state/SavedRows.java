@@ -33,8 +33,13 @@ public final class SavedRows {
 
   /** Adds a row that was read from a checkpoint, which has the totals already. */
   public void load(Saved.Key key, Object value) {
+    Saved.Indexed indexed = Saved.Indexed.of(key, value);
+    long before = rows.size();
     rows.put(key, value);
-    index.put(Saved.Indexed.of(key, value), true);
+    if (rows.size() > before) {
+      index.assume(indexed, null);
+    }
+    index.put(indexed, true);
   }
 
   void add(Saved.Key key, Object value) {
@@ -44,7 +49,9 @@ public final class SavedRows {
 
   Object remove(Saved.Key key) {
     Object value = Objects.requireNonNull(rows.remove(key));
-    index.remove(Saved.Indexed.of(key, value));
+    Saved.Indexed indexed = Saved.Indexed.of(key, value);
+    index.assume(indexed, true);
+    index.remove(indexed);
     count(key, value, -1);
     return value;
   }

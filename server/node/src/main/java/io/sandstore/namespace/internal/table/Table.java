@@ -31,6 +31,13 @@ public interface Table<K extends Comparable<K>, V> {
 
   @Nullable V remove(K key);
 
+  /**
+   * Saves a table on disk the lookup of a row that is about to change.
+   *
+   * @param value must be the row's current value, or null if it is absent
+   */
+  default void assume(K key, @Nullable V value) {}
+
   long size();
 
   Map<K, V> range(K from, K to);
