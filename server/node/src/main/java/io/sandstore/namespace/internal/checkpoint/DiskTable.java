@@ -106,6 +106,13 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     lastUsed.add(key, value);
   }
 
+  @Override
+  public void readAhead(K from, K to) {
+    if (!isNew(from)) {
+      store.readAhead(from, to);
+    }
+  }
+
   private @Nullable V oldValue(K key) {
     if (isNew(key)) {
       return null;

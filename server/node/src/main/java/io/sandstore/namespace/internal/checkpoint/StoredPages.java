@@ -68,6 +68,9 @@ final class StoredPages<K extends Comparable<K>, V> {
   /** All stored rows from a key up to the last of them. */
   private record Window<K, V>(K from, List<Map.Entry<K, V>> rows) {}
 
+  /** All stored rows of a range. */
+  private record Range<K, V>(K from, K to, List<Map.Entry<K, V>> rows) {}
+
   private final SortedStore store;
   private final RowFormat<K, V> format;
   private final Table.Weight<K, V> weight;
@@ -86,6 +89,9 @@ final class StoredPages<K extends Comparable<K>, V> {
   /** The page that a sequential walk reads next. A lost update is harmless. */
   private volatile long expectedPage = Long.MIN_VALUE;
 
+  /** The result of the last {@link #readAhead}. */
+  private volatile @Nullable Range<K, V> announced;
+
   StoredPages(
       SortedStore store,
       RowFormat<K, V> format,
@@ -100,8 +106,7 @@ final class StoredPages<K extends Comparable<K>, V> {
   }
 
   @Nullable V get(K key) {
-    Window<K, V> window = windowWith(key);
-    List<Map.Entry<K, V>> rows = window == null ? page(paging.pageOf(key), GET_COST) : window.rows;
+    List<Map.Entry<K, V>> rows = rowsAround(key);
     if (rows == null) {
       byte[] stored = store.get(format.encodeKey(key));
       return stored == null ? null : format.decodeValue(key, stored);
@@ -112,12 +117,41 @@ final class StoredPages<K extends Comparable<K>, V> {
         : null;
   }
 
+  private @Nullable List<Map.Entry<K, V>> rowsAround(K key) {
+    Range<K, V> range = announcedWith(key);
+    if (range != null) {
+      return range.rows;
+    }
+    Window<K, V> window = windowWith(key);
+    return window == null ? page(paging.pageOf(key), GET_COST) : window.rows;
+  }
+
+  /** Loads the first rows of a range within one page, unless its start is cached. */
+  void readAhead(K from, K to) {
+    if (announcedWith(from) == null && page(paging.pageOf(from), SCAN_COST) == null) {
+      List<Row> stored = store.scan(format.encodeKey(from), format.encodeKey(to), AHEAD_ROWS);
+      List<Map.Entry<K, V>> rows = stored.stream().map(format::decode).toList();
+      announced = new Range<>(from, rows.size() < AHEAD_ROWS ? to : rows.getLast().getKey(), rows);
+    }
+  }
+
+  private @Nullable Range<K, V> announcedWith(K key) {
+    Range<K, V> range = announced;
+    return range != null && order.compare(range.from, key) <= 0 && order.compare(key, range.to) < 0
+        ? range
+        : null;
+  }
+
   /**
    * Returns the rows of a range that is not empty.
    *
    * @param firstRows how many to read from the store at first, if no page has the range
    */
   Iterator<Map.Entry<K, V>> scan(K from, K to, boolean backward, int firstRows) {
+    Range<K, V> range = announcedWith(from);
+    if (range != null && order.compare(to, range.to) <= 0) {
+      return slice(range.rows, from, to, backward);
+    }
     long number = paging.pageOf(from);
     boolean inPage = endsIn(number, to);
     // A listing would read the page of its directory anyway.
@@ -128,6 +162,11 @@ final class StoredPages<K extends Comparable<K>, V> {
           ? scanAhead(number, from, to)
           : new StoredRows<>(store, format, from, to, backward, firstRows);
     }
+    return slice(rows, from, to, backward);
+  }
+
+  private Iterator<Map.Entry<K, V>> slice(
+      List<Map.Entry<K, V>> rows, K from, K to, boolean backward) {
     int start = position(rows, from);
     if (start == rows.size() || order.compare(rows.get(start).getKey(), to) >= 0) {
       return Collections.emptyIterator();
@@ -294,6 +333,7 @@ final class StoredPages<K extends Comparable<K>, V> {
     for (int slot = 0; slot < WINDOWS; slot++) {
       windows.setPlain(slot, null);
     }
+    announced = null;
     bytes.set(0);
   }
 }

@@ -131,6 +131,9 @@ public final class History {
   }
 
   private void release(Saved.Key key) {
+    if (key.kind().compareTo(Saved.Kind.XATTR) < 0) { // Attributes can be large.
+      saved.rows.readAhead(key.in(0), Saved.Key.of(key.inode(), Saved.Kind.XATTR));
+    }
     Cover cover = covers.of(key.inode());
     if (key.kind() == Saved.Kind.PIN) {
       covers.keep(key.inode(), cover);

@@ -38,6 +38,9 @@ public interface Table<K extends Comparable<K>, V> {
    */
   default void assume(K key, @Nullable V value) {}
 
+  /** Announces lookups in ascending order in a nonempty range of small rows of one inode. */
+  default void readAhead(K from, K to) {}
+
   long size();
 
   Map<K, V> range(K from, K to);
