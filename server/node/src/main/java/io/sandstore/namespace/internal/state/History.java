@@ -63,8 +63,7 @@ public final class History {
 
   public void clear() {
     moments.clear();
-    saved.rows.clear();
-    saved.index.clear();
+    saved.clear();
     covers.snapshotsChanged();
   }
 
@@ -114,16 +113,12 @@ public final class History {
     int left = rowsMax;
     for (Moment moment; left > 0 && (moment = moments.firstDeleted()) != null; ) {
       long number = moment.number();
-      var page =
-          Table.head(
-              saved.index.range(
-                  Saved.Indexed.start(number, moment.trimmedTo()),
-                  Saved.Indexed.start(number + 1, 0)),
-              left);
+      var page = Table.head(saved.untrimmed(moment), left);
       page.forEach(row -> release(row.getKey().key()));
       if (page.size() < left) {
         moments.forget(moment);
       } else {
+        saved.trimmedTo(page.getLast().getKey());
         moments.all.put(number, moments.get(number).trimmed(page.getLast().getKey().key().inode()));
       }
       left -= page.size() + 1;

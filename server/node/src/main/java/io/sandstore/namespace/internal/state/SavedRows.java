@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.state;
 
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.namespace.internal.table.Saved;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Tables;
@@ -15,10 +16,35 @@ public final class SavedRows {
   public final Table<Saved.Indexed, Boolean> index;
   private final Moments moments;
 
+  /**
+   * Its snapshot has no index keys up to this one. Not replicated: it only keeps a search on disk
+   * from stepping over deleted rows.
+   */
+  private Saved.@Nullable Indexed lastTrimmed;
+
   SavedRows(Tables tables, Moments moments) {
     this.rows = tables.saved();
     this.index = tables.savedIndex();
     this.moments = moments;
+  }
+
+  void clear() {
+    rows.clear();
+    index.clear();
+    lastTrimmed = null;
+  }
+
+  /** Returns the remaining index keys of a deleted snapshot. */
+  Map<Saved.Indexed, Boolean> untrimmed(Moment moment) {
+    Saved.Indexed from = Saved.Indexed.start(moment.number(), moment.trimmedTo());
+    if (lastTrimmed != null && lastTrimmed.key().snapshot() == moment.number()) {
+      from = lastTrimmed;
+    }
+    return index.range(from, Saved.Indexed.start(moment.number() + 1, 0));
+  }
+
+  void trimmedTo(Saved.Indexed last) {
+    lastTrimmed = last;
   }
 
   /** Returns the oldest version of a row from the key's snapshot up to another, not included. */
@@ -40,6 +66,9 @@ public final class SavedRows {
       index.assume(indexed, null);
     }
     index.put(indexed, true);
+    if (lastTrimmed != null && lastTrimmed.key().snapshot() == indexed.key().snapshot()) {
+      lastTrimmed = null;
+    }
   }
 
   void add(Saved.Key key, Object value) {
