@@ -70,6 +70,16 @@ class ReapTest {
   }
 
   @Test
+  void smallStepRemoves1024ExtentsAndAFullStep4096() {
+    fill(unnamed());
+    ReapOrphans.Builder op = ReapOrphans.newBuilder().setUnusedSinceMs(Long.MAX_VALUE - 1);
+    store.apply(Command.newBuilder().setReapOrphans(op.setSmallStep(true)));
+    assertThat(namespace.piecesFrom(0, 0, PIECES)).hasSize(PIECES - 1024);
+    assertThat(reap()).isZero();
+    assertThat(namespace.piecesFrom(0, 0, PIECES)).hasSize(PIECES - 1024 - 4096);
+  }
+
+  @Test
   void nobodyGetsAFileBackOfWhichAPartIsGone() {
     long inode = unnamed();
     fill(inode);

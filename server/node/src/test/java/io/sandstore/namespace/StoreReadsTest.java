@@ -60,6 +60,24 @@ class StoreReadsTest {
         .isEqualTo(heap.namespace.state.history.saved.index.size());
   }
 
+  @Test
+  void smallTrimStepReleases256RowsAlsoAfterARestart() throws IOException {
+    deleteSnapshotWithSavedNames();
+    long rows = heap.namespace.state.history.saved.index.size();
+
+    long steps = 0;
+    while (disk.namespace.anySnapshotToTrim()) {
+      apply(command("reap_orphans { snapshots: true small_step: true }"));
+      assertThat(reads).hasValueLessThan(256 / 8);
+      if (++steps == 3) {
+        reload();
+      }
+    }
+
+    assertThat(steps).isEqualTo(rows / 256 + 1);
+    assertThat(disk.namespace.digest()).isEqualTo(heap.namespace.digest());
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void admissionLoadsTheRowsOfAPromotionOrRestore(boolean promotes) throws IOException {

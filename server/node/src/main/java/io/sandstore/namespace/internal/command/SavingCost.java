@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.command;
 
 import io.sandstore.namespace.Touched;
+import io.sandstore.namespace.internal.effect.OrphanReaper;
 import io.sandstore.namespace.internal.effect.SavedWeights;
 import io.sandstore.namespace.internal.effect.TreeReaper;
 import io.sandstore.namespace.internal.state.Moments;
@@ -19,9 +20,6 @@ import java.util.Set;
  * outside all snapshots, so such files can be deleted on a full heap.
  */
 public final class SavingCost {
-
-  /** The most rows that one {@code ReapOrphans} removes. */
-  private static final int REAPED_MAX = 4096;
 
   /** What a saved extent or attribute takes more than a live one. */
   private static final long EXTENT_BYTES = Weights.SAVED_ROW + 24 - Weights.EXTENT;
@@ -82,7 +80,7 @@ public final class SavingCost {
       return 0;
     }
     long bytes = 0;
-    int left = REAPED_MAX;
+    int left = OrphanReaper.workMax(op);
     for (Map.Entry<Long, Long> orphan : state.orphans.live.entrySet()) {
       if (left <= 0) {
         break;

@@ -321,13 +321,14 @@ final class SessionOperations {
 
   static final class ReapOrphansOp extends NodeOperation.Bookkeeping<ReapOrphans> {
     private static final int TRIMMED_ROWS_MAX = 2048;
+    private static final int SMALL_TRIMMED_ROWS_MAX = 256;
 
     ReapOrphansOp(Command command, ReapOrphans op) {
       super(command, op, levelOf(op));
     }
 
     private static FeatureLevel levelOf(ReapOrphans op) {
-      if (op.getPartialUploadsCount() > 0) {
+      if (op.getPartialUploadsCount() > 0 || op.getSmallStep()) {
         return FeatureLevel.RELEASE_0_5;
       }
       return op.getSnapshots() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.BEFORE_LEVELS;
@@ -350,10 +351,10 @@ final class SessionOperations {
         return Outcome.getDefaultInstance();
       }
       if (op.getSnapshots()) {
-        effects.state().history.trim(TRIMMED_ROWS_MAX);
+        effects.state().history.trim(op.getSmallStep() ? SMALL_TRIMMED_ROWS_MAX : TRIMMED_ROWS_MAX);
         return Outcome.getDefaultInstance();
       }
-      return Outcomes.value(effects.reaper().reap(op.getUnusedSinceMs()));
+      return Outcomes.value(effects.reaper().reap(op));
     }
   }
 

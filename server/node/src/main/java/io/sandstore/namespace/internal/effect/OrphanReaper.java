@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.wire.ReapOrphans;
 import io.sandstore.wire.RetainOrphans;
 import io.sandstore.wire.UnnamedTree;
 import java.util.List;
@@ -16,8 +17,8 @@ import java.util.Optional;
 /** Deletes files and tree copies that have no directory entry and are no longer in use. */
 public final class OrphanReaper {
 
-  /** Bounds the work of one command, counted in orphans, extents, names and attributes. */
-  static final int WORK_MAX = 4096;
+  private static final int WORK_MAX = 4096;
+  private static final int SMALL_WORK_MAX = 1024;
 
   private final NamespaceState state;
   private final Tree tree;
@@ -69,19 +70,25 @@ public final class OrphanReaper {
         && (!(state.caller instanceof Confined user) || user.mayHaveOpen(inode));
   }
 
+  /** Returns the most work of a command, counted in orphans, extents, names and attributes. */
+  public static int workMax(ReapOrphans op) {
+    return op.getSmallStep() ? SMALL_WORK_MAX : WORK_MAX;
+  }
+
   /**
    * Deletes orphans last used before the given cluster age. A large one takes several calls.
    * Deleted trees get the work that remains, so the orphans that they add do not pile up.
    *
    * @return the number of orphans that were deleted completely
    */
-  public long reap(long unusedSinceMs) {
-    int budget = WORK_MAX;
+  public long reap(ReapOrphans op) {
+    long unusedSinceMs = op.getUnusedSinceMs();
+    int budget = workMax(op);
     List<Long> due =
         state.orphans.live.entrySet().stream()
             .filter(entry -> entry.getValue() < unusedSinceMs)
             .filter(entry -> tree.unnamed.records.get(entry.getKey()) == null)
-            .limit(WORK_MAX)
+            .limit(budget)
             .map(Map.Entry::getKey)
             .toList();
     long reaped = 0;
@@ -109,7 +116,7 @@ public final class OrphanReaper {
       }
     }
     reaped += trees.reap(names, unusedSinceMs, budget);
-    new PartialUploads(state).releaseWithoutDirectory(WORK_MAX);
+    new PartialUploads(state).releaseWithoutDirectory(workMax(op));
     return reaped;
   }
 

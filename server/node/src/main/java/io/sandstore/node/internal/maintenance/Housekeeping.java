@@ -3,6 +3,7 @@ package io.sandstore.node.internal.maintenance;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.namespace.internal.state.Sessions;
 import io.sandstore.replication.Cluster;
@@ -38,6 +39,9 @@ public final class Housekeeping extends PeriodicJob {
    */
   private static final Duration LOCKS_KEPT = Duration.ofSeconds(60);
 
+  /** A backlog that outlasts this gets full steps, so that clients cannot outpace its removal. */
+  private static final Duration SMALL_STEPS = Duration.ofSeconds(60);
+
   private record Sample(long atNanos, long nextBlock) {}
 
   private final Cluster cluster;
@@ -54,6 +58,7 @@ public final class Housekeeping extends PeriodicJob {
   private final ArrayDeque<Sample> samples = new ArrayDeque<>();
   private final Age age = new Age();
   private long floorAtNanos;
+  private Deadline smallTrims;
 
   public Housekeeping(
       Clock clock,
@@ -73,6 +78,7 @@ public final class Housekeeping extends PeriodicJob {
     this.config = config;
     this.crowded = crowded;
     this.schedules = new ScheduleRunner(clock, cluster);
+    this.smallTrims = clock.deadline(SMALL_STEPS);
   }
 
   /** Returns the number of failed runs of snapshot schedules on this node. Thread-safe. */
@@ -122,6 +128,7 @@ public final class Housekeeping extends PeriodicJob {
     } else {
       samples.clear();
       level.forget();
+      smallTrims = clock.deadline(SMALL_STEPS);
     }
   }
 
@@ -178,10 +185,10 @@ public final class Housekeeping extends PeriodicJob {
 
   private void reapOrphans() throws IOException, InterruptedException {
     long before = age.millis() - config.orphanGrace().toMillis();
+    Deadline smallSteps = clock.deadline(SMALL_STEPS);
     try {
       while (namespace.anyOrphanUnusedSince(before)) {
-        propose(
-            Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setUnusedSinceMs(before)));
+        propose(Command.newBuilder().setReapOrphans(reapStep(smallSteps).setUnusedSinceMs(before)));
       }
     } catch (PosixException e) {
       // Under a snapshot reaping takes heap. The expiry of snapshots must still run.
@@ -194,8 +201,19 @@ public final class Housekeeping extends PeriodicJob {
   private void trimSnapshots() throws IOException, InterruptedException {
     Deadline budget = clock.deadline(EVERY);
     while (namespace.anySnapshotToTrim() && !budget.passed()) {
-      propose(Command.newBuilder().setReapOrphans(ReapOrphans.newBuilder().setSnapshots(true)));
+      propose(Command.newBuilder().setReapOrphans(reapStep(smallTrims).setSnapshots(true)));
     }
+    if (!namespace.anySnapshotToTrim()) {
+      smallTrims = clock.deadline(SMALL_STEPS);
+    }
+  }
+
+  private ReapOrphans.Builder reapStep(Deadline smallUntil) {
+    return ReapOrphans.newBuilder()
+        .setSmallStep(
+            namespace.isOnDisk()
+                && namespace.featureLevel() >= FeatureLevel.RELEASE_0_5.number()
+                && !smallUntil.passed());
   }
 
   private void expireSessions() throws IOException, InterruptedException {
