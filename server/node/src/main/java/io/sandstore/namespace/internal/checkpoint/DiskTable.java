@@ -266,9 +266,11 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   public void clear() {
     lastUsed.clear();
     loaded.clear();
+    store.clear();
     recent = newLayer();
     recentBytes = 0;
-    dropFrozen();
+    frozen = newLayer();
+    frozenBytes = 0;
     oldKeysEnd = format.lowest();
     size = 0;
   }
@@ -328,7 +330,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
 
   /** Forgets the frozen changes, once the store has them. */
   void dropFrozen() {
-    store.clear();
+    store.invalidate(frozen.keySet());
     frozen = newLayer();
     frozenBytes = 0;
   }

@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReferenceArray;
@@ -28,6 +29,9 @@ final class StoredPages<K extends Comparable<K>, V> {
   private static final int PAGE_BYTES_MAX = 48 << 10;
   private static final int WINDOWS = 64;
   private static final int WINDOW_ROWS = 32;
+
+  /** Visiting more keys would hold the namespace's lock for milliseconds. */
+  private static final int INVALIDATED_KEYS_MAX = 16_384;
 
   /** The heap for one table's pages, which no budget counts. */
   private static final long BYTES_MAX = Math.min(Runtime.getRuntime().maxMemory() / 128, 16 << 20);
@@ -330,10 +334,29 @@ final class StoredPages<K extends Comparable<K>, V> {
     for (int slot = 0; slot < slots.length(); slot++) {
       slots.setPlain(slot, null);
     }
+    bytes.set(0);
+    clearRanges();
+  }
+
+  /** Forgets the pages of keys that have changed in the store. Needs exclusive access. */
+  void invalidate(Set<K> keys) {
+    if (keys.size() > INVALIDATED_KEYS_MAX) {
+      clear();
+      return;
+    }
+    for (K key : keys) {
+      int slot = slot(paging.pageOf(key));
+      if (slots.getPlain(slot) != null) {
+        replace(slot, null);
+      }
+    }
+    clearRanges();
+  }
+
+  private void clearRanges() {
     for (int slot = 0; slot < WINDOWS; slot++) {
       windows.setPlain(slot, null);
     }
     announced = null;
-    bytes.set(0);
   }
 }
