@@ -10,6 +10,8 @@ import static io.sandstore.namespace.TestTrees.restore;
 import static io.sandstore.namespace.TestTrees.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.namespace.internal.command.AffectedRows;
+import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Outcome;
 import java.io.ByteArrayInputStream;
@@ -88,6 +90,31 @@ class StoreReadsTest {
 
     assertThat(reads).hasValueLessThan(FILES / PER_DIRECTORY);
     assertThat(disk.namespace.digest()).isEqualTo(heap.namespace.digest());
+  }
+
+  @Test
+  void admissionPausesEvery128NamesAndSurvivesTheDeletionOfItsSnapshot() {
+    for (int i = 0; i < 256; i++) {
+      apply(mkdir("/d/" + i));
+    }
+    apply(snapshot("/d", "s"));
+    for (int i = 0; i < 256; i++) {
+      apply(put("/d/" + i + "/new", "x"));
+    }
+    Command restore = restore("/d", "s");
+    AffectedRows.Estimate estimate = Operations.of(restore).affectedRows(true);
+    AtomicInteger pauses = new AtomicInteger();
+    Runnable pause =
+        () -> {
+          if (pauses.incrementAndGet() == 3) {
+            apply(deleteSnapshot("/d", "s"));
+          }
+        };
+
+    long bytes = AffectedRows.heapBytes(disk.namespace.state, true, restore, estimate, pause);
+
+    assertThat(bytes).isPositive();
+    assertThat(pauses).hasValue(3); // The complete walk has four.
   }
 
   private void deleteSnapshotWithSavedNames() throws IOException {

@@ -48,6 +48,9 @@ public final class AffectedRows {
   /** An entry in the plan of a {@code ProjectMove}. */
   private static final int MOVED_BYTES = 64;
 
+  /** On disk, a walk over changes lets waiting commands run after this many names. */
+  private static final int NAMES_PER_PAUSE = 128;
+
   /** Counts the rows of one command, in bytes of heap. */
   public interface Estimate {
     long heapBytes(AffectedRows rows);
@@ -63,22 +66,30 @@ public final class AffectedRows {
   private final Tree tree;
   private final boolean onDisk;
   private final Command request;
+  private final Runnable pause;
 
   /** How many entries the walk of the current tree has counted. */
   private int entries;
 
-  private AffectedRows(NamespaceState state, boolean onDisk, Command request) {
+  private AffectedRows(NamespaceState state, boolean onDisk, Command request, Runnable pause) {
     this.state = state;
     this.tree = state.tree;
     this.onDisk = onDisk;
     this.request = request;
+    this.pause = pause;
   }
 
+  /**
+   * Runs an estimate under the namespace's read lock.
+   *
+   * @param pause may release the lock and take it again. Commands can change the state before this
+   *     one is applied in any case
+   */
   public static long heapBytes(
-      NamespaceState state, boolean onDisk, Command command, Estimate estimate) {
+      NamespaceState state, boolean onDisk, Command command, Estimate estimate, Runnable pause) {
     return state.sessions.hasAnswered(command)
         ? 0
-        : new AffectedRows(state, onDisk, command).of(estimate);
+        : new AffectedRows(state, onDisk, command, pause).of(estimate);
   }
 
   public long of(Estimate estimate) {
@@ -123,9 +134,13 @@ public final class AffectedRows {
     ArrayDeque<Versions> pending = new ArrayDeque<>(List.of(new Versions(snapshot, live, target)));
     long bytes = 0;
     entries = 0;
+    int visited = 0;
     while (!pending.isEmpty() && entries <= tree.walkLimit) {
       Versions at = pending.removeFirst();
       for (String name : changedNames(at)) {
+        if (onDisk && ++visited % NAMES_PER_PAUSE == 0) {
+          pause.run();
+        }
         Inode present = tree.child(at.target.id(), name).orElse(null);
         if (present == null || present.has(Inode.READ_ONLY)) {
           continue;
@@ -150,6 +165,9 @@ public final class AffectedRows {
   }
 
   private Set<String> changedNames(Versions at) {
+    if (state.history.moments.of(at.saved.id()) == null) {
+      return Set.of(); // The snapshot was deleted during a pause.
+    }
     LongPredicate unchanged = state.history.unchangedEntries(at.saved.id());
     Set<String> names = new HashSet<>();
     for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(at.live.id()).entrySet()) {

@@ -68,7 +68,7 @@ public final class SavingCost {
         + 2 * operation.cost().heapBytes()
         + (Weights.SAVED_ROW + 600) * touched.changed().size()
         + 160L * command.getMerge().getPiecesCount()
-        + AffectedRows.heapBytes(state, true, command, operation.affectedRows(true));
+        + AffectedRows.heapBytes(state, true, command, operation.affectedRows(true), () -> {});
   }
 
   private static boolean isDiscarded(NamespaceState state, long id, Touched touched) {
