@@ -51,6 +51,9 @@ public final class AffectedRows {
   /** On disk, a walk over changes lets waiting commands run after this many names. */
   private static final int NAMES_PER_PAUSE = 128;
 
+  /** The rows of more names would evict each other from the caches. */
+  private static final int PREFETCHED_NAMES_MAX = 8192;
+
   /** Counts the rows of one command, in bytes of heap. */
   public interface Estimate {
     long heapBytes(AffectedRows rows);
@@ -141,6 +144,9 @@ public final class AffectedRows {
         if (onDisk && ++visited % NAMES_PER_PAUSE == 0) {
           pause.run();
         }
+        if (onDisk && visited <= PREFETCHED_NAMES_MAX) {
+          prefetch(at, name);
+        }
         Inode present = tree.child(at.target.id(), name).orElse(null);
         if (present == null || present.has(Inode.READ_ONLY)) {
           continue;
@@ -162,6 +168,25 @@ public final class AffectedRows {
       }
     }
     return bytes;
+  }
+
+  /** Caches the rows that the command would otherwise read from disk under the write lock. */
+  private void prefetch(Versions at, String name) {
+    Inode copied = at.live.equals(at.target) ? at.saved : at.live;
+    for (Inode directory : List.of(at.saved, at.live, at.target)) {
+      Inode inode = tree.child(directory.id(), name).orElse(null);
+      if (inode == null) {
+        continue;
+      }
+      var _ = state.history.isShared(state.history.original(inode.id()));
+      var _ = state.xattrs.hasAny(inode.id());
+      if (inode.isRegular() && directory.id() == copied.id()) {
+        Keys.Run first = state.extents.runs.get(new Keys.Offset(inode.id(), 0));
+        if (first != null) {
+          var _ = state.blocks.blocks.get(first.block());
+        }
+      }
+    }
   }
 
   private Set<String> changedNames(Versions at) {
