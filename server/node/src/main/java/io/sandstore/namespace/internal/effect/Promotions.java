@@ -177,7 +177,9 @@ public final class Promotions {
   private boolean isUnchanged(Inode source, TreeRecord clone) {
     Inode base = tree.inodes.get(clone.getBase());
     if (base != null && state.history.original(base.id()) == source.id()) {
-      return TreeVersion.isUnchanged(state, base, source);
+      boolean untouched =
+          state.semantics().skipsUnchangedParts() && state.history.areSame(base.id(), source.id());
+      return untouched || TreeVersion.isUnchanged(state, base, source);
     }
     boolean tooLarge = state.semantics().handlesLargeTrees() && TreeWalk.isLarge(tree, source);
     return !tooLarge
