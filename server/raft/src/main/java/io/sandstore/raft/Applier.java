@@ -26,6 +26,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
@@ -97,6 +98,9 @@ final class Applier {
 
   /** Work that was given to the thread and is not done. Only the log's thread gives some. */
   private final AtomicInteger undone = new AtomicInteger();
+
+  /** Keeps the idle thread from starting a snapshot while the log's thread applies entries. */
+  private final ReentrantLock idleWork = new ReentrantLock();
 
   /** Bytes of entries that were given to the thread and are not applied. */
   private final AtomicLong waitingBytes = new AtomicLong();
@@ -210,21 +214,26 @@ final class Applier {
   /** Applies committed entries, now or soon. Called by the log's thread. */
   void apply(List<Entry> committed) {
     long bytes = committed.stream().mapToLong(Entry::bytes).sum();
-    if (undone.get() == 0 && !machine.isOnDisk() && bytes <= AT_ONCE_COMMAND_BYTES_MAX) {
-      List<Batch> batches = committed.stream().map(Applier::parse).toList();
-      if (areQuick(batches, bytes)) {
-        applyAll(committed, batches::get);
-        return;
-      }
+    if (undone.get() != 0 || bytes > AT_ONCE_COMMAND_BYTES_MAX) {
+      applyLater(committed);
+      return;
     }
-    applyLater(committed);
+    List<Batch> batches = committed.stream().map(Applier::parse).toList();
+    boolean quick = areQuick(batches, bytes) && (!machine.isOnDisk() || areQuickOnDisk(batches));
+    if (!quick || !tryExclusively(() -> applyAll(committed, batches::get))) {
+      applyLater(committed, batches::get);
+    }
   }
 
   /** Like {@link #apply}, but never on the caller's thread. */
   void applyLater(List<Entry> committed) {
+    applyLater(committed, i -> parse(committed.get(i)));
+  }
+
+  private void applyLater(List<Entry> committed, IntFunction<Batch> batches) {
     long bytes = committed.stream().mapToLong(Entry::bytes).sum();
     waitingBytes.addAndGet(bytes);
-    put(() -> applyQueued(committed, bytes));
+    put(() -> applyQueued(committed, batches, bytes));
   }
 
   /** The log's thread also sends the heartbeats, so a slow entry there would cause an election. */
@@ -239,6 +248,35 @@ final class Applier {
       }
     }
     return bytes <= AT_ONCE_BYTES_MAX || commands == 1;
+  }
+
+  /** Returns true for new names, which rarely need the disk, unless they must wait for memory. */
+  private boolean areQuickOnDisk(List<Batch> batches) {
+    int commands = 0;
+    for (Batch batch : batches) {
+      for (Command command : batch.getCommandsList()) {
+        boolean creates = command.hasCreate() && !command.getCreate().getTruncate();
+        if (!creates && !command.hasMkdir()) {
+          return false;
+        }
+        commands++;
+      }
+    }
+    return commands > 0
+        && !mustAwaitSnapshot()
+        && machine.unwrittenBytes() < host.memory().stateBytesMax() / NEGLIGIBLE_DIVISOR;
+  }
+
+  private boolean tryExclusively(Runnable work) {
+    if (!idleWork.tryLock()) {
+      return false;
+    }
+    try {
+      work.run();
+      return true;
+    } finally {
+      idleWork.unlock();
+    }
   }
 
   void restore(SnapshotMeta meta) {
@@ -325,7 +363,8 @@ final class Applier {
     try {
       while (running) {
         if (machine.isOnDisk()) {
-          snapshotIfDue(); // A postponed one holds memory, even if no more entries come.
+          // A postponed one holds memory, even if no more entries come.
+          var _ = tryExclusively(this::snapshotIfDue);
         }
         for (Work work : inbox.take(Duration.ofSeconds(machine.isOnDisk() ? 1 : 60))) {
           work.run();
@@ -346,8 +385,10 @@ final class Applier {
    * Changes stay in memory until a snapshot writes them, so entries wait while snapshots fall
    * behind. On a full disk they continue as long as the heap allows, since they may delete files.
    */
-  private void applyWithinMemory(List<Entry> entries) throws InterruptedException {
-    for (Entry entry : entries) {
+  private void applyWithinMemory(List<Entry> entries, IntFunction<Batch> batches)
+      throws InterruptedException {
+    for (int i = 0; i < entries.size(); i++) {
+      Entry entry = entries.get(i);
       while (running && (mustAwaitSnapshot() || releaseMemoryFor(entry))) {
         host.clock().sleep(TURN_PAUSE);
         snapshotIfDue();
@@ -355,7 +396,8 @@ final class Applier {
       if (!running) {
         return;
       }
-      applyAll(List.of(entry));
+      Batch batch = batches.apply(i);
+      applyAll(List.of(entry), _ -> batch);
     }
   }
 
@@ -395,17 +437,14 @@ final class Applier {
         && commands.stream().mapToLong(machine::growth).sum() < freeBytes;
   }
 
-  private void applyQueued(List<Entry> entries, long bytes) throws InterruptedException {
+  private void applyQueued(List<Entry> entries, IntFunction<Batch> batches, long bytes)
+      throws InterruptedException {
     if (machine.isOnDisk()) {
-      applyWithinMemory(entries);
+      applyWithinMemory(entries, batches);
     } else {
-      applyAll(entries);
+      applyAll(entries, batches);
     }
     waitingBytes.addAndGet(-bytes);
-  }
-
-  private void applyAll(List<Entry> entries) {
-    applyAll(entries, i -> parse(entries.get(i)));
   }
 
   private void applyAll(List<Entry> entries, IntFunction<Batch> batches) {

@@ -190,7 +190,12 @@ class ApplierTest {
 
   /** The applier's own thread is not started, so only the caller can apply. */
   @ParameterizedTest
-  @CsvSource({"8, false, false, 1", "9, false, false, 0", "1, true, false, 0", "1, false, true, 0"})
+  @CsvSource({
+    "64, false, false, 1",
+    "2000, false, false, 0",
+    "1, true, false, 0",
+    "1, false, true, 0"
+  })
   void machineOnDiskAppliesAFewCreatesOnTheCallersThread(
       int creates, boolean reaps, boolean lacksMemory, long applied) {
     Applier member =
