@@ -178,12 +178,16 @@ public final class AffectedRows {
       if (inode == null) {
         continue;
       }
-      var _ = state.history.isShared(state.history.original(inode.id()));
+      long original = state.history.original(inode.id());
+      var _ = state.history.isShared(original);
       var _ = state.xattrs.hasAny(inode.id());
       if (inode.isRegular() && directory.id() == copied.id()) {
         Keys.Run first = state.extents.runs.get(new Keys.Offset(inode.id(), 0));
         if (first != null) {
           var _ = state.blocks.blocks.get(first.block());
+          if (first.length() == inode.size() && state.orphans.get(original) != null) {
+            var _ = state.extents.areEqual(inode.id(), original); // As its revival does.
+          }
         }
       }
     }
