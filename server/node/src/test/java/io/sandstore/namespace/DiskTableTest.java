@@ -94,6 +94,26 @@ class DiskTableTest {
   }
 
   @Test
+  void newNamesInANewDirectoryAreNotLookedUp(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      AtomicInteger reads = new AtomicInteger();
+      DiskTables tables = new DiskTables(counting(store, reads));
+      Table<Keys.Dentry, Long> disk = tables.tables.dentries();
+      for (long i = 0; i < 2000; i++) {
+        if (i == 1000) {
+          tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+        }
+        disk.put(new Keys.Dentry(1, Long.toString(i)), i);
+      }
+
+      assertThat(reads).hasValueLessThan(10);
+      for (long i = 0; i < 2000; i++) {
+        assertThat(disk.get(new Keys.Dentry(1, Long.toString(i)))).isEqualTo(i);
+      }
+    }
+  }
+
+  @Test
   void sparsePagesShareTheirReads(@TempDir Path directory) throws IOException {
     try (RocksStore store = DiskNamespace.store(directory)) {
       AtomicInteger reads = new AtomicInteger();

@@ -41,6 +41,7 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
   private final RowFormat<K, V> format;
   private final Weight<K, V> weight;
   private final Comparator<? super K> order;
+  private final @Nullable NewKeyFilter<K> filter;
 
   /** The last keys that were read or written, since a command uses each several times. */
   private final RowCache<K, V> lastUsed;
@@ -66,11 +67,13 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
       StoredPages<K, V> store,
       RowFormat<K, V> format,
       Weight<K, V> weight,
-      Comparator<? super K> order) {
+      Comparator<? super K> order,
+      @Nullable NewKeyFilter<K> filter) {
     this.store = store;
     this.format = format;
     this.weight = weight;
     this.order = order;
+    this.filter = filter;
     this.lastUsed = new RowCache<>(weight, 10, 1);
     this.loaded = new RowCache<>(weight, LOADED_SET_BITS, 4);
     this.recent = newLayer();
@@ -84,6 +87,9 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
 
   @Override
   public @Nullable V get(K key) {
+    if (filter != null && filter.excludes(key)) {
+      return null;
+    }
     RowCache.Row<K, V> cached = lastUsed.find(key);
     if (cached == null && !isNew(key)) {
       cached = loaded.find(key);
@@ -148,6 +154,9 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
         weight.of(key, value)
             - (replaced == null || old == null ? -OPTIONAL_BYTES : weight.of(key, old));
     size += old == null ? 1 : 0;
+    if (filter != null && old == null) {
+      filter.add(key);
+    }
     changed(key, old, value);
   }
 
@@ -271,8 +280,15 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     recentBytes = 0;
     frozen = newLayer();
     frozenBytes = 0;
-    oldKeysEnd = format.lowest();
+    startAfter(format.lowest());
     size = 0;
+  }
+
+  private void startAfter(K lastStored) {
+    oldKeysEnd = lastStored;
+    if (filter != null) {
+      filter.restartAfter(lastStored);
+    }
   }
 
   /** Makes the store's rows the contents of this table. */
@@ -280,7 +296,9 @@ public final class DiskTable<K extends Comparable<K>, V> implements Table<K, V> 
     clear();
     size = rows;
     var last = firstOf(store.scan(format.lowest(), format.highest(), true, 1));
-    oldKeysEnd = last == null ? oldKeysEnd : last.getKey();
+    if (last != null) {
+      startAfter(last.getKey());
+    }
   }
 
   /**

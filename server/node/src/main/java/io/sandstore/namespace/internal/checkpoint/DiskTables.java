@@ -21,6 +21,10 @@ public final class DiskTables {
   /** A cached page has the rows of 64 inodes or blocks, or the entries of one directory. */
   private static final int PAGE_BITS = 6;
 
+  /** The heap for the filter of new names, which no budget counts. It holds one name per byte. */
+  private static final int FILTER_BYTES =
+      (int) Math.min(Runtime.getRuntime().maxMemory() / 256, 4 << 20);
+
   public final SortedStore store;
   public final Tables tables;
   final List<DiskTable<?, ?>> all = new ArrayList<>();
@@ -52,10 +56,12 @@ public final class DiskTables {
       Table.Weight<K, V> weight,
       Comparator<K> order,
       ToLongFunction<K> number) {
-    int pageBits = format.equals(RowFormat.DENTRIES) ? 0 : PAGE_BITS;
+    boolean names = format.equals(RowFormat.DENTRIES);
+    int pageBits = names ? 0 : PAGE_BITS;
     var pages =
         new StoredPages<>(store, format, weight, order, new StoredPages.Paging<>(number, pageBits));
-    DiskTable<K, V> table = new DiskTable<>(pages, format, weight, order);
+    NewKeyFilter<K> filter = names ? new NewKeyFilter<>(number, FILTER_BYTES) : null;
+    DiskTable<K, V> table = new DiskTable<>(pages, format, weight, order, filter);
     all.add(table);
     return table;
   }
