@@ -72,6 +72,48 @@ class DiskTableTest {
   }
 
   @Test
+  void commitKeepsThePagesThatItDoesNotChange(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      AtomicInteger reads = new AtomicInteger();
+      DiskTables tables = new DiskTables(counting(store, reads));
+      Table<Long, Keys.Block> disk = tables.tables.blocks();
+      for (long id = 0; id < 6400; id++) {
+        disk.put(id, new Keys.Block(1, 1, 1));
+      }
+      for (long removed = 0; removed < 2; removed++) {
+        disk.remove(removed);
+        tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+        reads.set(0);
+        for (long id = 0; id < 6400; id++) {
+          assertThat(disk.first(id, id + 1) != null).isEqualTo(id > removed);
+        }
+      }
+
+      assertThat(reads).hasValueBetween(1, 5); // There are 100 pages.
+    }
+  }
+
+  @Test
+  void newNamesInANewDirectoryAreNotLookedUp(@TempDir Path directory) throws IOException {
+    try (RocksStore store = DiskNamespace.store(directory)) {
+      AtomicInteger reads = new AtomicInteger();
+      DiskTables tables = new DiskTables(counting(store, reads));
+      Table<Keys.Dentry, Long> disk = tables.tables.dentries();
+      for (long i = 0; i < 2000; i++) {
+        if (i == 1000) {
+          tables.committed(tables.checkpoint, store.commit(tables.checkpoint, tables.freeze()));
+        }
+        disk.put(new Keys.Dentry(1, Long.toString(i)), i);
+      }
+
+      assertThat(reads).hasValueLessThan(10);
+      for (long i = 0; i < 2000; i++) {
+        assertThat(disk.get(new Keys.Dentry(1, Long.toString(i)))).isEqualTo(i);
+      }
+    }
+  }
+
+  @Test
   void sparsePagesShareTheirReads(@TempDir Path directory) throws IOException {
     try (RocksStore store = DiskNamespace.store(directory)) {
       AtomicInteger reads = new AtomicInteger();
@@ -198,7 +240,7 @@ class DiskTableTest {
     }
   }
 
-  private static SortedStore counting(SortedStore store, AtomicInteger calls) {
+  static SortedStore counting(SortedStore store, AtomicInteger calls) {
     return (SortedStore)
         Proxy.newProxyInstance(
             SortedStore.class.getClassLoader(),
