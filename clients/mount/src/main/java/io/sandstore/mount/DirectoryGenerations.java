@@ -38,7 +38,10 @@ final class DirectoryGenerations {
     this.heldByKernel = heldByKernel;
     this.handover = handover;
     if (handover.isPresent()) {
-      handover.get().markedDirectories().forEach((id, value) -> states.put(id, State.decode(value)));
+      handover
+          .get()
+          .markedDirectories()
+          .forEach((id, value) -> states.put(id, State.decode(value)));
     }
   }
 

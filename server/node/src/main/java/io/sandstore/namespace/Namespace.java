@@ -324,7 +324,8 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     AffectedRows.Estimate estimate = Operations.of(command).affectedRows(isOnDisk());
     return estimate == AffectedRows.NONE
         ? 0
-        : reading(n -> AffectedRows.heapBytes(n, isOnDisk(), command, estimate, this::yieldToWriter));
+        : reading(
+            n -> AffectedRows.heapBytes(n, isOnDisk(), command, estimate, this::yieldToWriter));
   }
 
   /** A new reader queues behind a waiting writer. The caller holds the read lock. */
