@@ -4,7 +4,7 @@
 . testing/suites/lib.sh
 
 make --no-print-directory build
-[ "${GUIDE:-1}" = 0 ] || .ci/documented-commands docs/operations/scaling.md
+[ "${GUIDE:-1}" = 0 ] || env -u PROFILE -u MAKEFLAGS .ci/documented-commands docs/operations/scaling.md
 cluster=$PWD/target/scaling
 bin/sandstore cluster down --wipe --dir "$cluster" >/dev/null
 trap 'bin/sandstore cluster down --dir "$cluster" >/dev/null; rm -rf "$cluster"/sandstore-*/data' EXIT
