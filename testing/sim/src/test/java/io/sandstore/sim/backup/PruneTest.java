@@ -284,24 +284,36 @@ class PruneTest {
         });
   }
 
-  @Test
-  void recentClientWithoutLocksPostponesTheRemovalOfData() throws Exception {
+  /** Without deletion, a backup takes no lock, and reuses and writes what release 0.4.0 does. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void backupWithoutALockSurvivesAPruneBeforeItsFirstWrite(boolean lockedHistory) throws Exception {
     Simulated.cluster(
         (host, client) -> {
-          store.deletes = false; // Its backups then write the same files as release 0.4.0.
+          store.deletes = lockedHistory;
           history(client);
-          write(client, 4);
+          store.deletes = false;
+          List<Prune.Report> reports = new ArrayList<>();
           store.after(
-              1,
+              0,
               () -> {
+                now = now.plus(Duration.ofDays(400));
                 store.deletes = true;
-                return assertThat(prune(LAST).postponed()).isTrue();
+                reports.add(prune(LAST));
+                store.deletes = false;
+                return true;
               });
-          backup(client);
-          assertThat(store.disarm()).isTrue();
+          long copied = backup(client).bytes();
           assertIntact();
-          now = now.plus(Duration.ofDays(35));
-          assertThat(prune(LAST).freedBytes()).isGreaterThan(4L * FILE_BYTES);
+          assertThat(copied / FILE_BYTES).isEqualTo(lockedHistory ? model.size() : 0);
+          assertThat(reports.getFirst().freedBytes() > 0).isEqualTo(lockedHistory);
+          assertThat(reports.getFirst().postponed()).isEqualTo(!lockedHistory);
+
+          store.deletes = true;
+          assertThat(prune(LAST, Prune.Option.ASSUME_IDLE).freedBytes())
+              .isGreaterThan(4L * FILE_BYTES);
+          assertThat(prune(LAST).postponed()).isFalse();
+          assertThat(backup(client).bytes()).isZero();
           assertRestores(client, "");
         });
   }
