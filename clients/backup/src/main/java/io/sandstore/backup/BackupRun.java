@@ -180,7 +180,7 @@ final class BackupRun {
 
   private PackWriter writer(RepositoryLock lock, String folder, int bytes, PackWriter.Sink sink) {
     return new PackWriter(
-        tree.getClusterId(),
+        RepositoryLock.packLabel(place, tree.getClusterId()),
         bytes,
         () ->
             BackupFiles.name(folder, settings.clock().instant(), settings.random()) + lock.suffix(),
@@ -203,9 +203,13 @@ final class BackupRun {
     }
   }
 
-  /** Anyone who can change the directory can create a snapshot with a backup's name. */
-  private static TreeRecord identity(TreeRecord snapshot) {
+  /**
+   * Anyone who can change the directory can create a snapshot with a backup's name. Only a backup
+   * with a lock records the name, so a client without one finds no match and reuses no subtree.
+   */
+  private TreeRecord identity(TreeRecord snapshot) {
     return TreeRecord.newBuilder()
+        .setName(place.supportsDelete() ? snapshot.getName() : "")
         .setRoot(snapshot.getRoot())
         .setSource(snapshot.getSource())
         .setCreatedMs(snapshot.getCreatedMs())
@@ -223,7 +227,7 @@ final class BackupRun {
     // Copying everything again shows distrust of the stored data, which later backups inherit.
     reusable.addPacks(
         packs,
-        previous == null ? latestFiles(catalog) : previous.tree().getFilesList(),
+        previous == null ? latestFiles(catalog) : describedFiles(previous.tree()),
         pack -> settings.anew() || marked.contains(Catalog.nameOf(pack)));
     if (previous == null || settings.anew() || options.contains(Backup.Option.VERIFY)) {
       return null;
@@ -241,9 +245,11 @@ final class BackupRun {
   /** Returns the latest backup of this directory whose snapshot still exists. */
   private @Nullable Manifest findPrevious(BackupSource source, Catalog catalog) throws IOException {
     for (TreeRecord snapshot : source.earlierSnapshots(catalog.names())) {
+      TreeRecord own = identity(snapshot);
+      List<TreeRecord> accepted = List.of(own, own.toBuilder().clearName().build());
       Optional<Manifest> manifest =
           readOwn(catalog, BackupSource.backupOf(snapshot))
-              .filter(found -> found.tree().getSnapshot().equals(identity(snapshot)));
+              .filter(found -> accepted.contains(found.tree().getSnapshot()));
       if (manifest.isPresent()) {
         return manifest.get();
       }
@@ -257,11 +263,20 @@ final class BackupRun {
     for (String name : catalog.names().reversed().stream().limit(MANIFESTS_MAX).toList()) {
       BackupTree own = readOwn(catalog, name).map(Manifest::tree).orElse(null);
       if (own != null && (!own.hasTop() || own.getSource().equals(tree.getSource()))) {
-        return own.hasTop() ? own.getFilesList() : latest; // Format 1 is large and has no list.
+        return own.hasTop() ? describedFiles(own) : latest; // Format 1 is large and has no list.
       }
-      latest = own != null && latest.isEmpty() ? own.getFilesList() : latest;
+      latest = own != null && latest.isEmpty() ? describedFiles(own) : latest;
     }
     return latest;
+  }
+
+  /** Release 0.4.0, which stores no inventory, lists the packs that it may not reuse as empty. */
+  private static List<BackupFile> describedFiles(BackupTree backup) {
+    return backup.hasInventory()
+        ? backup.getFilesList()
+        : backup.getFilesList().stream()
+            .filter(file -> file.getSuspect() || !RepositoryLock.wasLocked(file.getName()))
+            .toList();
   }
 
   private Optional<Manifest> readOwn(Catalog catalog, String name) throws IOException {

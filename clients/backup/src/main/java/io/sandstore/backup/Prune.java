@@ -88,10 +88,6 @@ public final class Prune {
       try (UsedRanges used = new UsedRanges(place)) {
         markKept(catalog, decisions, used);
         Sweep sweep = new Sweep(place, used, lock, options, random, warnings::add);
-        // The walk can take long, and a client without locks may have started meanwhile.
-        if (writer.isEmpty()) {
-          writer = lock.findWriter(clock.instant(), assumeIdle, false);
-        }
         for (Decision decision : decisions) {
           if (!dryRun && !decision.isKept()) {
             Catalog.remove(place, decision.name);
@@ -103,7 +99,14 @@ public final class Prune {
               "unused data remains: %s; prune again later, or with --assume-idle if no backup runs"
                   .formatted(writer.orElse("a backup or another prune has started")));
         }
-        return new Report(decisions, sweep.freedBytes(), !complete, List.copyOf(warnings));
+        if (sweep.withheldBytes() > 0) {
+          warnings.add(
+              ("%d unused bytes remain in files of release 0.4.0 or older, whose backups take no"
+                      + " lock; to free them, prune with --assume-idle while no backup runs")
+                  .formatted(sweep.withheldBytes()));
+        }
+        boolean postponed = !complete || sweep.withheldBytes() > 0;
+        return new Report(decisions, sweep.freedBytes(), postponed, List.copyOf(warnings));
       }
     }
   }

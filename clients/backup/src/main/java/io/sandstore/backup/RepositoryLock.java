@@ -19,6 +19,9 @@ import java.util.random.RandomGenerator;
  * <p>Taking a lock revokes those of all prunes. A prune claims each file before it checks its lock
  * and changes the file. Backups avoid claimed files, so a prune that sleeps after the check cannot
  * remove what a later backup uses.
+ *
+ * <p>Releases up to 0.4.0 take no lock, and cannot be detected until they write. They never reuse a
+ * file that was written under a lock, so a prune can change those files, and only those.
  */
 final class RepositoryLock implements AutoCloseable {
 
@@ -30,8 +33,7 @@ final class RepositoryLock implements AutoCloseable {
   /** A prune revokes the lock of a backup that has started no file for this long. */
   private static final Duration IDLE_MAX = Duration.ofHours(12);
 
-  /** A client without locks may still be in use this long after its last file, if run monthly. */
-  private static final Duration UNLOCKED_CLIENT_LIFETIME = Duration.ofDays(35);
+  private static final String LOCKED_LABEL = "locked:";
 
   private final BackupPlace place;
   private final String file;
@@ -93,6 +95,20 @@ final class RepositoryLock implements AutoCloseable {
     return taken ? suffixOf(file) : "";
   }
 
+  /** Returns true if the name of a pack or page file has a {@link #suffix}. */
+  static boolean wasLocked(String file) {
+    String name = Catalog.nameOf(file);
+    return name.indexOf('-') != name.lastIndexOf('-');
+  }
+
+  /**
+   * Returns the cluster ID for the index of a new pack. To a client without a lock, a pack that was
+   * written under one appears to be of another cluster: it can restore it, but does not reuse it.
+   */
+  static String packLabel(BackupPlace place, String cluster) {
+    return place.supportsDelete() ? LOCKED_LABEL + cluster : cluster;
+  }
+
   private static String suffixOf(String lock) {
     return lock.substring(lock.lastIndexOf('-'));
   }
@@ -117,8 +133,8 @@ final class RepositoryLock implements AutoCloseable {
       String backup = lock.substring(BACKUP.length());
       String suffix = suffixOf(lock);
       boolean active =
-          isRecent(backup, now, IDLE_MAX)
-              || files.stream().anyMatch(f -> f.endsWith(suffix) && isRecent(f, now, IDLE_MAX));
+          isRecent(backup, now)
+              || files.stream().anyMatch(f -> f.endsWith(suffix) && isRecent(f, now));
       if (assumeIdle || !active) {
         if (revoke) {
           place.delete(lock);
@@ -129,21 +145,13 @@ final class RepositoryLock implements AutoCloseable {
                 .formatted(backup, IDLE_MAX.toHours()));
       }
     }
-    for (String stored : files) {
-      boolean hasSuffix = stored.indexOf('-') != stored.lastIndexOf('-');
-      if (!assumeIdle && !hasSuffix && isRecent(stored, now, UNLOCKED_CLIENT_LIFETIME)) {
-        return Optional.of(
-            "a client that takes no lock, such as release 0.4.0, wrote %s in the last %d days"
-                .formatted(stored, UNLOCKED_CLIENT_LIFETIME.toDays()));
-      }
-    }
     return Optional.empty();
   }
 
   /** A time far in the future comes from a wrong clock, and must not block pruning until then. */
-  private static boolean isRecent(String name, Instant now, Duration limit) {
+  private static boolean isRecent(String name, Instant now) {
     return BackupFiles.timeOf(name)
-        .filter(time -> Duration.between(time, now).abs().compareTo(limit) < 0)
+        .filter(time -> Duration.between(time, now).abs().compareTo(IDLE_MAX) < 0)
         .isPresent();
   }
 

@@ -104,8 +104,10 @@ final class ReusableRanges implements AutoCloseable {
     } catch (DamagedBackupException e) {
       return; // Its blocks are copied again.
     }
-    List<BackupBlock> own =
-        index.getClusterId().equals(cluster) ? index.getBlocksList() : List.of();
+    String label = index.getClusterId();
+    boolean reusable =
+        label.equals(cluster) || label.equals(RepositoryLock.packLabel(place, cluster));
+    List<BackupBlock> own = reusable ? index.getBlocksList() : List.of();
     credit -= (long) BYTES_PER_INDEXED_RANGE * own.size();
     for (BackupBlock block : own) {
       if (Manifest.fits(block.getSourceOffset(), block.getLength(), Manifest.BLOCK_BYTES_MAX)) {

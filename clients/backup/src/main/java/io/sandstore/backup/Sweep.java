@@ -37,6 +37,7 @@ final class Sweep {
   private final Map<String, List<Stored>> files = new TreeMap<>();
 
   private long freedBytes;
+  private long withheldBytes;
 
   private record Stored(String file, List<Copy> copies) {
     long size() {
@@ -100,6 +101,11 @@ final class Sweep {
     return freedBytes;
   }
 
+  /** Returns the unused bytes that stay because a client without a lock may be reusing them. */
+  long withheldBytes() {
+    return withheldBytes;
+  }
+
   /** Returns false if it stopped because its lock was revoked. */
   boolean run() throws IOException {
     List<List<Stored>> groups = new ArrayList<>(files.values());
@@ -113,7 +119,9 @@ final class Sweep {
           skip(e);
         }
       }
-      if (dryRun) {
+      if (!assumeIdle && !RepositoryLock.wasLocked(group.getFirst().file)) {
+        withheldBytes += changes.stream().mapToLong(Change::gain).sum();
+      } else if (dryRun) {
         freedBytes += changes.stream().mapToLong(Change::gain).sum();
       } else if (!changes.isEmpty() && !apply(Catalog.nameOf(group.getFirst().file), changes)) {
         return false;

@@ -81,7 +81,7 @@ final class PruneOptions {
   @Option(
       names = "--assume-idle",
       description =
-          "with --prune, do not wait for killed backups or older clients; no backup may be running")
+          "with --prune, also free the data of killed backups and of releases up to 0.4.0; no backup may be running")
   boolean assumeIdle;
 
   /** Rejects invalid options before anything is changed. */
