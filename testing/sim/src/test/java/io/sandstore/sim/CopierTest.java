@@ -41,6 +41,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -561,6 +562,105 @@ class CopierTest {
           cluster.setWallOffset(process, Duration.ofHours(25));
           up(sync());
           assertThat(admin.readdir("/d/t")).hasSize(1);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"REPLACE", "RESUME", "SYNC"})
+  void downloadRemovesEveryPartialFileThatIsNotBeingWritten(Way way) throws Exception {
+    file("#sorts-first/#file", 1);
+    Path directory = Files.createDirectory(back.resolve("#sorts-first"));
+    Files.createFile(directory.resolve(".sandstore-part-" + new UUID(1, 1)));
+    Files.createFile(back.resolve(".sandstore-get-" + new UUID(1, 2)));
+    Path active = Files.createFile(back.resolve(".sandstore-part-" + new UUID(1, 3)));
+    Path unrelated = Files.createFile(back.resolve(".sandstore-part-" + "x".repeat(36)));
+    run(
+        "one node",
+        () -> {
+          up(sync());
+          try (FileChannel writer = FileChannel.open(active, StandardOpenOption.WRITE)) {
+            assertThat(writer.tryLock()).isNotNull();
+            down(new CopyOptions(way));
+            assertThat(active).exists();
+          }
+          Files.delete(unrelated);
+          down(new CopyOptions(way));
+          assertThat(contents(back)).isEqualTo(contents(source));
+        });
+  }
+
+  @Test
+  void downloadOfOneFileRemovesOnlyItsOwnPartialFiles() throws Exception {
+    file("large", LARGE);
+    String other = ".sandstore-part-" + new UUID(1, 1);
+    Files.createFile(back.resolve(other));
+    run(
+        "raft",
+        () -> {
+          up(sync());
+          Path target = back.resolve("large");
+          interrupt(() -> copy(DOWNLOAD, new CopyOptions(Way.RESUME), "/d/t/large", target));
+          assertThat(back.toFile().list()).hasSize(2);
+          admin.truncate("/d/t/large", 5);
+          copy(DOWNLOAD, new CopyOptions(Way.REPLACE), "/d/t/large", target);
+          assertThat(back.toFile().list()).containsOnly("large", other);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {".sandstore-part-", ".sandstore-get-"})
+  void partialFileIsNotUploadedEvenIfItIsNamed(String prefix) throws Exception {
+    Path partial = file(prefix + new UUID(1, 1), 1);
+    run(
+        "one node",
+        () -> {
+          up(sync());
+          copy(UPLOAD, new CopyOptions(Way.REPLACE), partial, "/d/t/named");
+          assertThat(admin.readdir("/d/t")).isEmpty();
+          assertThat(notices).singleElement().asString().contains("unfinished");
+        });
+  }
+
+  @ParameterizedTest
+  @CsvSource({"RESUME, 2, 0", "RESUME, 5, 1", "REPLACE, 5, 0"})
+  void signalLeavesOnlyTheResumablePartOfALargeFile(Way way, int mebibytes, int parts)
+      throws Exception {
+    file("file", mebibytes * MIB);
+    Path target = Files.writeString(back.resolve("file"), "old");
+    run(
+        "one node",
+        () -> {
+          up(sync());
+          Copier copier = new Copier(client, DOWNLOAD, new CopyOptions(way), notices::add);
+          List<String> atExit = new ArrayList<>();
+          once(
+              () -> back.toFile().list().length == 2,
+              () -> {
+                copier.abandon();
+                atExit.addAll(List.of(back.toFile().list()));
+                cutOff();
+              });
+          try (CopyPlan plan = new CopyPlan()) {
+            copier.plan(plan, "/d/t/file", target.toString(), true);
+            assertThatThrownBy(() -> copier.run(plan)).isInstanceOf(IOException.class);
+          }
+          assertThat(atExit).hasSize(1 + parts);
+          assertThat(target).hasContent("old");
+        });
+  }
+
+  @Test
+  void downloadStartsAgainIfAnotherCopyRemovesItsPartialFile() throws Exception {
+    file("file", 5 * MIB);
+    run(
+        "one node",
+        () -> {
+          up(sync());
+          once(
+              () -> back.toFile().list().length == 1,
+              () -> assertThat(back.toFile().listFiles()[0].delete()).isTrue());
+          assertDownloadEqualsSource();
+          assertThat(notices).singleElement().asString().contains("retrying");
         });
   }
 
