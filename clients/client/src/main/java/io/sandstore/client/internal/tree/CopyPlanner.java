@@ -30,6 +30,7 @@ final class CopyPlanner {
   private final Map<String, Set<String>> downloaded = new HashMap<>();
 
   private final Set<Path> storedTops = new HashSet<>();
+  private final LocalPartials localPartials = new LocalPartials();
   private int sources;
 
   CopyPlanner(CopyContext context, CopySource source, CopySource target) {
@@ -60,6 +61,12 @@ final class CopyPlanner {
       }
       return;
     }
+    if (source instanceof LocalSource
+        && top.stat().isFile()
+        && PartialFiles.hasPartialName(root.from())) {
+      context.listener().notice("warning: skipped the unfinished download " + root.from());
+      return;
+    }
     try (Entries present = listTarget(root.to(), top.stat());
         NameCollisions collisions = new NameCollisions(root, plan, skipped.collisions())) {
       Checks checks = new Checks(root, collisions);
@@ -73,6 +80,12 @@ final class CopyPlanner {
         collisions.resolve();
       }
       checks.leftovers.removeSuperseded(plan);
+      if (checks.downloads && top.stat().isFile()) {
+        for (String partial : localPartials.of(root.to(), top.stat())) {
+          CopyStep.Root at = new CopyStep.Root(root.from(), partial);
+          plan.surplus.add(new CopyStep(CopyStep.Kind.LEFTOVER, at, top, null, 0));
+        }
+      }
       plan.recount();
       checks.finish();
     }
@@ -157,8 +170,13 @@ final class CopyPlanner {
     }
 
     @Override
+    public boolean isLocal() {
+      return downloads;
+    }
+
+    @Override
     public boolean keepsPartial(CopyStep removal) {
-      return leftovers.keeps(removal);
+      return !downloads && leftovers.keeps(removal);
     }
 
     @Override

@@ -27,7 +27,7 @@ record CopyStep(Kind kind, Root root, CopyEntry entry, @Nullable FileStat old, l
     /** Removes a directory with its contents, which precede it as IN_TREE. */
     REMOVE_TREE,
     IN_TREE,
-    /** Removes the partial file of an earlier sync, unless this one has completed it. */
+    /** Removes the partial file of an earlier copy, unless this one has completed it. */
     LEFTOVER
   }
 

@@ -7,7 +7,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 
 /**
- * Selects the partial files that a sync removes from its target: those unchanged for a day, and
+ * Selects the partial files that a sync removes from a cluster: those unchanged for a day, and
  * those of the files that it copies. The others may belong to a copy that is running or will
  * resume.
  */

@@ -36,6 +36,11 @@ final class ListingMerge {
 
     default void removes(CopyEntry entry, boolean whole) throws IOException {}
 
+    /** Returns true if the target is on this machine. */
+    default boolean isLocal() {
+      return false;
+    }
+
     /** Returns true if another copy may still need a partial file in the target. */
     default boolean keepsPartial(CopyStep removal) {
       return false;
@@ -92,11 +97,15 @@ final class ListingMerge {
       leaveTo(entry.depth());
       visit(entry, old);
     }
-    while (present != null && options.syncs()) {
+    while (present != null && seeksPartials()) {
       visitSurplus(present);
     }
     leaveTo(0);
     decideDeferred();
+  }
+
+  private boolean seeksPartials() {
+    return options.syncs() || observer.isLocal();
   }
 
   /** Returns the target's entry at a path, if it has one. */
@@ -105,7 +114,7 @@ final class ListingMerge {
       if (CopyEntry.compare(present.path(), path) > 0) {
         return null;
       }
-      if (passed == SEEK_AFTER && !options.delete) {
+      if (passed == SEEK_AFTER && !options.delete && !observer.isLocal()) {
         target.seek(path);
         present = target.next();
       } else {
@@ -226,7 +235,7 @@ final class ListingMerge {
 
   private void visitSurplus(CopyEntry entry) throws IOException {
     leaveTo(entry.depth());
-    if (options.syncs() && PartialFiles.isOfSync(entry)) {
+    if (seeksPartials() && PartialFiles.isPartial(entry)) {
       CopyStep removal = removal(Kind.LEFTOVER, entry);
       if (!observer.keepsPartial(removal)) {
         plan.surplus.add(removal);

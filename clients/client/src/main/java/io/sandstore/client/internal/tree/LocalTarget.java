@@ -19,6 +19,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -64,7 +65,13 @@ final class LocalTarget implements CopyTarget {
 
   @Override
   public void remove(Spool.Cursor<CopyStep> steps) throws IOException {
-    steps.forEach(step -> Files.deleteIfExists(Path.of(step.to())));
+    for (CopyStep step = steps.next(); step != null; step = steps.next()) {
+      if (step.kind() == CopyStep.Kind.LEFTOVER) {
+        LocalPartials.removeUnlessActive(Path.of(step.to()), context.listener());
+      } else {
+        Files.deleteIfExists(Path.of(step.to()));
+      }
+    }
   }
 
   @Override
@@ -171,6 +178,12 @@ final class LocalTarget implements CopyTarget {
           setAttributes(path, file.stat(in.version()));
         }
       }
+    } catch (NoSuchFileException e) {
+      if (PartialFiles.hasPartialName(String.valueOf(e.getFile()))
+          && Files.isDirectory(path.resolveSibling("."))) {
+        throw new PosixException(Errno.ESTALE, "the unfinished " + e.getFile() + " was removed");
+      }
+      throw e;
     } catch (PosixException e) {
       // Another attempt would write the start of the file into the pipe again.
       throw regular || !Outages.isStale(e)
@@ -182,8 +195,21 @@ final class LocalTarget implements CopyTarget {
   private void resume(CopyStep file, CopySource.Reader in, LongConsumer reached)
       throws IOException {
     FileStat version = in.version();
-    Path partial = Path.of(PartialFiles.path(options, "get", file.to(), version));
-    try (FileChannel out = openPartial(partial)) {
+    Path older = Path.of(PartialFiles.ofResume("get", file.to(), version));
+    Path partial =
+        Files.exists(older, NOFOLLOW_LINKS)
+            ? older
+            : Path.of(PartialFiles.ofDownload(file.to(), version));
+    String key = partial.toString();
+    Attempts.Task onSignal =
+        () -> {
+          if (!isLarge(version)) {
+            Files.deleteIfExists(partial);
+          }
+        };
+    try (FileChannel out =
+        context.temporaries().create(key, () -> openPartial(partial), onSignal)) {
+      LocalPartials.markActive(out);
       long size = out.size();
       long kept =
           PartialFiles.verifiedLength(
@@ -195,6 +221,11 @@ final class LocalTarget implements CopyTarget {
     }
     setAttributes(partial, file.stat(in.version()));
     Files.move(partial, Path.of(file.to()), StandardCopyOption.ATOMIC_MOVE);
+    context.temporaries().forget(key);
+  }
+
+  private static boolean isLarge(FileStat file) {
+    return file.size() > FileBatches.BYTES_MAX;
   }
 
   /** Other users can predict the name, so only the caller's own file is continued. */
@@ -225,6 +256,9 @@ final class LocalTarget implements CopyTarget {
                   key,
                   () -> FileChannel.open(temporary, EXCLUSIVE, OWNER_ONLY),
                   () -> Files.deleteIfExists(temporary))) {
+        if (isLarge(stat)) {
+          LocalPartials.markActive(out);
+        }
         content.accept(out);
       }
       setAttributes(temporary, stat);

@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.regex.Pattern;
 
 /**
  * Identifies and verifies what an interrupted copy has left. A partial file belongs to one version
@@ -29,7 +30,8 @@ import java.util.UUID;
  */
 public final class PartialFiles {
   private static final String SYNC_PREFIX = ".sandstore-part-";
-  private static final int UUID_LENGTH = 36;
+  private static final Pattern NAME =
+      Pattern.compile("\\.sandstore-(part|get)-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
   private static final int NAME_HASH_LENGTH = 18;
   private static final int CHUNK_BYTES = 4 << 20;
 
@@ -40,38 +42,48 @@ public final class PartialFiles {
     return hash(target + '\0' + size + '\0' + mtimeMs);
   }
 
-  /** Returns the path of a partial file that has a name. */
-  static String path(CopyOptions options, String command, String target, FileStat source) {
+  /** Returns the path of a named partial file in a cluster. */
+  static String ofUpload(CopyOptions options, String target, FileStat source) {
     return options.syncs()
         ? prefix(target) + hash(version(source)).substring(NAME_HASH_LENGTH)
-        : CopyEntry.directoryOf(target)
-            + ".sandstore-"
-            + command
-            + "-"
-            + resumeId(target, source.size(), source.mtimeMs());
+        : ofResume("put", target, source);
   }
 
-  /** Returns a random path next to a local file. If a kill leaves it, a later sync removes it. */
+  /** Returns the path of a local partial file. */
+  static String ofDownload(String target, FileStat source) {
+    String id = hash(source.inode() + " " + source.size() + " " + source.mtimeMs());
+    return prefix(target) + id.substring(NAME_HASH_LENGTH);
+  }
+
+  /** Returns the path that {@code --resume} uses in a cluster, and up to 0.4.0 locally too. */
+  static String ofResume(String command, String target, FileStat source) {
+    return CopyEntry.directoryOf(target)
+        + ".sandstore-"
+        + command
+        + "-"
+        + resumeId(target, source.size(), source.mtimeMs());
+  }
+
+  /** Returns a random path next to a local file. If a kill leaves it, a later copy removes it. */
   static Path temporary(Host host, Path target) {
     UUID random = new UUID(0, host.random().nextLong());
     return Path.of(prefix(target.toString()) + random.toString().substring(NAME_HASH_LENGTH));
   }
 
-  /**
-   * Returns the start of the paths of a target's temporary files, and of its partials in a sync.
-   */
+  /** Returns the start of the paths of a target's temporary and partial files. */
   static String prefix(String target) {
     return CopyEntry.directoryOf(target)
         + SYNC_PREFIX
         + hash(CopyEntry.nameOf(target)).substring(0, NAME_HASH_LENGTH);
   }
 
-  static boolean isOfSync(CopyEntry entry) {
-    String path = entry.path();
-    int start = path.length() - UUID_LENGTH - SYNC_PREFIX.length();
-    return path.startsWith(SYNC_PREFIX, start)
-        && path.lastIndexOf('/') == start - 1
-        && entry.stat().isFile();
+  static boolean isPartial(CopyEntry entry) {
+    return entry.stat().isFile() && hasPartialName(entry.path());
+  }
+
+  static boolean hasPartialName(String path) {
+    return path.startsWith(".sandstore-", path.lastIndexOf('/') + 1)
+        && NAME.matcher(CopyEntry.nameOf(path)).matches();
   }
 
   /** Includes the ctime, which no program can set back. */

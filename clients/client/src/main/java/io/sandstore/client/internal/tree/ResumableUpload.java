@@ -29,7 +29,7 @@ record ResumableUpload(
     boolean large = in.version().size() > FileBatches.BYTES_MAX;
     boolean unnamed = large && client.parts().level().includes(ClusterLevel.RELEASE_0_5);
     if (context.options().resumes()) {
-      String partial = PartialFiles.path(context.options(), "put", path, in.version());
+      String partial = PartialFiles.ofUpload(context.options(), path, in.version());
       if ((large && !unnamed) || Attempts.run(() -> client.lstat(partial), Errno.ENOENT)) {
         return Optional.of(writeNamed(partial));
       }

@@ -51,7 +51,7 @@ final class SourceScan implements Entries {
       CopyEntry entry = source.next();
       if (entry == null) {
         ended = true;
-      } else if (excludes.matches(entry) || PartialFiles.isOfSync(entry)) {
+      } else if (excludes.matches(entry) || PartialFiles.isPartial(entry)) {
         source.skip();
       } else {
         chunk.add(entry);
