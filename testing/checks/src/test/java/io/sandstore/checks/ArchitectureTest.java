@@ -517,6 +517,7 @@ class ArchitectureTest {
             "client.Identity",
             "client.nio.Principals",
             // The local side of a copy: the user's files, and lists of them that exceed the heap.
+            "client.internal.tree.LocalPartials",
             "client.internal.tree.LocalSource",
             "client.internal.tree.LocalTarget",
             "client.internal.tree.LocalWalk",
