@@ -178,4 +178,24 @@ class BackupBucketTest {
       server.stop(0);
     }
   }
+
+  @Test
+  void readsOfAnIndexFetchOnlyItsBytesAndFurtherReadsShareAChunk() throws Exception {
+    List<String> ranges = new CopyOnWriteArrayList<>();
+    HttpServer server =
+        serve(
+            exchange -> {
+              ranges.add(exchange.getRequestHeaders().getFirst("range"));
+              reply(exchange, 200, "0123456789");
+            });
+    try {
+      BackupBucket bucket = bucket(server, "", "bucket");
+      for (int i = 0; i < 10; i++) {
+        assertThat(bucket.read("packs/1", i, 1)).asString().isEqualTo("" + i);
+      }
+      assertThat(ranges).containsExactly("bytes=0-0", "bytes=1-1", "bytes=2-2", "bytes=0-4194303");
+    } finally {
+      server.stop(0);
+    }
+  }
 }

@@ -1,0 +1,119 @@
+package io.sandstore.sim;
+
+import static io.sandstore.sim.BackupTest.all;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.backup.Backup;
+import io.sandstore.backup.Backups;
+import io.sandstore.backup.Progress;
+import io.sandstore.backup.Restore;
+import io.sandstore.wire.Header;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** Backups and restores across a link that is slow or fails. */
+class BackupLinkTest {
+  private static final int DIRECTORIES = Integer.getInteger("backup.directories", 200);
+  private static final String CLIENT = "loader";
+
+  private final BackupTest.Place place = new BackupTest.Place();
+  private final BatchCluster cluster = new BatchCluster(new CalmCluster(Map.of()));
+  private long nowMs;
+  private int inSeries;
+
+  private Backup backup() {
+    InstantSource clock = () -> Instant.ofEpochMilli(++nowMs);
+    return new Backup(
+        cluster.client, place, new Backup.Settings(1, 1 << 20, false, false, clock, new Random(1)));
+  }
+
+  private void addToEachDirectory(String name) throws IOException {
+    for (int i = 0; i < DIRECTORIES; i++) {
+      cluster.client.mkdirs("/d/top/" + i);
+      cluster.client.symlink("target", "/d/top/" + i + "/" + name);
+    }
+  }
+
+  /** Counts the longest chain of requests in which each follows the response to the last. */
+  private void countRequestsInSeries() {
+    ArrayDeque<Integer> inFlight = new ArrayDeque<>();
+    cluster.nodes.delayMessages(Duration.ofMillis(5));
+    cluster.nodes.observe(
+        sent -> {
+          if (sent.from().name.equals(CLIENT)) {
+            inFlight.add(inSeries + 1);
+          } else if (sent.to().name.equals(CLIENT) && !inFlight.isEmpty()) {
+            inSeries = inFlight.remove();
+          }
+        });
+  }
+
+  @Test
+  void incrementalBackupAndListingTakeNoRoundTripPerDirectory() throws Exception {
+    cluster.run(
+        () -> {
+          addToEachDirectory("first");
+          backup().run("/d", Set.of(Backup.Option.KEEP_SNAPSHOT), Progress.NONE);
+          addToEachDirectory("second");
+          place.reads = 0;
+          countRequestsInSeries();
+          backup().run("/d", Progress.NONE);
+          assertThat(inSeries).isBetween(5, DIRECTORIES / 2);
+          assertThat(place.reads).isLessThan(DIRECTORIES / 10);
+
+          place.reads = 0;
+          List<String> lines = new ArrayList<>();
+          Backups.contents(place, "", "", item -> lines.add(item.path()), lines::add);
+          assertThat(lines).hasSize(1 + 3 * DIRECTORIES);
+          assertThat(place.reads).isLessThan(DIRECTORIES / 10);
+        });
+  }
+
+  @Test
+  void restoreOfOnePathCreatesItsDirectoriesInBatches() throws Exception {
+    cluster.run(
+        () -> {
+          addToEachDirectory("link");
+          backup().run("/d", Progress.NONE);
+          place.reads = 0;
+          List<Header> commands = new ArrayList<>();
+          cluster.nodes.observe(
+              sent -> {
+                var command = sent.header().getMutate().getCommand();
+                if (sent.from().name.equals(CLIENT)
+                    && (command.hasMkdir() || command.hasCompound())) {
+                  commands.add(sent.header());
+                }
+              });
+          new Restore(cluster.client, place, 1)
+              .runPath("", "top", "/back", false, Progress.NONE)
+              .requireComplete();
+          assertThat(commands.size()).isLessThan(DIRECTORIES / 10);
+          assertThat(place.reads).isLessThan(DIRECTORIES / 10);
+          assertThat(all(cluster.client, "/back/top")).isEqualTo(all(cluster.client, "/d/top"));
+        });
+  }
+
+  /** While a disk is unmounted, writes go to the directory below it and succeed. */
+  @Test
+  void backupFailsIfItsTargetDroppedAPackMidway() throws Exception {
+    cluster.run(
+        () -> {
+          cluster.fill(12, 100_000);
+          cluster.nodes.observe(_ -> place.files.keySet().removeIf(f -> f.startsWith("packs/")));
+          assertThatThrownBy(() -> backup().run("/d", Progress.NONE))
+              .hasMessageContaining("run the backup again");
+          assertThat(Backups.list(place)).isEmpty();
+        });
+  }
+}
