@@ -50,6 +50,9 @@ final class BackupFiles {
 
   private static final Pattern NAME = Pattern.compile("([0-9T.]{19}Z)(-[0-9a-f]{8}){1,2}");
 
+  /** The most indexes or spans that are read concurrently. Each takes up to about 4 MiB. */
+  static final int LARGE_READS_MAX = 8;
+
   static final int END_BYTES = 16;
   private static final long FORMAT =
       ByteBuffer.wrap("SANDBAK\0".getBytes(StandardCharsets.ISO_8859_1)).getLong();
@@ -129,6 +132,16 @@ final class BackupFiles {
 
   static BackupPack pack(BackupPlace place, String name, long size) throws IOException {
     return read(place, name, size, BackupPack.parser());
+  }
+
+  /** Like {@link #pack}, but returns nothing if the index is corrupt or missing. */
+  static Optional<BackupPack> tryPack(BackupPlace place, String name, long size)
+      throws IOException {
+    try {
+      return Optional.of(pack(place, name, size));
+    } catch (DamagedBackupException e) {
+      return Optional.empty();
+    }
   }
 
   private static <T extends MessageLite> T read(

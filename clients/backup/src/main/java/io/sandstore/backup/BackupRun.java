@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** One backup: takes the snapshot, chooses what to build on, and writes the manifest last. */
@@ -33,6 +34,7 @@ final class BackupRun {
   private final Set<Backup.Option> options;
   private final SuspectPacks suspects;
   private final List<String> warnings = new ArrayList<>();
+  private final Set<String> written = new TreeSet<>();
   private final BackupTree.Builder tree = BackupTree.newBuilder();
 
   BackupRun(
@@ -81,6 +83,7 @@ final class BackupRun {
     TreeBackup.Base base = loadRepository(source, reusable);
     if (base != null) {
       reusable.limitIndexReads();
+      suspects.expectPages(base.pageFiles());
     }
     PackWriter packs =
         writer(
@@ -89,6 +92,7 @@ final class BackupRun {
             settings.packBytes(),
             (pack, bytes, length, index) -> {
               place.put(pack, bytes, length);
+              written.add(pack);
               reusable.addWrittenPack(pack, length, index);
             });
     PackWriter pages =
@@ -137,8 +141,19 @@ final class BackupRun {
 
   /** Stores the manifest. A prune that revokes the lock after the second check will list it. */
   private void commit(String name, RepositoryLock lock) throws IOException, InterruptedException {
+    // While a disk is unmounted, writes go to the directory below it and succeed.
+    Set<String> missing = new TreeSet<>(written);
+    for (String folder : BackupFiles.INDEXED) {
+      missing.removeAll(place.list(folder).keySet());
+    }
     if (lock.isRevoked()) {
       throw revoked();
+    }
+    if (!missing.isEmpty()) {
+      throw new PosixException(
+          Errno.EIO,
+          "the repository has lost %s during the backup: check its disk and run the backup again"
+              .formatted(missing.iterator().next()));
     }
     Catalog.add(place, name, tree.build());
     if (!lock.isRevoked()) {
@@ -147,7 +162,7 @@ final class BackupRun {
     // The prune may have kept this backup in place of older ones, so it stays if it is intact.
     lock.take();
     Set<String> claimed = RepositoryLock.claimed(place);
-    try (UsedRanges used = new UsedRanges(place)) {
+    try (UsedRanges used = new UsedRanges(place, settings.parallel())) {
       used.add(new Manifest(Catalog.fileOf(name), tree.build()));
       for (BackupFile file : tree.getFilesList()) {
         if (used.uses(file.getName()) && claimed.contains(Catalog.nameOf(file.getName()))) {
@@ -191,6 +206,7 @@ final class BackupRun {
       throws IOException {
     place.put(file, bytes, length);
     place.put(BackupFiles.spareOf(file), bytes, length);
+    written.addAll(List.of(file, BackupFiles.spareOf(file)));
     tree.addFiles(BackupFile.newBuilder().setName(file).setSize(length));
   }
 
@@ -228,7 +244,8 @@ final class BackupRun {
     reusable.addPacks(
         packs,
         previous == null ? latestFiles(catalog) : describedFiles(previous.tree()),
-        pack -> settings.anew() || marked.contains(Catalog.nameOf(pack)));
+        pack -> settings.anew() || marked.contains(Catalog.nameOf(pack)),
+        settings.parallel());
     if (previous == null || settings.anew() || options.contains(Backup.Option.VERIFY)) {
       return null;
     }
@@ -297,7 +314,7 @@ final class BackupRun {
     sizes.putAll(place.list(BackupFiles.SPARE_PAGES));
     List<BackupFile> files = manifest.tree().getFilesList();
     if (files.stream().anyMatch(file -> !sizes.containsKey(file.getName()))) {
-      try (UsedRanges used = new UsedRanges(place)) {
+      try (UsedRanges used = new UsedRanges(place, settings.parallel())) {
         used.add(manifest);
         files = files.stream().filter(file -> used.uses(file.getName())).toList();
       } catch (DamagedBackupException e) {

@@ -7,6 +7,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.client.internal.tree.TreeWalk;
+import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.DirectoryEntry;
@@ -145,6 +146,10 @@ final class BackupSource implements AutoCloseable {
   /** Returns the live inode of the top directory. */
   long directory() {
     return directory;
+  }
+
+  Host host() {
+    return client.parts().host();
   }
 
   TreeReader reader() {

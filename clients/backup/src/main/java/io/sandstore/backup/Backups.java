@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.BackupTree;
 import java.io.IOException;
@@ -8,7 +9,6 @@ import java.nio.file.NoSuchFileException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Consumer;
 
 /** Lists and verifies the backups in a repository. */
@@ -40,16 +40,29 @@ public final class Backups {
 
   /** Like {@link #list(BackupPlace)}, and reports each corrupt or missing manifest. */
   public static List<Summary> list(BackupPlace place, Consumer<String> damage) throws IOException {
+    return Waits.interruptibly(() -> list(place, 1, damage));
+  }
+
+  /**
+   * Like {@link #list(BackupPlace, Consumer)}.
+   *
+   * @param parallel the most manifests to read concurrently
+   */
+  public static List<Summary> list(BackupPlace place, int parallel, Consumer<String> damage)
+      throws IOException, InterruptedException {
     Catalog catalog = new Catalog(place);
     List<Summary> all = new ArrayList<>();
-    for (String name : catalog.names()) {
-      Optional<Manifest> manifest = catalog.tryRead(name, damage);
-      if (manifest.isPresent()) {
-        BackupTree tree = manifest.get().tree();
-        Instant time = Instant.ofEpochMilli(tree.getTimeMs());
-        all.add(new Summary(name, tree.getSource(), time, manifest.get().names()));
-      }
-    }
+    catalog.readEach(
+        catalog.names(),
+        parallel,
+        damage,
+        (name, manifest) -> {
+          if (manifest.isPresent()) {
+            BackupTree tree = manifest.get().tree();
+            Instant time = Instant.ofEpochMilli(tree.getTimeMs());
+            all.add(new Summary(name, tree.getSource(), time, manifest.get().names()));
+          }
+        });
     return all;
   }
 

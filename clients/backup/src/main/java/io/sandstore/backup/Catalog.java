@@ -24,6 +24,11 @@ import java.util.function.Consumer;
  */
 final class Catalog {
 
+  /** Bounds the stored size of the manifests that are read concurrently. */
+  private static final long READ_AHEAD_BYTES = 8 << 20;
+
+  private record Loaded(Optional<Manifest> manifest, List<String> damage) {}
+
   private final BackupPlace place;
   private final NavigableMap<String, Long> spares;
   private final NavigableMap<String, Long> trees;
@@ -166,6 +171,27 @@ final class Catalog {
       damage.accept(String.valueOf(e.getMessage()));
       return Optional.empty();
     }
+  }
+
+  /** Overlaps calls of {@link #tryRead}, and reports them in order on the caller's thread. */
+  void readEach(
+      Iterable<String> backups,
+      int parallel,
+      Consumer<String> damage,
+      Parallel.Results<String, Optional<Manifest>> results)
+      throws IOException, InterruptedException {
+    long largest = trees.values().stream().mapToLong(Long::longValue).reduce(1, Math::max);
+    Parallel.inOrder(
+        Math.clamp(READ_AHEAD_BYTES / largest, 1, parallel),
+        backups,
+        name -> {
+          List<String> defects = new ArrayList<>();
+          return new Loaded(tryRead(name, defects::add), defects);
+        },
+        (name, loaded) -> {
+          loaded.damage.forEach(damage);
+          results.take(name, loaded.manifest);
+        });
   }
 
   /** Verifies the spare copy of a manifest, if there is one. */

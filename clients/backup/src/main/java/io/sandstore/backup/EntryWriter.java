@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class EntryWriter {
 
-  private static final int OWNER_ACCESS = 0700;
+  static final int OWNER_ACCESS = 0700;
   private static final int SET_ID_BITS = 06000;
 
   /** With up to four bytes each, this leaves space for a suffix in a name of 255 bytes. */
@@ -35,7 +35,8 @@ final class EntryWriter {
   /**
    * A directory that is being restored.
    *
-   * @param before its attributes before its contents were restored
+   * @param before its attributes before its contents were restored. For one that a batch created,
+   *     those of the ancestor whose set-group-ID bit and group it inherits
    * @param wasEmpty none of its entries can have a conflict
    */
   record Directory(SandDirectory handle, TreePath path, FileStat before, boolean wasEmpty) {}

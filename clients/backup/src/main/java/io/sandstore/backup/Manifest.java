@@ -167,6 +167,7 @@ final class Manifest {
    * empty path. Symbolic links are not followed.
    */
   Manifest select(SuspectPacks repository, List<String> path) throws IOException {
+    repository.expectPages(tree.getFilesList());
     PageBudget budget = new PageBudget();
     Entry at = root;
     Set<Long> above = new HashSet<>();
@@ -221,6 +222,7 @@ final class Manifest {
 
   <D> void walk(SuspectPacks repository, D top, Visitor<D> visitor, PageReader.Filter filter)
       throws IOException, InterruptedException {
+    repository.expectPages(tree.getFilesList());
     PageBudget budget = new PageBudget();
     ArrayDeque<Open<D>> path = new ArrayDeque<>();
     Set<StoredRange> ancestors = new HashSet<>();

@@ -55,11 +55,20 @@ public final class Prune {
   private final BackupPlace repository;
   private final InstantSource clock;
   private final RandomGenerator random;
+  private final int parallel;
 
   public Prune(BackupPlace repository, InstantSource clock, RandomGenerator random) {
+    this(repository, clock, random, 1);
+  }
+
+  /**
+   * @param parallel the most files to read or delete concurrently
+   */
+  public Prune(BackupPlace repository, InstantSource clock, RandomGenerator random, int parallel) {
     this.repository = repository;
     this.clock = clock;
     this.random = random;
+    this.parallel = parallel;
   }
 
   /**
@@ -85,13 +94,12 @@ public final class Prune {
       Optional<String> writer = lock.findWriter(clock.instant(), assumeIdle, !dryRun);
       Catalog catalog = new Catalog(place);
       List<Decision> decisions = decide(catalog, new Completeness(place), policy, forget, warnings);
-      try (UsedRanges used = new UsedRanges(place)) {
+      try (UsedRanges used = new UsedRanges(place, parallel)) {
         markKept(catalog, decisions, used);
-        Sweep sweep = new Sweep(place, used, lock, options, random, warnings::add);
-        for (Decision decision : decisions) {
-          if (!dryRun && !decision.isKept()) {
-            Catalog.remove(place, decision.name);
-          }
+        Sweep sweep = new Sweep(place, used, lock, options, random, parallel, warnings::add);
+        if (!dryRun) {
+          Parallel.untilFailure(
+              parallel, names(decisions, false), name -> Catalog.remove(place, name));
         }
         boolean complete = writer.isEmpty() && sweep.run();
         if (!complete) {
@@ -111,20 +119,27 @@ public final class Prune {
     }
   }
 
-  private static void markKept(Catalog catalog, List<Decision> decisions, UsedRanges used)
+  private static List<String> names(List<Decision> decisions, boolean kept) {
+    return decisions.stream().filter(each -> each.isKept() == kept).map(Decision::name).toList();
+  }
+
+  private void markKept(Catalog catalog, List<Decision> decisions, UsedRanges used)
       throws IOException, InterruptedException {
-    for (Decision decision : decisions) {
-      try {
-        if (decision.isKept()) {
-          used.add(catalog.read(decision.name, _ -> {}));
-        }
-      } catch (DamagedBackupException e) {
-        throw new DamagedBackupException(
-            "cannot prune",
-            "%s; repair that file, or remove its backup with --forget %s"
-                .formatted(e.getMessage(), decision.name));
-      }
-    }
+    catalog.readEach(
+        names(decisions, true),
+        parallel,
+        _ -> {},
+        (name, manifest) -> {
+          try {
+            // Reading it again gives the error.
+            used.add(manifest.isPresent() ? manifest.get() : catalog.read(name, _ -> {}));
+          } catch (DamagedBackupException e) {
+            throw new DamagedBackupException(
+                "cannot prune",
+                "%s; repair that file, or remove its backup with --forget %s"
+                    .formatted(e.getMessage(), name));
+          }
+        });
   }
 
   private List<Decision> decide(
@@ -142,23 +157,27 @@ public final class Prune {
     List<Decision> decisions = new ArrayList<>();
     Map<Manifest.Source, List<Backups.Summary>> groups = new HashMap<>();
     Set<String> complete = new HashSet<>();
-    for (String name : catalog.names().reversed()) {
-      Manifest manifest = catalog.tryRead(name, warnings::add).orElse(null);
-      String source = manifest == null ? "" : manifest.tree().getSource();
-      if (forget.contains(name)) {
-        decisions.add(new Decision(name, source, List.of()));
-      } else if (manifest == null) {
-        decisions.add(new Decision(name, source, List.of("unreadable")));
-      } else {
-        if (completeness.test(manifest)) {
-          complete.add(name);
-        }
-        Instant time = Instant.ofEpochMilli(manifest.tree().getTimeMs());
-        groups
-            .computeIfAbsent(manifest.source(), _ -> new ArrayList<>())
-            .add(new Backups.Summary(name, source, time, manifest.names()));
-      }
-    }
+    catalog.readEach(
+        catalog.names().reversed(),
+        parallel,
+        warnings::add,
+        (name, found) -> {
+          Manifest manifest = found.orElse(null);
+          String source = manifest == null ? "" : manifest.tree().getSource();
+          if (forget.contains(name)) {
+            decisions.add(new Decision(name, source, List.of()));
+          } else if (manifest == null) {
+            decisions.add(new Decision(name, source, List.of("unreadable")));
+          } else {
+            if (completeness.test(manifest)) {
+              complete.add(name);
+            }
+            Instant time = Instant.ofEpochMilli(manifest.tree().getTimeMs());
+            groups
+                .computeIfAbsent(manifest.source(), _ -> new ArrayList<>())
+                .add(new Backups.Summary(name, source, time, manifest.names()));
+          }
+        });
     for (List<Backups.Summary> group : groups.values()) {
       // Damaged backups have the newest data, but must not take the places of complete ones.
       Map<String, List<String>> kept = select(policy, group);

@@ -134,8 +134,8 @@ final class PrunedPlace implements BackupPlace {
    *
    * @throws DamagedBackupException if one of them is corrupt; nothing is stored then
    */
-  void putCopy(String file, Copy newest, BackupPack index, RandomGenerator random)
-      throws IOException {
+  void putCopy(String file, Copy newest, BackupPack index, RandomGenerator random, int parallel)
+      throws IOException, InterruptedException {
     byte[] footer = BackupFiles.end(index);
     int generation = newest.generation + 1;
     String name =
@@ -154,13 +154,17 @@ final class PrunedPlace implements BackupPlace {
     SuspectPacks reader = new SuspectPacks(this);
     List<StoredRange> ranges =
         index.getBlocksList().stream().map(block -> StoredRange.of(file, block)).toList();
-    for (List<StoredRange> span : SuspectPacks.spans(ranges)) {
-      Map<StoredRange, byte[]> intact = reader.readSpan(span);
-      for (StoredRange range : span) {
-        byte[] bytes = intact.get(range);
-        out.put((int) layout.position(range.offset()), bytes == null ? reader.read(range) : bytes);
-      }
-    }
+    Parallel.inOrder(
+        Math.min(parallel, BackupFiles.LARGE_READS_MAX),
+        SuspectPacks.spans(ranges),
+        reader::readSpan,
+        (span, intact) -> {
+          for (StoredRange range : span) {
+            byte[] bytes = intact.get(range);
+            int at = (int) layout.position(range.offset());
+            out.put(at, bytes == null ? reader.read(range) : bytes);
+          }
+        });
     out.put(out.capacity() - footer.length, footer);
     place.put(name, out.array(), out.capacity());
   }

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the data of one cluster that a repository already has. A manifest records the lowest and
@@ -71,8 +72,8 @@ final class ReusableRanges implements AutoCloseable {
    * @param suspect selects the packs to avoid, in addition to those that are known as suspect
    */
   synchronized void addPacks(
-      Map<String, Long> present, List<BackupFile> known, Predicate<String> suspect)
-      throws IOException {
+      Map<String, Long> present, List<BackupFile> known, Predicate<String> suspect, int parallel)
+      throws IOException, InterruptedException {
     for (BackupFile pack : known) {
       if (present.getOrDefault(pack.getName(), -1L) == pack.getSize()) {
         packs.put(pack.getName(), pack);
@@ -80,11 +81,13 @@ final class ReusableRanges implements AutoCloseable {
     }
     unread.addAll(packs.values());
     unread.sort(Comparator.comparingLong(BackupFile::getLastBlock).reversed());
-    for (Map.Entry<String, Long> pack : present.entrySet()) {
-      if (!packs.containsKey(pack.getKey())) {
-        readIndex(pack.getKey(), pack.getValue());
-      }
-    }
+    Map<String, Long> unknown = new TreeMap<>(present);
+    unknown.keySet().removeAll(packs.keySet());
+    Parallel.inOrder(
+        Math.min(parallel, BackupFiles.LARGE_READS_MAX),
+        unknown.entrySet(),
+        pack -> BackupFiles.tryPack(place, pack.getKey(), pack.getValue()),
+        (pack, index) -> addIndex(pack.getKey(), pack.getValue(), index.orElse(null)));
     packs.replaceAll(
         (name, pack) -> suspect.test(name) ? pack.toBuilder().setSuspect(true).build() : pack);
   }
@@ -98,10 +101,11 @@ final class ReusableRanges implements AutoCloseable {
   }
 
   private void readIndex(String pack, long size) throws IOException {
-    BackupPack index;
-    try {
-      index = BackupFiles.pack(place, pack, size);
-    } catch (DamagedBackupException e) {
+    addIndex(pack, size, BackupFiles.tryPack(place, pack, size).orElse(null));
+  }
+
+  private void addIndex(String pack, long size, @Nullable BackupPack index) throws IOException {
+    if (index == null) {
       return; // Its blocks are copied again.
     }
     String label = index.getClusterId();

@@ -2,6 +2,7 @@ package io.sandstore.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.wire.BackupFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -32,10 +33,12 @@ final class SuspectPacks {
       Comparator.comparing(StoredRange::pack).thenComparingLong(StoredRange::offset);
 
   private final BackupPlace place;
+  private final PageChunks pages;
   private final Set<String> found = ConcurrentHashMap.newKeySet();
 
   SuspectPacks(BackupPlace place) {
     this.place = place;
+    this.pages = new PageChunks(place);
   }
 
   /** Returns the names, without a folder, of the files that are marked in the repository. */
@@ -110,10 +113,16 @@ final class SuspectPacks {
     return intact;
   }
 
+  /** Lets {@link #readPage} read ahead in the files of a manifest. */
+  void expectPages(List<BackupFile> files) {
+    pages.expect(files);
+  }
+
   /** Reads a page like {@link #read}, from its spare copy if necessary. */
   byte[] readPage(StoredRange page) throws IOException {
     try {
-      return read(page);
+      byte[] cached = pages.find(page).orElse(null);
+      return cached == null ? read(page) : cached;
     } catch (DamagedBackupException e) {
       return read(page.in(BackupFiles.spareOf(page.pack())));
     }

@@ -2,6 +2,7 @@ package io.sandstore.backup;
 
 import io.sandstore.backup.PrunedPlace.Copy;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.BackupPack;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -12,13 +13,14 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Deletes unused packs and page files, and shrinks partly used ones. It works on one file at a
- * time, those with the least used data first, so that a full repository gains space for the next.
+ * Deletes unused packs and page files concurrently. It then shrinks partly used ones one at a time,
+ * those with the least used data first, so that a full repository gains space for the next.
  */
 final class Sweep {
 
@@ -31,17 +33,23 @@ final class Sweep {
   private final boolean dryRun;
   private final boolean assumeIdle;
   private final RandomGenerator random;
+  private final int parallel;
   private final Consumer<String> warnings;
 
   /** The files of each name. A page file and its spare change under one claim. */
   private final Map<String, List<Stored>> files = new TreeMap<>();
 
-  private long freedBytes;
-  private long withheldBytes;
+  private final AtomicLong freedBytes = new AtomicLong();
+  private final AtomicLong withheldBytes = new AtomicLong();
+  private volatile boolean revoked;
 
   private record Stored(String file, List<Copy> copies) {
     long size() {
       return copies.stream().mapToLong(Copy::size).sum();
+    }
+
+    long remainderMax() {
+      return (long) (REMAINDER_MAX * (double) size());
     }
   }
 
@@ -63,6 +71,7 @@ final class Sweep {
       RepositoryLock lock,
       Set<Prune.Option> options,
       RandomGenerator random,
+      int parallel,
       Consumer<String> warnings)
       throws IOException {
     this.place = place;
@@ -71,6 +80,7 @@ final class Sweep {
     this.dryRun = options.contains(Prune.Option.DRY_RUN);
     this.assumeIdle = options.contains(Prune.Option.ASSUME_IDLE);
     this.random = random;
+    this.parallel = parallel;
     this.warnings = warnings;
     for (String folder : BackupFiles.INDEXED) {
       for (Map.Entry<String, List<Copy>> file : place.copies(folder).entrySet()) {
@@ -98,55 +108,94 @@ final class Sweep {
   }
 
   long freedBytes() {
-    return freedBytes;
+    return freedBytes.get();
   }
 
   /** Returns the unused bytes that stay because a client without a lock may be reusing them. */
   long withheldBytes() {
-    return withheldBytes;
+    return withheldBytes.get();
   }
 
   /** Returns false if it stopped because its lock was revoked. */
-  boolean run() throws IOException {
-    List<List<Stored>> groups = new ArrayList<>(files.values());
-    groups.sort(Comparator.comparingLong(group -> used.bytesIn(group.getFirst().file)));
-    for (List<Stored> group : groups) {
-      List<Change> changes = new ArrayList<>();
-      for (Stored stored : group) {
-        try {
-          plan(stored).ifPresent(changes::add);
-        } catch (DamagedBackupException e) {
-          skip(e);
-        }
-      }
-      if (!assumeIdle && !RepositoryLock.wasLocked(group.getFirst().file)) {
-        withheldBytes += changes.stream().mapToLong(Change::gain).sum();
-      } else if (dryRun) {
-        freedBytes += changes.stream().mapToLong(Change::gain).sum();
-      } else if (!changes.isEmpty() && !apply(Catalog.nameOf(group.getFirst().file), changes)) {
-        return false;
+  boolean run() throws IOException, InterruptedException {
+    List<List<Change>> deletions = new ArrayList<>();
+    List<List<Stored>> sparse = new ArrayList<>();
+    for (List<Stored> group : files.values()) {
+      if (group.stream().noneMatch(stored -> used.uses(stored.file))) {
+        deletions.add(group.stream().map(stored -> new Change(stored, null)).toList());
+      } else if (group.stream().anyMatch(this::isSparse)) {
+        sparse.add(group.stream().filter(this::isSparse).toList());
       }
     }
-    if (!dryRun) {
+    Parallel.untilFailure(parallel, deletions, this::carryOut);
+    sparse.sort(Comparator.comparingLong(group -> used.bytesIn(group.getFirst().file)));
+    Parallel.inOrder(
+        Math.min(parallel, BackupFiles.LARGE_READS_MAX), sparse, this::readIndexes, this::shrink);
+    if (!dryRun && !revoked) {
       deleteMarkersOfMissingFiles();
     }
-    return true;
+    return !revoked;
   }
 
-  private Optional<Change> plan(Stored stored) throws IOException {
+  private boolean isSparse(Stored stored) {
+    return used.bytesIn(stored.file) <= stored.remainderMax();
+  }
+
+  /** Returns the intact indexes by file. */
+  private Map<String, BackupPack> readIndexes(List<Stored> group) throws IOException {
+    Map<String, BackupPack> indexes = new TreeMap<>();
+    for (Stored stored : group) {
+      if (!revoked) {
+        BackupFiles.tryPack(place, stored.file, stored.copies.getFirst().originalSize())
+            .ifPresent(index -> indexes.put(stored.file, index));
+      }
+    }
+    return indexes;
+  }
+
+  private void shrink(List<Stored> group, Map<String, BackupPack> indexes) throws IOException {
+    if (revoked) {
+      return;
+    }
+    List<Change> changes = new ArrayList<>();
+    for (Stored stored : group) {
+      try {
+        plan(stored, indexes.get(stored.file)).ifPresent(changes::add);
+      } catch (DamagedBackupException e) {
+        skip(e);
+      }
+    }
+    carryOut(changes);
+  }
+
+  /** Changes the files of one name, or counts the gain. Thread-safe for deletions. */
+  private void carryOut(List<Change> changes) throws IOException {
+    if (revoked || changes.isEmpty()) {
+      return;
+    }
+    String file = changes.getFirst().stored.file;
+    long gain = changes.stream().mapToLong(Change::gain).sum();
+    if (!assumeIdle && !RepositoryLock.wasLocked(file)) {
+      withheldBytes.addAndGet(gain);
+    } else if (dryRun) {
+      freedBytes.addAndGet(gain);
+    } else if (!apply(Catalog.nameOf(file), changes)) {
+      revoked = true;
+    }
+  }
+
+  private Optional<Change> plan(Stored stored, @Nullable BackupPack index) throws IOException {
     if (!used.uses(stored.file)) {
       return Optional.of(new Change(stored, null));
     }
-    double limit = REMAINDER_MAX * (double) stored.size();
-    if (used.bytesIn(stored.file) > limit) {
-      return Optional.empty();
+    if (index == null) {
+      throw new DamagedBackupException(stored.file, "has an unreadable index");
     }
-    long size = stored.copies.getFirst().originalSize();
-    BackupPack remainder = used.usedPart(stored.file, BackupFiles.pack(place, stored.file, size));
+    BackupPack remainder = used.usedPart(stored.file, index);
     if (PrunedPlace.dataBytes(remainder) != used.bytesIn(stored.file)) {
       throw new DamagedBackupException(stored.file, "has an index that omits used data");
     }
-    return PrunedPlace.sizeOf(remainder) > limit
+    return PrunedPlace.sizeOf(remainder) > stored.remainderMax()
         ? Optional.empty()
         : Optional.of(new Change(stored, remainder));
   }
@@ -165,7 +214,7 @@ final class Sweep {
         for (Copy copy : change.stored.copies.reversed()) {
           place.delete(copy.name());
         }
-        freedBytes += change.gain();
+        freedBytes.addAndGet(change.gain());
       }
     }
     lock.unclaim(name);
@@ -174,8 +223,10 @@ final class Sweep {
 
   private boolean writeCopy(String name, Stored stored, BackupPack remainder) throws IOException {
     try {
-      place.putCopy(stored.file, stored.copies.getLast(), remainder, random);
+      place.putCopy(stored.file, stored.copies.getLast(), remainder, random, parallel);
       return true;
+    } catch (InterruptedException e) {
+      throw Waits.interrupted(e);
     } catch (DamagedBackupException e) {
       skip(e);
       return false;

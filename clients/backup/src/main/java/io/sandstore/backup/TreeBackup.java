@@ -123,7 +123,7 @@ final class TreeBackup {
       at.listContents();
       return;
     } else if (entry.getAttributes().getType() == FileType.DIRECTORY) {
-      open.push(new Directory(at.path.resolve(entry.getName()), entry, previous, at.walk));
+      open.push(new Directory(at.path.resolve(entry.getName()), entry, previous, at));
     } else {
       if (previous != null) {
         data.offer(previous);
@@ -139,6 +139,12 @@ final class TreeBackup {
   private boolean isUnchanged(DirectoryEntry entry, Entry previous) {
     return entry.getUnchanged()
         && source.metadata(entry).getAttributes().equals(previous.metadata().getAttributes());
+  }
+
+  private static boolean isWholeSubtree(FrozenTree.Page first) {
+    return !first.more()
+        && first.entries().stream()
+            .noneMatch(entry -> entry.getAttributes().getType() == FileType.DIRECTORY);
   }
 
   private void add(Step step, long stepWeight) {
@@ -174,6 +180,7 @@ final class TreeBackup {
     final DirectoryEntry metadata;
     final PageWriter pages;
     final PageReader stored;
+    private final ListingPrefetch prefetch;
     private final long inode;
     private final ArrayDeque<DirectoryEntry> listed = new ArrayDeque<>();
 
@@ -193,9 +200,18 @@ final class TreeBackup {
     final @Nullable TreeWalk walk;
 
     Directory(
-        TreePath path, DirectoryEntry entry, @Nullable Entry previous, @Nullable TreeWalk outer)
+        TreePath path, DirectoryEntry entry, @Nullable Entry previous, @Nullable Directory parent)
         throws IOException {
-      boolean startsWalk = outer == null && (previous == null || since == 0) && !source.isLive();
+      TreeWalk outer = parent == null ? null : parent.walk;
+      Optional<FrozenTree.Page> first =
+          parent == null
+              ? Optional.empty()
+              : parent.prefetch.take(entry.getAttributes().getInode(), since);
+      boolean startsWalk =
+          outer == null
+              && (previous == null || since == 0)
+              && !source.isLive()
+              && first.filter(TreeBackup::isWholeSubtree).isEmpty();
       this.walk = startsWalk ? source.walk(entry).revisitDirectories() : outer;
       if (startsWalk && walk != null) {
         walk.next(); // This directory itself.
@@ -205,6 +221,16 @@ final class TreeBackup {
       this.pages = new PageWriter(pageFiles, path);
       this.stored = new PageReader(repository, previous == null ? null : previous.contents());
       this.inode = entry.getAttributes().getInode();
+      this.prefetch = new ListingPrefetch(source, parent == null ? null : parent.prefetch);
+      if (walk == null && first.isPresent()) {
+        append(first.get(), listed);
+      }
+    }
+
+    private void append(FrozenTree.Page page, ArrayDeque<DirectoryEntry> entries) {
+      entries.addAll(page.entries());
+      more = page.more();
+      prefetch.expect(page.entries(), since);
     }
 
     /** Returns the next entry, or null at the end. */
@@ -215,9 +241,7 @@ final class TreeBackup {
               Attempts.get(() -> takeFrom(walk), Errno.ESTALE, Errno.ENOENT)
                   .orElseThrow(source::gone);
         } else if (!listOutline()) {
-          FrozenTree.Page page = list();
-          listed.addAll(page.entries());
-          more = page.more();
+          append(list(), listed);
         }
       }
       return (hasContents() ? listed : outline).peekFirst();
@@ -258,8 +282,7 @@ final class TreeBackup {
           Attempts.get(
               () -> source.reader().outline(inode, after, since), Errno.ESTALE, Errno.ENOENT);
       if (page.isPresent()) {
-        outline.addAll(page.get().entries());
-        more = page.get().more();
+        append(page.get(), outline);
       }
       return page.isPresent();
     }

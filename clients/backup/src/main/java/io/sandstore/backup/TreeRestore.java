@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.backup.DirectoryBatches.Planned;
 import io.sandstore.backup.EntryWriter.Directory;
 import io.sandstore.backup.EntryWriter.Location;
 import io.sandstore.backup.internal.ScratchTable;
@@ -30,11 +31,14 @@ final class TreeRestore implements Closeable {
     /** Receives each entry of the backup, before anything is restored. */
     void found(Entry entry);
 
-    /** Receives a directory before its contents are restored. */
+    /** Receives a directory before its files are restored. */
     void created(Entry directory, long inode, TreePath path) throws IOException;
   }
 
   private record Finished(Directory directory, Entry entry) {}
+
+  /** A file in a directory, or the directory itself when the walk leaves it. */
+  private record Visited(Planned at, Entry entry, boolean leaves) {}
 
   /** The names that one file has in the window. */
   private final class File implements SharedRanges.Candidate, SmallFiles.Item {
@@ -87,8 +91,14 @@ final class TreeRestore implements Closeable {
     final List<File> files = new ArrayList<>();
     final Map<Long, File> linked = new HashMap<>();
     final List<Finished> finished = new ArrayList<>();
-    int entries;
-    long weight;
+
+    void add(Directory parent, File file) {
+      File known = file.entry.isLinked() ? linked.putIfAbsent(file.entry.inode(), file) : null;
+      if (known == null) {
+        files.add(file);
+      }
+      (known == null ? file : known).names.add(new Location(parent, file.entry.name()));
+    }
   }
 
   private final SandstoreClient client;
@@ -138,7 +148,7 @@ final class TreeRestore implements Closeable {
         listener.created(manifest.root(), top.handle().inode(), top.path());
       }
       Creation creation = new Creation(listener, background);
-      manifest.walk(repository, top, creation);
+      manifest.walk(repository, new Planned(top), creation);
       creation.finish();
     } finally {
       repository.markFound(log::warn);
@@ -195,67 +205,67 @@ final class TreeRestore implements Closeable {
     }
   }
 
-  private final class Creation implements Manifest.Visitor<Directory> {
-    private final Listener listener;
+  private final class Creation implements Manifest.Visitor<Planned> {
+    private final DirectoryBatches directories;
     private final Background background;
-    private Window window = new Window();
+    private final List<Visited> visited = new ArrayList<>();
+    private long weight;
 
     Creation(Listener listener, Background background) {
-      this.listener = listener;
+      this.directories = new DirectoryBatches(client, writer, log, listener);
       this.background = background;
     }
 
     @Override
-    public @Nullable Directory enter(Directory parent, Entry entry) throws IOException {
-      Location at = new Location(parent, entry.name());
-      Directory created;
-      try {
-        created = writer.createDirectory(at, entry.metadata().getAttributes());
-      } catch (IOException e) {
-        log.failOrThrow(at.path() + " and its contents", e);
-        return null;
-      }
-      listener.created(entry, created.handle().inode(), created.path());
-      return created;
+    public @Nullable Planned enter(Planned parent, Entry entry) throws IOException {
+      return directories.add(parent, entry);
     }
 
     @Override
-    public void file(Directory parent, Entry entry) throws IOException, InterruptedException {
-      File file = entry.isLinked() ? window.linked.get(entry.inode()) : null;
-      if (file == null) {
-        file = new File(entry);
-        window.files.add(file);
-        if (entry.isLinked()) {
-          window.linked.put(entry.inode(), file);
-        }
-      }
-      file.names.add(new Location(parent, entry.name()));
-      added(entry);
+    public void file(Planned parent, Entry entry) throws IOException, InterruptedException {
+      add(new Visited(parent, entry, false));
     }
 
     @Override
-    public void leave(Directory directory, Entry entry) throws IOException, InterruptedException {
-      window.finished.add(new Finished(directory, entry));
-      added(entry);
+    public void leave(Planned directory, Entry entry) throws IOException, InterruptedException {
+      add(new Visited(directory, entry, true));
     }
 
     @Override
-    public void damaged(Directory directory, DamagedBackupException error) throws IOException {
-      log.failOrThrow("some entries of " + directory.path(), error);
+    public void damaged(Planned directory, DamagedBackupException error) throws IOException {
+      log.failOrThrow("some entries of " + directory.path, error);
     }
 
-    private void added(Entry entry) throws IOException, InterruptedException {
-      window.weight += entry.weight();
-      if (++window.entries >= WINDOW_ENTRIES || window.weight >= WINDOW_WEIGHT) {
-        Window full = window;
-        window = new Window();
+    private void add(Visited next) throws IOException, InterruptedException {
+      visited.add(next);
+      weight += next.entry.weight();
+      if (visited.size() >= WINDOW_ENTRIES || weight >= WINDOW_WEIGHT) {
+        Window full = takeWindow();
         background.start(() -> restore(full));
       }
     }
 
+    /** Omits the entries of directories that could not be created, which the log has. */
+    private Window takeWindow() throws IOException {
+      directories.flush();
+      Window window = new Window();
+      for (Visited next : visited) {
+        Directory directory = next.at.directory;
+        if (directory != null && next.leaves) {
+          window.finished.add(new Finished(directory, next.entry));
+        } else if (directory != null) {
+          window.add(directory, new File(next.entry));
+        }
+      }
+      visited.clear();
+      weight = 0;
+      return window;
+    }
+
     void finish() throws IOException, InterruptedException {
+      Window last = takeWindow();
       background.await();
-      restore(window);
+      restore(last);
     }
   }
 

@@ -4,6 +4,7 @@ import static io.sandstore.backup.internal.ScratchTable.pair;
 
 import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.wire.BackupBlock;
+import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.BackupPack;
 import java.io.IOException;
 import java.util.HashMap;
@@ -11,12 +12,16 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 
 /** The pages and data that some backups refer to. A page that they share is read once. */
 final class UsedRanges implements AutoCloseable {
 
   private final PrunedPlace place;
+  private final SuspectPacks pages;
+  private final int parallel;
   private final NavigableMap<String, List<PrunedPlace.Copy>> packs;
   private final ScratchTable ranges = new ScratchTable(0);
   private final Map<String, Integer> numbers = new HashMap<>();
@@ -28,8 +33,10 @@ final class UsedRanges implements AutoCloseable {
   private final Set<String> indexed = new HashSet<>();
 
   /** Lists the packs, so call it after listing the manifests. */
-  UsedRanges(PrunedPlace place) throws IOException {
+  UsedRanges(PrunedPlace place, int parallel) throws IOException {
     this.place = place;
+    this.pages = new SuspectPacks(place);
+    this.parallel = Math.min(parallel, BackupFiles.LARGE_READS_MAX);
     this.packs = place.copies(BackupFiles.PACKS);
   }
 
@@ -39,7 +46,46 @@ final class UsedRanges implements AutoCloseable {
    * @throws DamagedBackupException if a page is unreadable or data is missing
    */
   void add(Manifest manifest) throws IOException, InterruptedException {
-    manifest.walk(new SuspectPacks(place), true, new Marker(), this::mark);
+    readIndexes(manifest);
+    manifest.walk(pages, true, new Marker(), this::mark);
+  }
+
+  /** Overlaps the reads that {@link #isPresent} would make one by one. It reports any damage. */
+  private void readIndexes(Manifest manifest) throws IOException, InterruptedException {
+    Map<String, PrunedPlace.Copy> unread = new TreeMap<>();
+    for (BackupFile file : manifest.tree().getFilesList()) {
+      List<PrunedPlace.Copy> copies = packs.get(file.getName());
+      if (copies != null
+          && copies.getFirst().generation() > 0
+          && !indexed.contains(file.getName())) {
+        unread.put(file.getName(), copies.getFirst());
+      }
+    }
+    Parallel.inOrder(
+        parallel,
+        unread.entrySet(),
+        pack -> tryIndex(pack.getValue()),
+        (pack, index) -> {
+          if (index.isPresent()) {
+            addIndex(pack.getKey(), index.get());
+          }
+        });
+  }
+
+  private Optional<BackupPack> tryIndex(PrunedPlace.Copy copy) throws IOException {
+    try {
+      return Optional.of(place.index(copy));
+    } catch (DamagedBackupException e) {
+      return Optional.empty();
+    }
+  }
+
+  private void addIndex(String pack, BackupPack index) throws IOException {
+    indexed.add(pack);
+    for (BackupBlock block : index.getBlocksList()) {
+      StoredRange stored = StoredRange.of(pack, block);
+      remaining.findOrAdd(location(stored), contents(stored));
+    }
   }
 
   /** Returns the used bytes of a pack, a page file or a spare page file. */
@@ -100,11 +146,8 @@ final class UsedRanges implements AutoCloseable {
     if (copy.generation() == 0) {
       return range.packEnd() <= copy.size();
     }
-    if (indexed.add(range.pack())) {
-      for (BackupBlock block : place.index(copy).getBlocksList()) {
-        StoredRange stored = StoredRange.of(range.pack(), block);
-        remaining.findOrAdd(location(stored), contents(stored));
-      }
+    if (!indexed.contains(range.pack())) {
+      addIndex(range.pack(), place.index(copy));
     }
     return contains(remaining, range);
   }

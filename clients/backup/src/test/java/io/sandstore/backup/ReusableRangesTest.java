@@ -3,7 +3,6 @@ package io.sandstore.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.wire.BackupFile;
-import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -15,7 +14,7 @@ class ReusableRangesTest {
   private final MemoryPlace place = new MemoryPlace();
 
   /** Writes full packs whose block IDs are interleaved, so that any pack may have any block. */
-  private List<BackupFile> writePacks() throws IOException {
+  private List<BackupFile> writePacks() throws Exception {
     try (ReusableRanges written = new ReusableRanges(place, "cluster")) {
       PackWriter packs =
           new PackWriter(
@@ -35,10 +34,10 @@ class ReusableRangesTest {
   }
 
   @Test
-  void incrementalBackupReadsIndexesInProportionToTheBytesThatItSeeks() throws IOException {
+  void incrementalBackupReadsIndexesInProportionToTheBytesThatItSeeks() throws Exception {
     List<BackupFile> packs = writePacks();
     try (ReusableRanges reusable = new ReusableRanges(place, "cluster")) {
-      reusable.addPacks(place.list("packs"), packs, _ -> false);
+      reusable.addPacks(place.list("packs"), packs, _ -> false, 1);
       reusable.limitIndexReads();
       long inLastIndex = 101;
       LiveBlock.Range small = new LiveBlock.Range(0, 0, 1);

@@ -31,6 +31,11 @@ public final class BackupBucket implements BackupPlace {
   private static final int SMALL_BYTES = CHUNK_BYTES / 8;
   private static final int CHUNKS_KEPT = 16;
 
+  /** An index takes up to this many reads, which must not fetch the data around it. */
+  private static final int EXACT_READS = 3;
+
+  private static final int COUNTED_CHUNKS_MAX = 256;
+
   /**
    * Where it is and who asks.
    *
@@ -96,6 +101,8 @@ public final class BackupBucket implements BackupPlace {
 
   /** Empty, or ends with a slash. */
   private final String prefix;
+
+  private final LinkedHashMap<Chunk, Long> smallReads = new LinkedHashMap<>(16, 0.75f, true);
 
   @SuppressWarnings("serial")
   private final Map<Chunk, CompletableFuture<byte[]>> chunks =
@@ -169,19 +176,34 @@ public final class BackupBucket implements BackupPlace {
 
   @Override
   public byte[] read(String name, long offset, int length) throws IOException {
-    if (length > SMALL_BYTES || offset / CHUNK_BYTES != (offset + length) / CHUNK_BYTES) {
+    Chunk key = new Chunk(name, offset / CHUNK_BYTES);
+    if (length > SMALL_BYTES
+        || key.number != (offset + length) / CHUNK_BYTES
+        || countSmallRead(key) <= EXACT_READS) {
       byte[] bytes = get(name, offset, length);
       if (bytes.length != length) {
         throw new DamagedBackupException(name, "is truncated");
       }
       return bytes;
     }
-    byte[] chunk = chunk(new Chunk(name, offset / CHUNK_BYTES));
+    byte[] chunk = chunk(key);
     int from = (int) (offset % CHUNK_BYTES);
     if (from + length > chunk.length) {
       throw new DamagedBackupException(name, "is truncated");
     }
     return Arrays.copyOfRange(chunk, from, from + length);
+  }
+
+  /** Returns the number of recent small reads of a chunk, including this one. */
+  private long countSmallRead(Chunk chunk) {
+    synchronized (smallReads) {
+      long count = smallReads.getOrDefault(chunk, 0L) + 1;
+      smallReads.put(chunk, count);
+      if (smallReads.size() > COUNTED_CHUNKS_MAX) {
+        smallReads.pollFirstEntry();
+      }
+      return count;
+    }
   }
 
   /** Whoever needs it first gets it for all. */

@@ -114,7 +114,7 @@ public final class BackupCommand extends RepositoryCommand {
     }
     if (prune.dryRun || (prune.enabled && paths.size() == 1)) {
       requirePaths(1);
-      prune.run(repository(paths.getFirst(), false), json);
+      prune.run(repository(paths.getFirst(), false), parallel, json);
       return 0;
     }
     if (!check && !list) {
@@ -125,7 +125,7 @@ public final class BackupCommand extends RepositoryCommand {
     BackupPlace place = repository(paths.getFirst(), false);
     List<String> unreadable = new ArrayList<>();
     if (list) {
-      for (Backups.Summary backup : Backups.list(place, unreadable::add)) {
+      for (Backups.Summary backup : Backups.list(place, parallel, unreadable::add)) {
         System.out.printf(
             "%s  %s  %d entries  %s%n",
             Escapes.value(backup.name()),
@@ -225,7 +225,7 @@ public final class BackupCommand extends RepositoryCommand {
     } catch (PosixException | InterruptedIOException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
-      prune.runAfterFailedBackup(place, json);
+      prune.runAfterFailedBackup(place, parallel, json);
       throw e;
     }
     report.warnings().forEach(BackupPlaces::warn);
@@ -238,7 +238,7 @@ public final class BackupCommand extends RepositoryCommand {
     summarize(source, report);
     // One unreadable file must not stop retention for good. The rules keep complete backups too.
     if (prune.enabled && (report.incomplete().isEmpty() || prune.forget.isEmpty())) {
-      prune.run(place, json);
+      prune.run(place, parallel, json);
     }
     report.requireComplete();
   }

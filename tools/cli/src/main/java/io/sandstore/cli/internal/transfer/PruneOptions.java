@@ -104,7 +104,7 @@ final class PruneOptions {
     return new Retention(last, hourly, daily, weekly, monthly, yearly, age);
   }
 
-  void run(BackupPlace place, boolean json) throws IOException, InterruptedException {
+  void run(BackupPlace place, int parallel, boolean json) throws IOException, InterruptedException {
     Set<Prune.Option> options = EnumSet.noneOf(Prune.Option.class);
     if (dryRun) {
       options.add(Prune.Option.DRY_RUN);
@@ -112,7 +112,7 @@ final class PruneOptions {
     if (assumeIdle) {
       options.add(Prune.Option.ASSUME_IDLE);
     }
-    Prune.Report report = prune(place, options);
+    Prune.Report report = prune(place, parallel, options);
     report.warnings().forEach(BackupPlaces::warn);
     if (json) {
       Map<String, Object> fields = new LinkedHashMap<>();
@@ -144,15 +144,15 @@ final class PruneOptions {
    * Applies stricter rules to a repository that may be full. If no backup has expired, it keeps the
    * data from which the failed backup resumes.
    */
-  void runAfterFailedBackup(BackupPlace place, boolean json) throws InterruptedException {
+  void runAfterFailedBackup(BackupPlace place, int parallel, boolean json) throws InterruptedException {
     if (!enabled || !forget.isEmpty()) {
       return;
     }
     try {
-      if (names(prune(place, Set.of(Prune.Option.DRY_RUN)), false).isEmpty()) {
+      if (names(prune(place, parallel, Set.of(Prune.Option.DRY_RUN)), false).isEmpty()) {
         BackupPlaces.warn("no backup has expired; if PLACE is full, enlarge it or keep fewer");
       } else {
-        run(place, json);
+        run(place, parallel, json);
         BackupPlaces.warn("removed the expired backups; if PLACE was full, run the backup again");
       }
     } catch (IOException e) {
@@ -160,9 +160,9 @@ final class PruneOptions {
     }
   }
 
-  private Prune.Report prune(BackupPlace place, Set<Prune.Option> options)
+  private Prune.Report prune(BackupPlace place, int parallel, Set<Prune.Option> options)
       throws IOException, InterruptedException {
-    return new Prune(place, InstantSource.system(), ThreadLocalRandom.current())
+    return new Prune(place, InstantSource.system(), ThreadLocalRandom.current(), parallel)
         .run(policy(), Set.copyOf(forget), options);
   }
 

@@ -1,0 +1,126 @@
+package io.sandstore.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.wire.Attributes;
+import io.sandstore.wire.BackupTree;
+import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.TreeRecord;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Counts the requests that wait for each other in a repository behind a slow link. */
+class SlowRepositoryTest {
+
+  private static final int BACKUPS = Integer.getInteger("backup.count", 64);
+  private static final int PARALLEL = 16;
+
+  private final MemoryPlace store = new MemoryPlace();
+  private final Random random = new Random(1);
+  private final AtomicInteger inSeries = new AtomicInteger();
+
+  private final class SlowPlace implements BackupPlace {
+    private <T> T request(Uninterrupted.Action<T> action) throws IOException {
+      int position = inSeries.get() + 1;
+      LockSupport.parkNanos(Duration.ofMillis(4).toNanos());
+      inSeries.accumulateAndGet(position, Math::max);
+      synchronized (store) {
+        return action.run();
+      }
+    }
+
+    @Override
+    public NavigableMap<String, Long> list(String folder) throws IOException {
+      return request(() -> store.list(folder));
+    }
+
+    @Override
+    public void put(String name, byte[] bytes, int length) throws IOException {
+      request(
+          () -> {
+            store.put(name, bytes, length);
+            return true;
+          });
+    }
+
+    @Override
+    public byte[] read(String name, long offset, int length) throws IOException {
+      return request(() -> store.read(name, offset, length));
+    }
+
+    @Override
+    public boolean supportsDelete() {
+      return true;
+    }
+
+    @Override
+    public void delete(String name) throws IOException {
+      request(() -> store.files.remove(name) != null);
+    }
+  }
+
+  /** Returns a writer that stores each range as a file. */
+  private PackWriter writer(String folder) {
+    return new PackWriter(
+        "cluster",
+        1,
+        () -> BackupFiles.name(folder, Instant.EPOCH, random) + "-00000000",
+        (name, bytes, length, _) -> store.put(name, bytes, length));
+  }
+
+  @BeforeEach
+  void writeBackupsThatShareNothing() throws IOException {
+    DirectoryEntry file =
+        DirectoryEntry.newBuilder()
+            .setName("file")
+            .setAttributes(Attributes.newBuilder().setSize(10))
+            .build();
+    for (int i = 1; i <= BACKUPS; i++) {
+      StoredRange data = writer("packs").add(i, new LiveBlock.Range(i, 0, 10), new byte[10]);
+      PageWriter pages = new PageWriter(writer("pages"), new TreePath("/"));
+      pages.add(new Entry(file, List.of(new Entry.Piece(0, 10, data, 0))), null);
+      Entry top = pages.finish(DirectoryEntry.getDefaultInstance());
+      BackupTree.Builder tree = BackupTree.newBuilder().setTop(Pages.ofEntries(List.of(top)));
+      tree.setTimeMs(i).setSnapshot(TreeRecord.getDefaultInstance());
+      String name = BackupFiles.name("trees", Instant.ofEpochMilli(i), random);
+      Catalog.add(store, Catalog.nameOf(name), tree.build());
+    }
+  }
+
+  @Test
+  void listingOverlapsTheTwoReadsOfEachManifest() throws Exception {
+    assertThat(Backups.list(new SlowPlace(), PARALLEL, _ -> {}))
+        .hasSize(BACKUPS)
+        .isEqualTo(Backups.list(store));
+    assertThat(inSeries.get()).isLessThan(BACKUPS);
+  }
+
+  @Test
+  void resumedBackupOverlapsTheTwoReadsOfEachIndex() throws Exception {
+    try (ReusableRanges reusable = new ReusableRanges(new SlowPlace(), "cluster")) {
+      reusable.addPacks(store.list("packs"), List.of(), _ -> false, PARALLEL);
+      assertThat(reusable.packs()).hasSize(BACKUPS);
+    }
+    assertThat(inSeries.get()).isLessThan(BACKUPS);
+  }
+
+  @Test
+  void pruneOverlapsTheFourteenRequestsOfEachBackup() throws Exception {
+    new Prune(new SlowPlace(), () -> Instant.ofEpochSecond(100_000), random, PARALLEL)
+        .run(new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO), Set.of(), Set.of());
+    assertThat(store.list("packs")).hasSize(1);
+    assertThat(store.list("locks")).isEmpty();
+    assertThat(Backups.verify(store, Progress.NONE).restorable()).isOne();
+    assertThat(inSeries.get()).isLessThan(5 * BACKUPS);
+  }
+}
