@@ -1,12 +1,15 @@
 package io.sandstore.backup;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
@@ -26,6 +29,8 @@ public final class Backup {
   private final SandstoreClient client;
   private final BackupPlace place;
   private final Settings settings;
+  private final Duration outageLimit;
+  private final Consumer<String> notices;
 
   /**
    * @param parallel the number of blocks to read concurrently
@@ -83,9 +88,29 @@ public final class Backup {
   }
 
   public Backup(SandstoreClient client, BackupPlace place, Settings settings) {
+    this(client, place, settings, Duration.ZERO, _ -> {});
+  }
+
+  private Backup(
+      SandstoreClient client,
+      BackupPlace place,
+      Settings settings,
+      Duration outageLimit,
+      Consumer<String> notices) {
     this.client = client;
     this.place = place;
     this.settings = settings;
+    this.outageLimit = outageLimit;
+    this.notices = notices;
+  }
+
+  /**
+   * Returns a backup that waits if the cluster stops responding after its snapshot.
+   *
+   * @param listener receives a message when an outage starts and when it ends
+   */
+  public Backup waitingForCluster(Duration limit, Consumer<String> listener) {
+    return new Backup(client, place, settings, limit, listener);
   }
 
   /**
@@ -102,7 +127,8 @@ public final class Backup {
   /** Backs up a directory. The caller must check the report for incomplete files. */
   public Report run(String source, Set<Option> options, Progress progress)
       throws IOException, InterruptedException {
-    return new BackupRun(client, place, settings, options).run(source, progress);
+    Outages outages = new Outages(client, outageLimit, notices::accept);
+    return new BackupRun(client, place, settings, options).run(source, outages, progress);
   }
 
   /** Returns the name of the snapshot that a backup keeps in its source directory. */

@@ -1,6 +1,7 @@
 package io.sandstore.backup;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.BackupPack;
@@ -49,12 +50,13 @@ final class BackupRun {
     this.suspects = new SuspectPacks(this.place);
   }
 
-  Backup.Report run(String path, Progress progress) throws IOException, InterruptedException {
+  Backup.Report run(String path, Outages outages, Progress progress)
+      throws IOException, InterruptedException {
     AccountBackup accounts = new AccountBackup(client, options.contains(Backup.Option.ACCOUNTS));
     // Named after the time of the snapshot, so that the latest backup has the latest data.
     Instant time = settings.clock().instant();
     String name = Catalog.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
-    try (BackupSource source = new BackupSource(client, path, warnings::add)) {
+    try (BackupSource source = new BackupSource(client, path, outages, warnings::add)) {
       tree.setInventory(Inventory.read(client, path, source.directory()));
       source.capture(name, settings.large(), accounts.directories());
       EncryptedPlace.requireNoKeyNeeded(place);

@@ -4,8 +4,10 @@ import io.sandstore.client.FrozenTree;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeReader;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
+import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
@@ -46,6 +48,7 @@ final class BackupSource implements AutoCloseable {
 
   private final SandstoreClient client;
   private final String path;
+  private final Outages outages;
   private final Consumer<String> warnings;
   private final long directory;
   private final TreeReader liveTree;
@@ -60,11 +63,13 @@ final class BackupSource implements AutoCloseable {
   private @Nullable FrozenTree copy;
   private Map<Long, Long> copiedDirectories = Map.of();
 
-  BackupSource(SandstoreClient client, String path, Consumer<String> warnings) throws IOException {
+  BackupSource(SandstoreClient client, String path, Outages outages, Consumer<String> warnings)
+      throws IOException {
     this.client = client;
     this.path = path;
+    this.outages = outages;
     this.warnings = warnings;
-    this.directory = client.openDirectory(path).inode();
+    this.directory = outages.get(() -> client.openDirectory(path)).inode();
     this.liveTree = new TreeReader(client, directory);
     this.reader = liveTree;
   }
@@ -140,12 +145,22 @@ final class BackupSource implements AutoCloseable {
   }
 
   private Optional<TreeRecord> findSnapshot(Predicate<TreeRecord> wanted) throws IOException {
-    return liveTree.snapshots().stream().filter(wanted).findFirst();
+    return read(liveTree::snapshots).stream().filter(wanted).findFirst();
   }
 
   /** Returns the live inode of the top directory. */
   long directory() {
     return directory;
+  }
+
+  /** Reads from the cluster, and again after an outage. Thread-safe. */
+  <T> T read(Uninterrupted.Action<T> action) throws IOException {
+    return outages.get(action);
+  }
+
+  /** Like {@link #read}, but returns nothing if the file or directory no longer exists. */
+  <T> Optional<T> readUnlessGone(Uninterrupted.Action<T> action) throws IOException {
+    return Attempts.get(() -> read(action), Errno.ESTALE, Errno.ENOENT);
   }
 
   Host host() {
@@ -181,7 +196,7 @@ final class BackupSource implements AutoCloseable {
   }
 
   private List<TreeRecord> snapshotsOf(Set<String> backups) throws IOException {
-    return liveTree.snapshots().stream()
+    return read(liveTree::snapshots).stream()
         .filter(record -> backups.contains(backupOf(record)))
         .sorted(Comparator.comparingLong(TreeRecord::getRoot).reversed())
         .toList();
@@ -203,14 +218,14 @@ final class BackupSource implements AutoCloseable {
   }
 
   boolean exists(long inode) throws IOException {
-    return Attempts.run(() -> client.directory(inode).readdir("", 1), Errno.ESTALE, Errno.ENOENT);
+    return readUnlessGone(() -> client.directory(inode).readdir("", 1)).isPresent();
   }
 
   /** Throws unless the tree has existed until now, so that all that was read of it is valid. */
   void requirePresent() throws IOException {
     TreeRecord own = snapshot;
     if (own == null) {
-      reader.root();
+      read(reader::root);
     } else if (findSnapshot(record -> record.getRoot() == own.getRoot()).isEmpty()) {
       throw gone();
     }

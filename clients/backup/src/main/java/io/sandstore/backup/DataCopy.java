@@ -1,8 +1,6 @@
 package io.sandstore.backup;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.DirectoryEntry;
-import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -131,7 +129,7 @@ final class DataCopy {
    */
   private boolean reload(File file, boolean onlyIfChanged) throws IOException {
     Optional<DirectoryEntry> current =
-        Attempts.get(() -> source.reader().reload(file.listed), Errno.ESTALE, Errno.ENOENT);
+        source.readUnlessGone(() -> source.reader().reload(file.listed));
     if (current.isEmpty()) {
       if (!source.isLive()) {
         throw source.gone();
@@ -187,7 +185,7 @@ final class DataCopy {
     Parallel.inOrder(
         parallel,
         blocks.values(),
-        from::decide,
+        block -> source.read(() -> from.decide(block)),
         (block, decisions) -> {
           results.put(block.sample().getBlock(), write(block, decisions));
           to.bytes(block.bytes());

@@ -39,7 +39,11 @@ final class EntryWriter {
    *     those of the ancestor whose set-group-ID bit and group it inherits
    * @param wasEmpty none of its entries can have a conflict
    */
-  record Directory(SandDirectory handle, TreePath path, FileStat before, boolean wasEmpty) {}
+  record Directory(SandDirectory handle, TreePath path, FileStat before, boolean wasEmpty) {
+    Directory withEntries() {
+      return new Directory(handle, path, before, false);
+    }
+  }
 
   /** A name in a restored directory. */
   record Location(Directory parent, String name) {
@@ -78,6 +82,11 @@ final class EntryWriter {
     this.keepExisting = keepExisting;
     this.resumedSinceMs = resumedSinceMs;
     this.log = log;
+  }
+
+  /** Returns a writer that keeps the files that were completed since a time of the cluster. */
+  EntryWriter resuming(long sinceMs) {
+    return new EntryWriter(client, false, keepExisting, sinceMs, log);
   }
 
   /** Opens the directory that a backup is restored into. */

@@ -4,12 +4,17 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +26,8 @@ public final class Restore {
   private final SandstoreClient client;
   private final BackupPlace place;
   private final int parallel;
+  private final Duration outageLimit;
+  private final Consumer<String> notices;
 
   /** Options of one restore. */
   public enum Option {
@@ -86,9 +93,29 @@ public final class Restore {
   }
 
   public Restore(SandstoreClient client, BackupPlace place, int parallel) {
+    this(client, place, parallel, Duration.ZERO, _ -> {});
+  }
+
+  private Restore(
+      SandstoreClient client,
+      BackupPlace place,
+      int parallel,
+      Duration outageLimit,
+      Consumer<String> notices) {
     this.client = client;
     this.place = place;
     this.parallel = parallel;
+    this.outageLimit = outageLimit;
+    this.notices = notices;
+  }
+
+  /**
+   * Returns a restore that waits if the cluster stops responding while it writes entries.
+   *
+   * @param listener receives a message when an outage starts and when it ends
+   */
+  public Restore waitingForCluster(Duration limit, Consumer<String> listener) {
+    return new Restore(client, place, parallel, limit, listener);
   }
 
   /**
@@ -112,7 +139,8 @@ public final class Restore {
    */
   public Report run(String backup, String target, Set<Option> options, Progress progress)
       throws IOException, InterruptedException {
-    client.ping(); // Read nothing if the cluster is unreachable.
+    Outages outages = new Outages(client, outageLimit, notices::accept);
+    outages.run(client::ping); // Read nothing if the cluster is unreachable.
     Catalog catalog = new Catalog(place);
     Optional<RestoreMarker> earlier = RestoreMarker.read(client.xattrs(target));
     String wanted =
@@ -156,11 +184,12 @@ public final class Restore {
             client, empty, keepExisting, resumed.isPresent() ? startMs : Long.MAX_VALUE, log);
     EntryWriter.Directory top =
         writer.openTarget(target, manifest.root().metadata().getAttributes());
-    Report report = write(name, manifest, top, writer, accounts, log, progress);
+    Job job = new Job(name, manifest, accounts, log, new RepeatedProgress(progress));
+    Report report = writeThroughOutages(job, top, writer, startMs, outages);
     if (report.failures.isEmpty()) {
-      xattrs.remove(RestoreMarker.XATTR);
+      outages.run(() -> Attempts.run(() -> xattrs.remove(RestoreMarker.XATTR), Errno.ENODATA));
     } else {
-      new RestoreMarker(name, startMs, true).write(xattrs);
+      outages.run(() -> new RestoreMarker(name, startMs, true).write(xattrs));
     }
     return report;
   }
@@ -173,21 +202,40 @@ public final class Restore {
         : catalog.find(prefix);
   }
 
-  /** Restores the entries, and then the quotas, accounts and schedules that refer to them. */
-  private Report write(
+  /** The state that the attempts of one restore share. */
+  private record Job(
       String name,
       Manifest manifest,
-      EntryWriter.Directory top,
-      EntryWriter writer,
       @Nullable AccountRestore accounts,
       RestoreLog log,
-      Progress progress)
+      Progress progress) {}
+
+  /** Resumes after each outage, and keeps the files that were completed since {@code startMs}. */
+  private Report writeThroughOutages(
+      Job job, EntryWriter.Directory top, EntryWriter writer, long startMs, Outages outages)
+      throws IOException {
+    AtomicBoolean started = new AtomicBoolean();
+    Waits.Blocking<Report> attempt =
+        () ->
+            started.getAndSet(true)
+                ? write(job, top.withEntries(), writer.resuming(startMs))
+                : write(job, top, writer);
+    return outages.get(() -> Waits.interruptibly(attempt));
+  }
+
+  /** Restores the entries, and then the quotas, accounts and schedules that refer to them. */
+  private Report write(Job job, EntryWriter.Directory top, EntryWriter writer)
       throws IOException, InterruptedException {
+    Manifest manifest = job.manifest;
+    AccountRestore accounts = job.accounts();
+    RestoreLog log = job.log;
+    log.startAttempt();
     if (manifest.tree().getLive()) {
       log.warn("this backup was read from the live tree, so it may not show one point in time");
     }
     QuotaRestore quotas = new QuotaRestore(client, manifest, log);
-    try (TreeRestore tree = new TreeRestore(client, place, top, writer, log, parallel, progress)) {
+    try (TreeRestore tree =
+        new TreeRestore(client, place, top, writer, log, parallel, job.progress)) {
       InventoryRestore inventory = new InventoryRestore(client, manifest, accounts, log);
       tree.run(manifest, inventory.after(new Bindings(quotas, accounts)));
       quotas.finishDirectories();
@@ -198,7 +246,7 @@ public final class Restore {
       }
       inventory.finish(top.path().toString());
       return new Report(
-          name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
+          job.name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
     }
   }
 
@@ -235,7 +283,8 @@ public final class Restore {
     if (names.isEmpty()) {
       throw new IllegalArgumentException("--path names no entry: omit it to restore everything");
     }
-    client.ping();
+    Outages outages = new Outages(client, outageLimit, notices::accept);
+    outages.run(client::ping);
     Catalog catalog = new Catalog(place);
     List<String> parent = names.subList(0, names.size() - 1);
     String name = choose(catalog, backup, overwrite, target, parent);
@@ -252,7 +301,9 @@ public final class Restore {
               .formatted(top.path().resolve(names.getLast())));
     }
     EntryWriter writer = new EntryWriter(client, false, false, Long.MAX_VALUE, log);
-    return write(name, manifest, top, writer, null, log, progress);
+    Job job = new Job(name, manifest, null, log, new RepeatedProgress(progress));
+    // Without a marker, a file that was there before cannot be told from a restored one.
+    return writeThroughOutages(job, top, writer, overwrite ? Long.MAX_VALUE : 0, outages);
   }
 
   /** Returns the time by the clock that dates the restored files. */

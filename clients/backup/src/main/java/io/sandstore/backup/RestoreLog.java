@@ -36,6 +36,7 @@ final class RestoreLog {
 
   private final List<Restore.Failure> failures = new ArrayList<>();
   private final List<String> warnings = new ArrayList<>();
+  private Set<String> earlierWarnings = Set.of();
   private long widened;
   private long unlistedFailures;
   private long unlistedWarnings;
@@ -64,7 +65,18 @@ final class RestoreLog {
     }
   }
 
+  /** Forgets the failures, whose entries are tried again, and keeps warnings from repeating. */
+  synchronized void startAttempt() {
+    failures.clear();
+    unlistedFailures = 0;
+    unlistedError = null;
+    earlierWarnings = Set.copyOf(warnings);
+  }
+
   synchronized void warn(String message) {
+    if (earlierWarnings.contains(message)) {
+      return;
+    }
     if (warnings.size() < MESSAGES_MAX) {
       warnings.add(message);
     } else {

@@ -2,7 +2,6 @@ package io.sandstore.backup;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.FrozenTree;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
@@ -85,8 +84,8 @@ final class TreeBackup {
   /** Returns the entry of the top directory. */
   Entry run(TreePath path, @Nullable Base base) throws IOException, InterruptedException {
     since = base == null ? 0 : base.snapshot;
-    Directory top =
-        new Directory(path, source.reader().root(), base == null ? null : base.root, null);
+    DirectoryEntry root = source.read(source.reader()::root);
+    Directory top = new Directory(path, root, base == null ? null : base.root, null);
     ArrayDeque<Directory> open = new ArrayDeque<>(List.of(top));
     try (Background background = new Background(parallel)) {
       while (!open.isEmpty()) {
@@ -238,7 +237,7 @@ final class TreeBackup {
       while (listed.isEmpty() && outline.isEmpty() && more) {
         if (walk != null) {
           more =
-              Attempts.get(() -> takeFrom(walk), Errno.ESTALE, Errno.ENOENT)
+              source.readUnlessGone(() -> takeFrom(walk))
                   .orElseThrow(source::gone);
         } else if (!listOutline()) {
           append(list(), listed);
@@ -253,8 +252,9 @@ final class TreeBackup {
       if (next == null || next.leaving()) {
         return false;
       }
-      listed.add(
-          next.listed().getMoreExtents() ? source.reader().reload(next.listed()) : next.listed());
+      // The walk has advanced, so only this request may be repeated.
+      DirectoryEntry entry = next.listed();
+      listed.add(entry.getMoreExtents() ? source.read(() -> source.reader().reload(entry)) : entry);
       return true;
     }
 
@@ -279,8 +279,7 @@ final class TreeBackup {
         return false;
       }
       Optional<FrozenTree.Page> page =
-          Attempts.get(
-              () -> source.reader().outline(inode, after, since), Errno.ESTALE, Errno.ENOENT);
+          source.readUnlessGone(() -> source.reader().outline(inode, after, since));
       if (page.isPresent()) {
         append(page.get(), outline);
       }
@@ -292,8 +291,7 @@ final class TreeBackup {
       int limit = contentsLimit > CONTENTS_MAX ? 0 : Math.min(contentsLimit, outline.size());
       contentsLimit *= 4;
       if (limit > 0) {
-        Attempts.get(
-                () -> source.reader().list(inode, after, since, limit), Errno.ESTALE, Errno.ENOENT)
+        source.readUnlessGone(() -> source.reader().list(inode, after, since, limit))
             .ifPresent(page -> listed.addAll(page.entries()));
       }
       listed.forEach(_ -> outline.removeFirst());
@@ -307,8 +305,7 @@ final class TreeBackup {
     private FrozenTree.Page list() throws IOException {
       while (true) {
         Optional<FrozenTree.Page> page =
-            Attempts.get(
-                () -> source.reader().list(inode, after, since), Errno.ESTALE, Errno.ENOENT);
+            source.readUnlessGone(() -> source.reader().list(inode, after, since));
         if (page.isPresent()) {
           return page.get();
         }
@@ -326,7 +323,7 @@ final class TreeBackup {
     private FrozenTree.Page listLiveAgain() throws IOException {
       for (int attempt = 0; attempt < LIST_ATTEMPTS_MAX; attempt++) {
         Optional<FrozenTree.Page> page =
-            Attempts.get(() -> source.reader().list(inode, after, 0), Errno.ESTALE, Errno.ENOENT);
+            source.readUnlessGone(() -> source.reader().list(inode, after, 0));
         if (page.isPresent()) {
           return page.get();
         }

@@ -2,6 +2,9 @@ package io.sandstore.s3;
 
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.backup.RepositoryUnavailableException;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.s3.internal.origin.BucketClient;
 import java.io.IOException;
 import java.net.URI;
@@ -10,6 +13,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -18,6 +22,8 @@ import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.core.exception.SdkServiceException;
 
 /** A backup repository in a bucket of any S3-compatible store. */
 public final class BackupBucket implements BackupPlace {
@@ -35,6 +41,7 @@ public final class BackupBucket implements BackupPlace {
   private static final int EXACT_READS = 3;
 
   private static final int COUNTED_CHUNKS_MAX = 256;
+  private static final Set<Integer> TEMPORARY_STATUSES = Set.of(429, 500, 502, 503, 504);
 
   /**
    * Where it is and who asks.
@@ -150,15 +157,14 @@ public final class BackupBucket implements BackupPlace {
   @Override
   public NavigableMap<String, Long> list(String folder) throws IOException {
     NavigableMap<String, Long> files = new TreeMap<>();
-    client
-        .list(prefix + folder + "/")
+    request(() -> client.list(prefix + folder + "/"))
         .forEach((key, size) -> files.put(key.substring(prefix.length()), size));
     return files;
   }
 
   @Override
   public void put(String name, byte[] bytes, int length) throws IOException {
-    client.put(prefix + name, bytes, length);
+    change(() -> client.put(prefix + name, bytes, length));
   }
 
   @Override
@@ -168,7 +174,7 @@ public final class BackupBucket implements BackupPlace {
 
   @Override
   public void delete(String name) throws IOException {
-    client.delete(prefix + name);
+    change(() -> client.delete(prefix + name));
     synchronized (chunks) {
       chunks.keySet().removeIf(chunk -> chunk.name.equals(name));
     }
@@ -237,8 +243,25 @@ public final class BackupBucket implements BackupPlace {
     if (length == 0) {
       return new byte[0];
     }
-    return client
-        .get(prefix + name, offset, length)
+    return request(() -> client.get(prefix + name, offset, length))
         .orElseThrow(() -> new DamagedBackupException(name, "is missing"));
+  }
+
+  private static void change(Attempts.Task task) throws IOException {
+    request(task.asAction());
+  }
+
+  private static <T> T request(Uninterrupted.Action<T> action) throws IOException {
+    try {
+      return action.run();
+    } catch (IOException e) {
+      throw isTemporary(e) ? new RepositoryUnavailableException(e) : e;
+    }
+  }
+
+  static boolean isTemporary(IOException error) {
+    return error.getCause() instanceof SdkServiceException response
+        ? TEMPORARY_STATUSES.contains(response.statusCode())
+        : error.getCause() instanceof SdkException;
   }
 }

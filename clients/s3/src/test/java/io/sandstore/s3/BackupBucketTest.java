@@ -23,6 +23,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import software.amazon.awssdk.core.exception.SdkClientException;
+import software.amazon.awssdk.core.exception.SdkServiceException;
 
 class BackupBucketTest {
 
@@ -196,6 +198,16 @@ class BackupBucketTest {
       assertThat(ranges).containsExactly("bytes=0-0", "bytes=1-1", "bytes=2-2", "bytes=0-4194303");
     } finally {
       server.stop(0);
+    }
+  }
+
+  @Test
+  void missingResponseOrOverloadIsTemporaryButAFullStoreIsNot() {
+    assertThat(BackupBucket.isTemporary(new IOException(SdkClientException.create("reset"))))
+        .isTrue();
+    for (int status : new int[] {403, 503, 507}) {
+      IOException error = new IOException(SdkServiceException.builder().statusCode(status).build());
+      assertThat(BackupBucket.isTemporary(error)).isEqualTo(status == 503);
     }
   }
 }

@@ -8,6 +8,8 @@ import io.sandstore.backup.Backup;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
+import io.sandstore.client.Snapshots;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.time.Duration;
@@ -19,7 +21,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Backups and restores across a link that is slow or fails. */
 class BackupLinkTest {
@@ -30,6 +35,7 @@ class BackupLinkTest {
   private final BatchCluster cluster = new BatchCluster(new CalmCluster(Map.of()));
   private long nowMs;
   private int inSeries;
+  private Predicate<Header> cutsLink = _ -> false;
 
   private Backup backup() {
     InstantSource clock = () -> Instant.ofEpochMilli(++nowMs);
@@ -114,6 +120,54 @@ class BackupLinkTest {
           assertThatThrownBy(() -> backup().run("/d", Progress.NONE))
               .hasMessageContaining("run the backup again");
           assertThat(Backups.list(place)).isEmpty();
+        });
+  }
+
+  /** Cuts the link at the first such request, for longer than a session lasts. */
+  private void outageAt(Predicate<Header> request) {
+    cutsLink = request;
+    cluster.nodes.observe(
+        sent -> {
+          if (sent.from().name.equals(CLIENT) && cutsLink.test(sent.header())) {
+            cutsLink = _ -> false;
+            cluster.nodes.cutOff(CLIENT, cluster.nodes.names());
+            var _ = Waits.start(cluster.host, "heal", this::healLater);
+          }
+        });
+  }
+
+  private boolean healLater() throws InterruptedException {
+    cluster.host.clock().sleep(Duration.ofSeconds(100));
+    cluster.nodes.heal();
+    return true;
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void backupAndRestoresWaitOutAnOutageOfTheCluster(boolean duringData) throws Exception {
+    cluster.run(
+        () -> {
+          cluster.client.mkdirs("/d/top/a/b");
+          cluster.write("/d/top/a/small", 0, BatchCluster.content(1, 100_000));
+          cluster.write("/d/top/large", 0, BatchCluster.content(2, 300_000));
+          List<String> notices = new ArrayList<>();
+          Duration limit = Duration.ofMinutes(10);
+          outageAt(h -> duringData ? h.hasReadBlock() : h.getAsk().getQuery().hasReadTree());
+          backup().waitingForCluster(limit, notices::add).run("/d", Progress.NONE);
+          assertThat(notices).hasSize(2);
+          assertThat(new Snapshots(cluster.client).list("/d")).isEmpty();
+
+          Restore restore =
+              new Restore(cluster.client, place, 1).waitingForCluster(limit, notices::add);
+          Predicate<Header> midway =
+              h -> duringData ? h.hasWriteBlock() : h.getMutate().getCommand().hasCompound();
+          outageAt(midway);
+          restore.runPath("", "top", "/one", false, Progress.NONE).requireComplete();
+          outageAt(midway);
+          restore.run("", "/all", false, Progress.NONE);
+          assertThat(notices).hasSize(6);
+          assertThat(all(cluster.client, "/one/top")).isEqualTo(all(cluster.client, "/d/top"));
+          assertThat(all(cluster.client, "/all")).isEqualTo(all(cluster.client, "/d"));
         });
   }
 }

@@ -12,6 +12,7 @@ import io.sandstore.backup.Progress;
 import io.sandstore.backup.Prune;
 import io.sandstore.backup.Restore;
 import io.sandstore.backup.Retention;
+import io.sandstore.backup.WaitingPlace;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -37,6 +38,7 @@ import java.util.NavigableMap;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -405,6 +407,31 @@ class PruneTest {
           List<Prune.Decision> backups = prune(LAST).backups();
           assertThat(backups).extracting(Prune.Decision::isKept).containsExactly(false, true, true);
           assertRestores(client, backups.get(1).name());
+        });
+  }
+
+  @Test
+  void everyCommandWaitsOutOutagesOfTheRepositoryUpToTheLimit() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          List<String> notices = new ArrayList<>();
+          place = new WaitingPlace(store, host.clock(), Duration.ofSeconds(10), notices::add);
+          // The probe and the repeated request also count, so a stride of 1 fails each request.
+          AtomicInteger requests = new AtomicInteger();
+          store.losesResponse = () -> requests.incrementAndGet() % (2 + stride()) == 0;
+          backup(client);
+          assertThat(prune(LAST).freedBytes()).isGreaterThan(4L * FILE_BYTES);
+          assertThat(Backups.list(place)).hasSize(1);
+          new Restore(client, place, 1).runPath("", "0/1", "/to", false, Progress.NONE);
+          assertThat(client.readAll("/to/1")).isEqualTo(client.readAll("/d/0/1"));
+          assertThat(place.list("locks")).isEmpty();
+          assertIntact();
+          assertThat(notices.getFirst()).contains("repository is not responding");
+          assertThat(notices.getLast()).contains("continuing");
+
+          store.losesResponse = () -> true;
+          assertThatThrownBy(() -> prune(LAST)).hasMessage("no response");
         });
   }
 }

@@ -2,12 +2,14 @@ package io.sandstore.sim.backup;
 
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.backup.RepositoryUnavailableException;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.function.BooleanSupplier;
 
 /** A repository in memory that can be full, and pauses or kills its caller before any change. */
 final class SteppedPlace implements BackupPlace {
@@ -17,6 +19,10 @@ final class SteppedPlace implements BackupPlace {
   boolean dead;
   boolean deletes = true;
   boolean deniesDeletion;
+
+  /** Decides for each request whether its response is lost. A change still takes effect. */
+  BooleanSupplier losesResponse = () -> false;
+
   private int countdown = -1;
   private Callable<?> action = () -> 0;
 
@@ -48,6 +54,12 @@ final class SteppedPlace implements BackupPlace {
     return files.values().stream().mapToLong(file -> file.length).sum();
   }
 
+  private void respond() throws IOException {
+    if (losesResponse.getAsBoolean()) {
+      throw new RepositoryUnavailableException(new IOException("no response"));
+    }
+  }
+
   private void step() throws IOException {
     if (countdown-- == 0) {
       try {
@@ -62,7 +74,8 @@ final class SteppedPlace implements BackupPlace {
   }
 
   @Override
-  public NavigableMap<String, Long> list(String folder) {
+  public NavigableMap<String, Long> list(String folder) throws IOException {
+    respond();
     NavigableMap<String, Long> found = new TreeMap<>();
     files.subMap(folder + "/", folder + "0").forEach((n, b) -> found.put(n, (long) b.length));
     return found;
@@ -75,6 +88,7 @@ final class SteppedPlace implements BackupPlace {
       throw new IOException("no space");
     }
     files.put(name, Arrays.copyOf(bytes, length));
+    respond();
   }
 
   @Override
@@ -89,10 +103,12 @@ final class SteppedPlace implements BackupPlace {
       throw new IOException("access denied");
     }
     files.remove(name);
+    respond();
   }
 
   @Override
   public byte[] read(String name, long offset, int length) throws IOException {
+    respond();
     byte[] file = files.get(name);
     if (file == null || offset + length > file.length) {
       throw new DamagedBackupException(name, "is missing or truncated");

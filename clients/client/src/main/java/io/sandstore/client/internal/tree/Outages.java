@@ -11,16 +11,26 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 
 /**
- * Repeats the requests of a copy until an outage ends. A cluster that has not yet responded to any
- * of them gets no second attempt. Thread-safe.
+ * Repeats the requests of a copy or backup until an outage ends. A server that has not yet responded
+ * to any of them gets no second attempt. Thread-safe.
  */
-final class Outages {
+public final class Outages {
   private static final Duration PAUSE = Duration.ofSeconds(1);
   private static final int ATTEMPTS_MAX = 10;
 
-  private final SandstoreClient client;
+  /**
+   * The other end of the requests.
+   *
+   * @param name for messages, such as "the cluster"
+   * @param probe a cheap request
+   * @param outage selects the errors that are waited out
+   */
+  public record Server(String name, Attempts.Task probe, Predicate<IOException> outage) {}
+
+  private final Server server;
   private final Clock clock;
   private final Duration limit;
   private final CopyListener listener;
@@ -28,9 +38,17 @@ final class Outages {
   private volatile boolean reached;
   private volatile boolean gaveUp;
 
-  Outages(SandstoreClient client, Duration limit, CopyListener listener) {
-    this.client = client;
-    this.clock = client.parts().host().clock();
+  public Outages(SandstoreClient client, Duration limit, CopyListener listener) {
+    this(
+        new Server("the cluster", () -> succeeds(client::statfs), Outages::isOutage),
+        client.parts().host().clock(),
+        limit,
+        listener);
+  }
+
+  public Outages(Server server, Clock clock, Duration limit, CopyListener listener) {
+    this.server = server;
+    this.clock = clock;
     this.limit = limit;
     this.listener = listener;
   }
@@ -62,7 +80,7 @@ final class Outages {
     }
   }
 
-  void run(Attempts.Task task) throws IOException {
+  public void run(Attempts.Task task) throws IOException {
     get(task.asAction());
   }
 
@@ -82,7 +100,7 @@ final class Outages {
   }
 
   /** The action must be safe to repeat, whether or not its last request was applied. */
-  <T> T get(Uninterrupted.Action<T> action) throws IOException {
+  public <T> T get(Uninterrupted.Action<T> action) throws IOException {
     Duration left = limit;
     int failedAlone = 0;
     while (true) {
@@ -91,13 +109,13 @@ final class Outages {
         reached = true;
         return result;
       } catch (IOException e) {
-        if (!reached || !isOutage(e)) {
+        if (!reached || !server.outage.test(e)) {
           throw e;
         }
         Deadline soon = clock.deadline(PAUSE.plus(PAUSE));
         left = await(e, clock.deadline(left));
         failedAlone = soon.passed() ? 0 : failedAlone + 1;
-        if (failedAlone == ATTEMPTS_MAX) { // The cluster responds, but never to this request.
+        if (failedAlone == ATTEMPTS_MAX) { // The server responds, but never to this request.
           gaveUp = true;
           throw e;
         }
@@ -105,23 +123,35 @@ final class Outages {
     }
   }
 
-  /** Returns the time that is left when the cluster responds again. */
+  /** Returns the time that is left when the server responds again. */
   private Duration await(IOException cause, Deadline deadline) throws IOException {
     if (!gaveUp && !deadline.passed() && down.compareAndSet(false, true)) {
       listener.notice(
-          "the cluster is not responding; waiting up to %d s for it (%s)"
-              .formatted(limit.toSeconds(), cause.getMessage()));
+          "%s is not responding; waiting up to %d s for it (%s)"
+              .formatted(server.name, limit.toSeconds(), cause.getMessage()));
     }
     while (!gaveUp && !deadline.passed()) {
       Waits.sleep(clock, PAUSE);
-      if (!down.get() || Attempts.run(() -> succeeds(client::statfs), Errno.ETIMEDOUT)) {
+      if (!down.get() || responds()) {
         if (down.compareAndSet(true, false)) {
-          listener.notice("the cluster is responding again; continuing");
+          listener.notice(server.name + " is responding again; continuing");
         }
         return deadline.left();
       }
     }
     gaveUp = true;
     throw cause;
+  }
+
+  private boolean responds() throws IOException {
+    try {
+      server.probe.run();
+      return true;
+    } catch (IOException e) {
+      if (!server.outage.test(e)) {
+        throw e;
+      }
+      return false;
+    }
   }
 }

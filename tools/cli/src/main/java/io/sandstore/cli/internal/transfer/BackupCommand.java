@@ -217,7 +217,9 @@ public final class BackupCommand extends RepositoryCommand {
     }
     String source = absolute(paths.getFirst());
     BackupPlace place = repository(paths.getLast(), true);
-    Backup backup = new Backup(client, place, settings);
+    Backup backup =
+        new Backup(client, place, settings)
+            .waitingForCluster(outageLimit(), RepositoryCommand::notice);
     Backup.Report report;
     try (ProgressBar bar = bar("backup");
         var _ = new InterruptOnSignal()) {

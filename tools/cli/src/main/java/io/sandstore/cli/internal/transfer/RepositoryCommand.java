@@ -2,10 +2,15 @@ package io.sandstore.cli.internal.transfer;
 
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.EncryptedPlace;
+import io.sandstore.backup.WaitingPlace;
+import io.sandstore.cli.internal.connection.Quantity;
+import io.sandstore.host.jvm.JvmClock;
+import io.sandstore.text.Escapes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -19,11 +24,29 @@ abstract class RepositoryCommand extends BackupPlaces {
           "32 random bytes that encrypt everything in PLACE; a lost key loses every backup")
   @Nullable Path keyFile;
 
+  @Option(
+      names = "--outage-wait",
+      paramLabel = "SECONDS",
+      description =
+          "how long to wait if the cluster or an S3 store stops responding midway; 0 does not "
+              + "wait (default: ${DEFAULT-VALUE})")
+  int outageSeconds = 86_400;
+
+  Duration outageLimit() {
+    Quantity.inRange("--outage-wait", outageSeconds, 0, Integer.MAX_VALUE);
+    return Duration.ofSeconds(outageSeconds);
+  }
+
+  static void notice(String message) {
+    System.err.println(Escapes.value(message));
+  }
+
   /**
    * @param writes the command adds a backup
    */
   BackupPlace repository(String text, boolean writes) throws IOException {
-    BackupPlace place = place(text);
+    BackupPlace place =
+        new WaitingPlace(place(text), new JvmClock(), outageLimit(), RepositoryCommand::notice);
     BackupPlace opened = keyFile == null ? place : EncryptedPlace.open(place, readKey(keyFile));
     if (!EncryptedPlace.hasEncryptedFiles(place)) {
       if (writes && keyFile != null) {

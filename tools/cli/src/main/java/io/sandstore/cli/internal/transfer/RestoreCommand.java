@@ -78,7 +78,9 @@ public final class RestoreCommand extends RepositoryCommand {
       throw new IllegalArgumentException("--path and --accounts exclude each other");
     }
     String directory = absolute(to);
-    Restore restore = new Restore(client, repository(from, false), parallel);
+    Restore restore =
+        new Restore(client, repository(from, false), parallel)
+            .waitingForCluster(outageLimit(), RepositoryCommand::notice);
     Restore.Report report;
     try (ProgressBar bar = bar("restore")) {
       report =
