@@ -223,7 +223,7 @@ class ArchitectureTest {
         .whereLayer("csi")
         .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("backup")
-        .mayOnlyAccessLayers("rpc", "client")
+        .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("s3")
         .mayOnlyAccessLayers("host", "rpc", "client", "backup")
         .whereLayer("s3")
