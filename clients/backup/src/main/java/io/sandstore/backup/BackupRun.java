@@ -1,6 +1,7 @@
 package io.sandstore.backup;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.BackupPack;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** One backup: takes the snapshot, chooses what to build on, and writes the manifest last. */
@@ -33,6 +35,7 @@ final class BackupRun {
   private final Set<Backup.Option> options;
   private final SuspectPacks suspects;
   private final List<String> warnings = new ArrayList<>();
+  private final Set<String> written = new TreeSet<>();
   private final BackupTree.Builder tree = BackupTree.newBuilder();
 
   BackupRun(
@@ -47,12 +50,13 @@ final class BackupRun {
     this.suspects = new SuspectPacks(this.place);
   }
 
-  Backup.Report run(String path, Progress progress) throws IOException, InterruptedException {
+  Backup.Report run(String path, Outages outages, Progress progress)
+      throws IOException, InterruptedException {
     AccountBackup accounts = new AccountBackup(client, options.contains(Backup.Option.ACCOUNTS));
     // Named after the time of the snapshot, so that the latest backup has the latest data.
     Instant time = settings.clock().instant();
     String name = Catalog.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
-    try (BackupSource source = new BackupSource(client, path, warnings::add)) {
+    try (BackupSource source = new BackupSource(client, path, outages, warnings::add)) {
       tree.setInventory(Inventory.read(client, path, source.directory()));
       source.capture(name, settings.large(), accounts.directories());
       EncryptedPlace.requireNoKeyNeeded(place);
@@ -81,6 +85,7 @@ final class BackupRun {
     TreeBackup.Base base = loadRepository(source, reusable);
     if (base != null) {
       reusable.limitIndexReads();
+      suspects.expectPages(base.pageFiles());
     }
     PackWriter packs =
         writer(
@@ -89,6 +94,7 @@ final class BackupRun {
             settings.packBytes(),
             (pack, bytes, length, index) -> {
               place.put(pack, bytes, length);
+              written.add(pack);
               reusable.addWrittenPack(pack, length, index);
             });
     PackWriter pages =
@@ -137,8 +143,19 @@ final class BackupRun {
 
   /** Stores the manifest. A prune that revokes the lock after the second check will list it. */
   private void commit(String name, RepositoryLock lock) throws IOException, InterruptedException {
+    // While a disk is unmounted, writes go to the directory below it and succeed.
+    Set<String> missing = new TreeSet<>(written);
+    for (String folder : BackupFiles.INDEXED) {
+      missing.removeAll(place.list(folder).keySet());
+    }
     if (lock.isRevoked()) {
       throw revoked();
+    }
+    if (!missing.isEmpty()) {
+      throw new PosixException(
+          Errno.EIO,
+          "the repository has lost %s during the backup: check its disk and run the backup again"
+              .formatted(missing.iterator().next()));
     }
     Catalog.add(place, name, tree.build());
     if (!lock.isRevoked()) {
@@ -147,7 +164,7 @@ final class BackupRun {
     // The prune may have kept this backup in place of older ones, so it stays if it is intact.
     lock.take();
     Set<String> claimed = RepositoryLock.claimed(place);
-    try (UsedRanges used = new UsedRanges(place)) {
+    try (UsedRanges used = new UsedRanges(place, settings.parallel())) {
       used.add(new Manifest(Catalog.fileOf(name), tree.build()));
       for (BackupFile file : tree.getFilesList()) {
         if (used.uses(file.getName()) && claimed.contains(Catalog.nameOf(file.getName()))) {
@@ -180,7 +197,7 @@ final class BackupRun {
 
   private PackWriter writer(RepositoryLock lock, String folder, int bytes, PackWriter.Sink sink) {
     return new PackWriter(
-        tree.getClusterId(),
+        RepositoryLock.packLabel(place, tree.getClusterId()),
         bytes,
         () ->
             BackupFiles.name(folder, settings.clock().instant(), settings.random()) + lock.suffix(),
@@ -191,6 +208,7 @@ final class BackupRun {
       throws IOException {
     place.put(file, bytes, length);
     place.put(BackupFiles.spareOf(file), bytes, length);
+    written.addAll(List.of(file, BackupFiles.spareOf(file)));
     tree.addFiles(BackupFile.newBuilder().setName(file).setSize(length));
   }
 
@@ -203,9 +221,13 @@ final class BackupRun {
     }
   }
 
-  /** Anyone who can change the directory can create a snapshot with a backup's name. */
-  private static TreeRecord identity(TreeRecord snapshot) {
+  /**
+   * Anyone who can change the directory can create a snapshot with a backup's name. Only a backup
+   * with a lock records the name, so a client without one finds no match and reuses no subtree.
+   */
+  private TreeRecord identity(TreeRecord snapshot) {
     return TreeRecord.newBuilder()
+        .setName(place.supportsDelete() ? snapshot.getName() : "")
         .setRoot(snapshot.getRoot())
         .setSource(snapshot.getSource())
         .setCreatedMs(snapshot.getCreatedMs())
@@ -223,8 +245,9 @@ final class BackupRun {
     // Copying everything again shows distrust of the stored data, which later backups inherit.
     reusable.addPacks(
         packs,
-        previous == null ? latestFiles(catalog) : previous.tree().getFilesList(),
-        pack -> settings.anew() || marked.contains(Catalog.nameOf(pack)));
+        previous == null ? latestFiles(catalog) : describedFiles(previous.tree()),
+        pack -> settings.anew() || marked.contains(Catalog.nameOf(pack)),
+        settings.parallel());
     if (previous == null || settings.anew() || options.contains(Backup.Option.VERIFY)) {
       return null;
     }
@@ -241,9 +264,11 @@ final class BackupRun {
   /** Returns the latest backup of this directory whose snapshot still exists. */
   private @Nullable Manifest findPrevious(BackupSource source, Catalog catalog) throws IOException {
     for (TreeRecord snapshot : source.earlierSnapshots(catalog.names())) {
+      TreeRecord own = identity(snapshot);
+      List<TreeRecord> accepted = List.of(own, own.toBuilder().clearName().build());
       Optional<Manifest> manifest =
           readOwn(catalog, BackupSource.backupOf(snapshot))
-              .filter(found -> found.tree().getSnapshot().equals(identity(snapshot)));
+              .filter(found -> accepted.contains(found.tree().getSnapshot()));
       if (manifest.isPresent()) {
         return manifest.get();
       }
@@ -257,11 +282,20 @@ final class BackupRun {
     for (String name : catalog.names().reversed().stream().limit(MANIFESTS_MAX).toList()) {
       BackupTree own = readOwn(catalog, name).map(Manifest::tree).orElse(null);
       if (own != null && (!own.hasTop() || own.getSource().equals(tree.getSource()))) {
-        return own.hasTop() ? own.getFilesList() : latest; // Format 1 is large and has no list.
+        return own.hasTop() ? describedFiles(own) : latest; // Format 1 is large and has no list.
       }
-      latest = own != null && latest.isEmpty() ? own.getFilesList() : latest;
+      latest = own != null && latest.isEmpty() ? describedFiles(own) : latest;
     }
     return latest;
+  }
+
+  /** Release 0.4.0, which stores no inventory, lists the packs that it may not reuse as empty. */
+  private static List<BackupFile> describedFiles(BackupTree backup) {
+    return backup.hasInventory()
+        ? backup.getFilesList()
+        : backup.getFilesList().stream()
+            .filter(file -> file.getSuspect() || !RepositoryLock.wasLocked(file.getName()))
+            .toList();
   }
 
   private Optional<Manifest> readOwn(Catalog catalog, String name) throws IOException {
@@ -282,7 +316,7 @@ final class BackupRun {
     sizes.putAll(place.list(BackupFiles.SPARE_PAGES));
     List<BackupFile> files = manifest.tree().getFilesList();
     if (files.stream().anyMatch(file -> !sizes.containsKey(file.getName()))) {
-      try (UsedRanges used = new UsedRanges(place)) {
+      try (UsedRanges used = new UsedRanges(place, settings.parallel())) {
         used.add(manifest);
         files = files.stream().filter(file -> used.uses(file.getName())).toList();
       } catch (DamagedBackupException e) {

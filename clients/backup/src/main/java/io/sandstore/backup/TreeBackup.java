@@ -2,7 +2,6 @@ package io.sandstore.backup;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.FrozenTree;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
@@ -85,8 +84,8 @@ final class TreeBackup {
   /** Returns the entry of the top directory. */
   Entry run(TreePath path, @Nullable Base base) throws IOException, InterruptedException {
     since = base == null ? 0 : base.snapshot;
-    Directory top =
-        new Directory(path, source.reader().root(), base == null ? null : base.root, null);
+    DirectoryEntry root = source.read(source.reader()::root);
+    Directory top = new Directory(path, root, base == null ? null : base.root, null);
     ArrayDeque<Directory> open = new ArrayDeque<>(List.of(top));
     try (Background background = new Background(parallel)) {
       while (!open.isEmpty()) {
@@ -123,7 +122,7 @@ final class TreeBackup {
       at.listContents();
       return;
     } else if (entry.getAttributes().getType() == FileType.DIRECTORY) {
-      open.push(new Directory(at.path.resolve(entry.getName()), entry, previous, at.walk));
+      open.push(new Directory(at.path.resolve(entry.getName()), entry, previous, at));
     } else {
       if (previous != null) {
         data.offer(previous);
@@ -139,6 +138,12 @@ final class TreeBackup {
   private boolean isUnchanged(DirectoryEntry entry, Entry previous) {
     return entry.getUnchanged()
         && source.metadata(entry).getAttributes().equals(previous.metadata().getAttributes());
+  }
+
+  private static boolean isWholeSubtree(FrozenTree.Page first) {
+    return !first.more()
+        && first.entries().stream()
+            .noneMatch(entry -> entry.getAttributes().getType() == FileType.DIRECTORY);
   }
 
   private void add(Step step, long stepWeight) {
@@ -174,6 +179,7 @@ final class TreeBackup {
     final DirectoryEntry metadata;
     final PageWriter pages;
     final PageReader stored;
+    private final ListingPrefetch prefetch;
     private final long inode;
     private final ArrayDeque<DirectoryEntry> listed = new ArrayDeque<>();
 
@@ -193,9 +199,18 @@ final class TreeBackup {
     final @Nullable TreeWalk walk;
 
     Directory(
-        TreePath path, DirectoryEntry entry, @Nullable Entry previous, @Nullable TreeWalk outer)
+        TreePath path, DirectoryEntry entry, @Nullable Entry previous, @Nullable Directory parent)
         throws IOException {
-      boolean startsWalk = outer == null && (previous == null || since == 0) && !source.isLive();
+      TreeWalk outer = parent == null ? null : parent.walk;
+      Optional<FrozenTree.Page> first =
+          parent == null
+              ? Optional.empty()
+              : parent.prefetch.take(entry.getAttributes().getInode(), since);
+      boolean startsWalk =
+          outer == null
+              && (previous == null || since == 0)
+              && !source.isLive()
+              && first.filter(TreeBackup::isWholeSubtree).isEmpty();
       this.walk = startsWalk ? source.walk(entry).revisitDirectories() : outer;
       if (startsWalk && walk != null) {
         walk.next(); // This directory itself.
@@ -205,6 +220,16 @@ final class TreeBackup {
       this.pages = new PageWriter(pageFiles, path);
       this.stored = new PageReader(repository, previous == null ? null : previous.contents());
       this.inode = entry.getAttributes().getInode();
+      this.prefetch = new ListingPrefetch(source, parent == null ? null : parent.prefetch);
+      if (walk == null && first.isPresent()) {
+        append(first.get(), listed);
+      }
+    }
+
+    private void append(FrozenTree.Page page, ArrayDeque<DirectoryEntry> entries) {
+      entries.addAll(page.entries());
+      more = page.more();
+      prefetch.expect(page.entries(), since);
     }
 
     /** Returns the next entry, or null at the end. */
@@ -212,12 +237,10 @@ final class TreeBackup {
       while (listed.isEmpty() && outline.isEmpty() && more) {
         if (walk != null) {
           more =
-              Attempts.get(() -> takeFrom(walk), Errno.ESTALE, Errno.ENOENT)
+              source.readUnlessGone(() -> takeFrom(walk))
                   .orElseThrow(source::gone);
         } else if (!listOutline()) {
-          FrozenTree.Page page = list();
-          listed.addAll(page.entries());
-          more = page.more();
+          append(list(), listed);
         }
       }
       return (hasContents() ? listed : outline).peekFirst();
@@ -229,8 +252,9 @@ final class TreeBackup {
       if (next == null || next.leaving()) {
         return false;
       }
-      listed.add(
-          next.listed().getMoreExtents() ? source.reader().reload(next.listed()) : next.listed());
+      // The walk has advanced, so only this request may be repeated.
+      DirectoryEntry entry = next.listed();
+      listed.add(entry.getMoreExtents() ? source.read(() -> source.reader().reload(entry)) : entry);
       return true;
     }
 
@@ -255,11 +279,9 @@ final class TreeBackup {
         return false;
       }
       Optional<FrozenTree.Page> page =
-          Attempts.get(
-              () -> source.reader().outline(inode, after, since), Errno.ESTALE, Errno.ENOENT);
+          source.readUnlessGone(() -> source.reader().outline(inode, after, since));
       if (page.isPresent()) {
-        outline.addAll(page.get().entries());
-        more = page.get().more();
+        append(page.get(), outline);
       }
       return page.isPresent();
     }
@@ -269,8 +291,7 @@ final class TreeBackup {
       int limit = contentsLimit > CONTENTS_MAX ? 0 : Math.min(contentsLimit, outline.size());
       contentsLimit *= 4;
       if (limit > 0) {
-        Attempts.get(
-                () -> source.reader().list(inode, after, since, limit), Errno.ESTALE, Errno.ENOENT)
+        source.readUnlessGone(() -> source.reader().list(inode, after, since, limit))
             .ifPresent(page -> listed.addAll(page.entries()));
       }
       listed.forEach(_ -> outline.removeFirst());
@@ -284,8 +305,7 @@ final class TreeBackup {
     private FrozenTree.Page list() throws IOException {
       while (true) {
         Optional<FrozenTree.Page> page =
-            Attempts.get(
-                () -> source.reader().list(inode, after, since), Errno.ESTALE, Errno.ENOENT);
+            source.readUnlessGone(() -> source.reader().list(inode, after, since));
         if (page.isPresent()) {
           return page.get();
         }
@@ -303,7 +323,7 @@ final class TreeBackup {
     private FrozenTree.Page listLiveAgain() throws IOException {
       for (int attempt = 0; attempt < LIST_ATTEMPTS_MAX; attempt++) {
         Optional<FrozenTree.Page> page =
-            Attempts.get(() -> source.reader().list(inode, after, 0), Errno.ESTALE, Errno.ENOENT);
+            source.readUnlessGone(() -> source.reader().list(inode, after, 0));
         if (page.isPresent()) {
           return page.get();
         }

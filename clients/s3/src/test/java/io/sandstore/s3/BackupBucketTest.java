@@ -23,6 +23,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import software.amazon.awssdk.core.exception.SdkClientException;
+import software.amazon.awssdk.core.exception.SdkServiceException;
 
 class BackupBucketTest {
 
@@ -176,6 +178,36 @@ class BackupBucketTest {
       assertThat(requests).hasSize(3).containsOnly("DELETE /bucket/prefix/packs/1");
     } finally {
       server.stop(0);
+    }
+  }
+
+  @Test
+  void readsOfAnIndexFetchOnlyItsBytesAndFurtherReadsShareAChunk() throws Exception {
+    List<String> ranges = new CopyOnWriteArrayList<>();
+    HttpServer server =
+        serve(
+            exchange -> {
+              ranges.add(exchange.getRequestHeaders().getFirst("range"));
+              reply(exchange, 200, "0123456789");
+            });
+    try {
+      BackupBucket bucket = bucket(server, "", "bucket");
+      for (int i = 0; i < 10; i++) {
+        assertThat(bucket.read("packs/1", i, 1)).asString().isEqualTo("" + i);
+      }
+      assertThat(ranges).containsExactly("bytes=0-0", "bytes=1-1", "bytes=2-2", "bytes=0-4194303");
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  @Test
+  void missingResponseOrOverloadIsTemporaryButAFullStoreIsNot() {
+    assertThat(BackupBucket.isTemporary(new IOException(SdkClientException.create("reset"))))
+        .isTrue();
+    for (int status : new int[] {403, 503, 507}) {
+      IOException error = new IOException(SdkServiceException.builder().statusCode(status).build());
+      assertThat(BackupBucket.isTemporary(error)).isEqualTo(status == 503);
     }
   }
 }

@@ -230,7 +230,7 @@ class ArchitectureTest {
         .whereLayer("csi")
         .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("backup")
-        .mayOnlyAccessLayers("rpc", "client")
+        .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("s3")
         .mayOnlyAccessLayers("host", "rpc", "client", "backup")
         .whereLayer("s3")
@@ -524,6 +524,7 @@ class ArchitectureTest {
             "client.Identity",
             "client.nio.Principals",
             // The local side of a copy: the user's files, and lists of them that exceed the heap.
+            "client.internal.tree.LocalPartials",
             "client.internal.tree.LocalSource",
             "client.internal.tree.LocalTarget",
             "client.internal.tree.LocalWalk",
