@@ -236,9 +236,7 @@ final class TreeBackup {
     @Nullable DirectoryEntry peek() throws IOException {
       while (listed.isEmpty() && outline.isEmpty() && more) {
         if (walk != null) {
-          more =
-              source.readUnlessGone(() -> takeFrom(walk))
-                  .orElseThrow(source::gone);
+          more = source.readUnlessGone(() -> takeFrom(walk)).orElseThrow(source::gone);
         } else if (!listOutline()) {
           append(list(), listed);
         }
@@ -291,7 +289,8 @@ final class TreeBackup {
       int limit = contentsLimit > CONTENTS_MAX ? 0 : Math.min(contentsLimit, outline.size());
       contentsLimit *= 4;
       if (limit > 0) {
-        source.readUnlessGone(() -> source.reader().list(inode, after, since, limit))
+        source
+            .readUnlessGone(() -> source.reader().list(inode, after, since, limit))
             .ifPresent(page -> listed.addAll(page.entries()));
       }
       listed.forEach(_ -> outline.removeFirst());

@@ -14,8 +14,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 
 /**
- * Repeats the requests of a copy or backup until an outage ends. A server that has not yet responded
- * to any of them gets no second attempt. Thread-safe.
+ * Repeats the requests of a copy or backup until an outage ends. A server that has not yet
+ * responded to any of them gets no second attempt. Thread-safe.
  */
 public final class Outages {
   private static final Duration PAUSE = Duration.ofSeconds(1);

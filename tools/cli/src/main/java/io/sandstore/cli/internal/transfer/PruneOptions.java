@@ -144,7 +144,8 @@ final class PruneOptions {
    * Applies stricter rules to a repository that may be full. If no backup has expired, it keeps the
    * data from which the failed backup resumes.
    */
-  void runAfterFailedBackup(BackupPlace place, int parallel, boolean json) throws InterruptedException {
+  void runAfterFailedBackup(BackupPlace place, int parallel, boolean json)
+      throws InterruptedException {
     if (!enabled || !forget.isEmpty()) {
       return;
     }
