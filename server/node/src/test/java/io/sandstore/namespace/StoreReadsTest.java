@@ -1,6 +1,5 @@
 package io.sandstore.namespace;
 
-import static io.sandstore.namespace.TestTrees.cloneOf;
 import static io.sandstore.namespace.TestTrees.command;
 import static io.sandstore.namespace.TestTrees.deleteSnapshot;
 import static io.sandstore.namespace.TestTrees.mkdir;
@@ -134,12 +133,28 @@ class StoreReadsTest {
       }
       apply(put("/d/%d/%d".formatted(i / PER_DIRECTORY, i % PER_DIRECTORY), "x"));
     }
-    apply(inClone ? cloneOf("/d", "/clone") : snapshot("/d", "s"));
+    if (inClone) {
+      cloneInSteps();
+    } else {
+      apply(snapshot("/d", "s"));
+    }
     for (int i = 0; i < FILES / PER_DIRECTORY; i++) {
       apply(put((inClone ? "/clone/" : "/d/") + i + "/50", "changed"));
     }
     reload();
     return inClone ? promote("/clone", "/d", false) : restore("/d", "s");
+  }
+
+  /** Clones as a client does. Without steps there is no base, so a promotion hashes the source. */
+  private void cloneInSteps() {
+    String target = "target { path: '/clone' }";
+    long root =
+        apply(command("clone_tree { source { path: '/d' } %s in_steps: true }", target)).getValue();
+    boolean more = true;
+    while (more) {
+      more = apply(command("continue_clone { root: %d }", root)).getValue() != 0;
+    }
+    apply(command("continue_clone { root: %d %s }", root, target));
   }
 
   /** Moves all rows to the store and empties the caches. */
@@ -148,10 +163,11 @@ class StoreReadsTest {
   }
 
   /** Applies a command to both engines, and leaves its number of reads in {@link #reads}. */
-  private void apply(Command command) {
+  private Outcome apply(Command command) {
     Outcome outcome = heap.apply(command.toBuilder());
     assertThat(outcome.getFault().getMessage()).isEmpty();
     reads.set(0);
     assertThat(disk.namespace.apply(heap.log.size(), heap.log.getLast())).containsExactly(outcome);
+    return outcome;
   }
 }
