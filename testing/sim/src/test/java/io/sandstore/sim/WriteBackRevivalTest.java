@@ -47,7 +47,7 @@ class WriteBackRevivalTest extends WriteBackFixture {
     mount.rename("t/draft", "t/replaced", false);
     mount.write("t/written", 0, "new");
     mount.write("t/log", -1, "new");
-    mount.truncate("t/cut", 0);
+    mount.rewrite("t/cut", ""); // Of all truncations, only O_TRUNC is written back.
     mount.link("t/linked", "t/second");
   }
 
