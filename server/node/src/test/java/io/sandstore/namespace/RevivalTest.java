@@ -308,6 +308,22 @@ class RevivalTest {
   }
 
   @Test
+  void countOfADeletedDirectorySurvivesTheDeletionOfNewerSnapshots() {
+    trees.ok(snapshot("/t", "s"), deleteTree("/t/d"), restore("/t", "s"));
+    trees.ok(snapshot("/t", "newer"), put("/t/d/g", "x"), snapshot("/t", "newest"));
+    assertThat(trees.inode("/t/d").revivals()).isEqualTo(1);
+    trees.ok(deleteTree("/t/d"));
+    for (String name : List.of("newest", "newer")) {
+      trees.ok(deleteSnapshot("/t", name));
+      trees.reap();
+    }
+
+    trees.ok(restore("/t", "s"));
+
+    assertThat(trees.inode("/t/d").revivals()).isEqualTo(2);
+  }
+
+  @Test
   void reapingIsChargedForADeletedTreeOnlyIfTheOrphansLeaveWorkForIt() {
     addFiles(2100); // With their extents, more than one command reaps.
     trees.ok(mkdir("/t/big"));
