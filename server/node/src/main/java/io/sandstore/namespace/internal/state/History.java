@@ -140,6 +140,16 @@ public final class History {
       saved.add(key.in(older), value);
     } else if (value instanceof Keys.Run run) {
       blocks.release(run.block());
+    } else if (value instanceof Inode inode && inode.isDirectory() && inode.revivals() != 0) {
+      keepRevivals(key, inode.revivals());
+    }
+  }
+
+  /** Any version of a deleted directory can be revived, and the last one must have its count. */
+  private void keepRevivals(Saved.Key released, int count) {
+    var previous = saved.rows.last(released.in(0), released);
+    if (previous != null && previous.getValue() instanceof Inode old && old.revivals() != count) {
+      saved.rows.put(previous.getKey(), old.withRevivals(count));
     }
   }
 
