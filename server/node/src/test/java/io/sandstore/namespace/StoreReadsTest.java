@@ -2,9 +2,11 @@ package io.sandstore.namespace;
 
 import static io.sandstore.namespace.TestTrees.command;
 import static io.sandstore.namespace.TestTrees.deleteSnapshot;
+import static io.sandstore.namespace.TestTrees.deleteTree;
 import static io.sandstore.namespace.TestTrees.mkdir;
 import static io.sandstore.namespace.TestTrees.promote;
 import static io.sandstore.namespace.TestTrees.put;
+import static io.sandstore.namespace.TestTrees.rename;
 import static io.sandstore.namespace.TestTrees.restore;
 import static io.sandstore.namespace.TestTrees.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -79,6 +81,28 @@ class StoreReadsTest {
     assertThat(disk.namespace.digest()).isEqualTo(heap.namespace.digest());
   }
 
+  @Test
+  void restartedNodeTrimsTheSameRowsAndPinsInEachStep() throws IOException {
+    for (int i = 0; i < FILES / 10; i++) {
+      apply(put("/d/" + i, "x"));
+    }
+    apply(snapshot("/d", "older"));
+    apply(snapshot("/d", "newer"));
+    for (int i = 0; i < FILES / 10; i++) {
+      apply(rename("/d/" + i, "/" + i));
+    }
+    apply(deleteSnapshot("/d", "newer"));
+
+    for (int step = 0; heap.namespace.anySnapshotToTrim(); step++) {
+      apply(command("reap_orphans { snapshots: true small_step: true }"));
+      apply(step == 2 ? deleteSnapshot("/d", "older") : rename("/" + step, "/d/" + step));
+      reload();
+      assertThat(disk.namespace.digest()).isEqualTo(heap.namespace.digest());
+    }
+
+    assertThat(disk.namespace.state.history.saved.index.size()).isZero();
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void admissionLoadsTheRowsOfAPromotionOrRestore(boolean promotes) throws IOException {
@@ -92,7 +116,7 @@ class StoreReadsTest {
   }
 
   @Test
-  void admissionPausesEvery128NamesAndSurvivesTheDeletionOfItsSnapshot() {
+  void admissionPausesEvery128NamesAndSurvivesTheDeletionOfItsTree() {
     for (int i = 0; i < 256; i++) {
       apply(mkdir("/d/" + i));
     }
@@ -107,6 +131,8 @@ class StoreReadsTest {
         () -> {
           if (pauses.incrementAndGet() == 3) {
             apply(deleteSnapshot("/d", "s"));
+            apply(deleteTree("/d"));
+            apply(command("reap_orphans { snapshots: true }"));
           }
         };
 
