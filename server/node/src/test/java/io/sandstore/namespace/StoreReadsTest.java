@@ -1,11 +1,12 @@
 package io.sandstore.namespace;
 
-import static io.sandstore.namespace.TestTrees.cloneOf;
 import static io.sandstore.namespace.TestTrees.command;
 import static io.sandstore.namespace.TestTrees.deleteSnapshot;
+import static io.sandstore.namespace.TestTrees.deleteTree;
 import static io.sandstore.namespace.TestTrees.mkdir;
 import static io.sandstore.namespace.TestTrees.promote;
 import static io.sandstore.namespace.TestTrees.put;
+import static io.sandstore.namespace.TestTrees.rename;
 import static io.sandstore.namespace.TestTrees.restore;
 import static io.sandstore.namespace.TestTrees.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -80,6 +81,28 @@ class StoreReadsTest {
     assertThat(disk.namespace.digest()).isEqualTo(heap.namespace.digest());
   }
 
+  @Test
+  void restartedNodeTrimsTheSameRowsAndPinsInEachStep() throws IOException {
+    for (int i = 0; i < FILES / 10; i++) {
+      apply(put("/d/" + i, "x"));
+    }
+    apply(snapshot("/d", "older"));
+    apply(snapshot("/d", "newer"));
+    for (int i = 0; i < FILES / 10; i++) {
+      apply(rename("/d/" + i, "/" + i));
+    }
+    apply(deleteSnapshot("/d", "newer"));
+
+    for (int step = 0; heap.namespace.anySnapshotToTrim(); step++) {
+      apply(command("reap_orphans { snapshots: true small_step: true }"));
+      apply(step == 2 ? deleteSnapshot("/d", "older") : rename("/" + step, "/d/" + step));
+      reload();
+      assertThat(disk.namespace.digest()).isEqualTo(heap.namespace.digest());
+    }
+
+    assertThat(disk.namespace.state.history.saved.index.size()).isZero();
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void admissionLoadsTheRowsOfAPromotionOrRestore(boolean promotes) throws IOException {
@@ -93,7 +116,7 @@ class StoreReadsTest {
   }
 
   @Test
-  void admissionPausesEvery128NamesAndSurvivesTheDeletionOfItsSnapshot() {
+  void admissionPausesEvery128NamesAndSurvivesTheDeletionOfItsTree() {
     for (int i = 0; i < 256; i++) {
       apply(mkdir("/d/" + i));
     }
@@ -108,6 +131,8 @@ class StoreReadsTest {
         () -> {
           if (pauses.incrementAndGet() == 3) {
             apply(deleteSnapshot("/d", "s"));
+            apply(deleteTree("/d"));
+            apply(command("reap_orphans { snapshots: true }"));
           }
         };
 
@@ -134,12 +159,28 @@ class StoreReadsTest {
       }
       apply(put("/d/%d/%d".formatted(i / PER_DIRECTORY, i % PER_DIRECTORY), "x"));
     }
-    apply(inClone ? cloneOf("/d", "/clone") : snapshot("/d", "s"));
+    if (inClone) {
+      cloneInSteps();
+    } else {
+      apply(snapshot("/d", "s"));
+    }
     for (int i = 0; i < FILES / PER_DIRECTORY; i++) {
       apply(put((inClone ? "/clone/" : "/d/") + i + "/50", "changed"));
     }
     reload();
     return inClone ? promote("/clone", "/d", false) : restore("/d", "s");
+  }
+
+  /** Clones as a client does. Without steps there is no base, so a promotion hashes the source. */
+  private void cloneInSteps() {
+    String target = "target { path: '/clone' }";
+    long root =
+        apply(command("clone_tree { source { path: '/d' } %s in_steps: true }", target)).getValue();
+    boolean more = true;
+    while (more) {
+      more = apply(command("continue_clone { root: %d }", root)).getValue() != 0;
+    }
+    apply(command("continue_clone { root: %d %s }", root, target));
   }
 
   /** Moves all rows to the store and empties the caches. */
@@ -148,10 +189,11 @@ class StoreReadsTest {
   }
 
   /** Applies a command to both engines, and leaves its number of reads in {@link #reads}. */
-  private void apply(Command command) {
+  private Outcome apply(Command command) {
     Outcome outcome = heap.apply(command.toBuilder());
     assertThat(outcome.getFault().getMessage()).isEmpty();
     reads.set(0);
     assertThat(disk.namespace.apply(heap.log.size(), heap.log.getLast())).containsExactly(outcome);
+    return outcome;
   }
 }
