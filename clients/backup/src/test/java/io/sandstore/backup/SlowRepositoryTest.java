@@ -1,8 +1,10 @@
 package io.sandstore.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.jvm.JvmClock;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.DirectoryEntry;
@@ -24,13 +26,21 @@ class SlowRepositoryTest {
 
   private static final int BACKUPS = Integer.getInteger("backup.count", 64);
   private static final int PARALLEL = 16;
+  private static final Retention LAST = new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO);
 
   private final MemoryPlace store = new MemoryPlace();
   private final Random random = new Random(1);
   private final AtomicInteger inSeries = new AtomicInteger();
+  private final AtomicInteger failedRequests = new AtomicInteger();
+  private boolean failsFromFirstRead;
+  private volatile boolean down;
 
   private final class SlowPlace implements BackupPlace {
     private <T> T request(Uninterrupted.Action<T> action) throws IOException {
+      if (down) {
+        failedRequests.incrementAndGet();
+        throw new RepositoryUnavailableException(new IOException("no response"));
+      }
       int position = inSeries.get() + 1;
       LockSupport.parkNanos(Duration.ofMillis(4).toNanos());
       inSeries.accumulateAndGet(position, Math::max);
@@ -55,6 +65,7 @@ class SlowRepositoryTest {
 
     @Override
     public byte[] read(String name, long offset, int length) throws IOException {
+      down = failsFromFirstRead;
       return request(() -> store.read(name, offset, length));
     }
 
@@ -117,10 +128,35 @@ class SlowRepositoryTest {
   @Test
   void pruneOverlapsTheFourteenRequestsOfEachBackup() throws Exception {
     new Prune(new SlowPlace(), () -> Instant.ofEpochSecond(100_000), random, PARALLEL)
-        .run(new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO), Set.of(), Set.of());
+        .run(LAST, Set.of(), Set.of());
     assertThat(store.list("packs")).hasSize(1);
     assertThat(store.list("locks")).isEmpty();
     assertThat(Backups.verify(store, Progress.NONE).restorable()).isOne();
     assertThat(inSeries.get()).isLessThan(5 * BACKUPS);
+  }
+
+  /** The names of these packs show a lock, but their indexes let release 0.4.0 reuse them. */
+  @Test
+  void packsWithoutTheLabelStayIfAClientWithoutLocksUsesTheRepository() throws Exception {
+    store.put(BackupFiles.name("packs", Instant.EPOCH, random), new byte[1], 1);
+    Prune prune = new Prune(new SlowPlace(), () -> Instant.ofEpochSecond(100), random, PARALLEL);
+    assertThat(prune.run(LAST, Set.of(), Set.of()).postponed()).isTrue();
+    assertThat(store.list("packs")).hasSize(BACKUPS + 1);
+    assertThat(store.list("pages")).hasSize(BACKUPS);
+    prune.run(LAST, Set.of(), Set.of(Prune.Option.ASSUME_IDLE));
+    assertThat(store.list("packs")).hasSize(1);
+  }
+
+  @Test
+  void interruptDuringAnOutageEndsTheWaitsOfWorkersAndOfTheCleanup() {
+    failsFromFirstRead = true;
+    Thread caller = Thread.currentThread();
+    BackupPlace place =
+        new WaitingPlace(
+            new SlowPlace(), new JvmClock(), Duration.ofSeconds(20), _ -> caller.interrupt());
+    Prune prune = new Prune(place, () -> Instant.ofEpochSecond(100), random, 2);
+    assertThatThrownBy(() -> prune.run(LAST, Set.of(), Set.of()))
+        .isInstanceOf(InterruptedException.class);
+    assertThat(failedRequests.get()).as("a full wait sends 20 probes").isLessThan(20);
   }
 }

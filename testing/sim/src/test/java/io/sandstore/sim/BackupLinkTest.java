@@ -8,10 +8,12 @@ import io.sandstore.backup.Backup;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Header;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -21,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -168,6 +171,41 @@ class BackupLinkTest {
           assertThat(notices).hasSize(6);
           assertThat(all(cluster.client, "/one/top")).isEqualTo(all(cluster.client, "/d/top"));
           assertThat(all(cluster.client, "/all")).isEqualTo(all(cluster.client, "/d"));
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void restoreKeepsAFileThatWasSavedDuringAnOutageButCompletesItsOwn(boolean onePath)
+      throws Exception {
+    cluster.run(
+        () -> {
+          cluster.client.mkdirs("/d/top");
+          cluster.write("/d/top/a", 0, BatchCluster.content(1, 300_000));
+          cluster.write("/d/top/b", 0, BatchCluster.content(2, 300_000));
+          backup().run("/d", Progress.NONE);
+          SandstoreClient user = CalmCluster.client(cluster.host);
+          Consumer<String> save =
+              _ -> {
+                try {
+                  BackupTest.write(user, "/back/top/b", "new work");
+                } catch (IOException e) {
+                  throw new UncheckedIOException(e);
+                }
+              };
+          Restore restore =
+              new Restore(cluster.client, place, 1).waitingForCluster(Duration.ofMinutes(10), save);
+          outageAt(h -> h.getMutate().getCommand().hasSetAttributes());
+          Restore.Report report =
+              onePath
+                  ? restore.runPath("", "top", "/back", false, Progress.NONE)
+                  : restore.run("", "/back", Set.of(), Progress.NONE);
+          assertThat(report.failures())
+              .extracting(Restore.Failure::what)
+              .containsExactly("/back/top/b");
+          assertThat(user.readAll("/back/top/b")).asString().isEqualTo("new work");
+          assertThat(user.readAll("/back/top/a")).isEqualTo(user.readAll("/d/top/a"));
+          assertThat(user.stat("/back/top/a").mtime()).isEqualTo(user.stat("/d/top/a").mtime());
         });
   }
 }

@@ -609,14 +609,16 @@ class CopierTest {
 
   @ParameterizedTest
   @ValueSource(strings = {".sandstore-part-", ".sandstore-get-"})
-  void partialFileIsNotUploadedEvenIfItIsNamed(String prefix) throws Exception {
+  void partialFileIsUploadedOnlyUnderAnotherName(String prefix) throws Exception {
     Path partial = file(prefix + new UUID(1, 1), 1);
     run(
         "one node",
         () -> {
           up(sync());
-          copy(UPLOAD, new CopyOptions(Way.REPLACE), partial, "/d/t/named");
+          copy(UPLOAD, new CopyOptions(Way.REPLACE), partial, "/d/t/" + partial.getFileName());
           assertThat(admin.readdir("/d/t")).isEmpty();
+          copy(UPLOAD, new CopyOptions(Way.REPLACE), partial, "/d/t/rescued");
+          assertThat(admin.readAll("/d/t/rescued")).isEqualTo(Files.readAllBytes(partial));
           assertThat(notices).singleElement().asString().contains("unfinished");
         });
   }
