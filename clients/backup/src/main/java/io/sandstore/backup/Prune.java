@@ -109,7 +109,7 @@ public final class Prune {
         }
         if (sweep.withheldBytes() > 0) {
           warnings.add(
-              ("%d unused bytes remain in files of release 0.4.0 or older, whose backups take no"
+              ("%d unused bytes remain in files that release 0.4.0 or older can reuse without a"
                       + " lock; to free them, prune with --assume-idle while no backup runs")
                   .formatted(sweep.withheldBytes()));
         }

@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.wire.BackupPack;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -21,7 +22,7 @@ import java.util.random.RandomGenerator;
  * remove what a later backup uses.
  *
  * <p>Releases up to 0.4.0 take no lock, and cannot be detected until they write. They never reuse a
- * file that was written under a lock, so a prune can change those files, and only those.
+ * file that {@link #isLabelled}, so a prune can change those files while they run.
  */
 final class RepositoryLock implements AutoCloseable {
 
@@ -107,6 +108,11 @@ final class RepositoryLock implements AutoCloseable {
    */
   static String packLabel(BackupPlace place, String cluster) {
     return place.supportsDelete() ? LOCKED_LABEL + cluster : cluster;
+  }
+
+  /** Returns true if an index has the {@link #packLabel} of a backup with a lock. */
+  static boolean isLabelled(BackupPack index) {
+    return index.getClusterId().startsWith(LOCKED_LABEL);
   }
 
   private static String suffixOf(String lock) {

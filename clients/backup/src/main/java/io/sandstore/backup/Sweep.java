@@ -41,6 +41,7 @@ final class Sweep {
 
   private final AtomicLong freedBytes = new AtomicLong();
   private final AtomicLong withheldBytes = new AtomicLong();
+  private final boolean hasUnlockedFiles;
   private volatile boolean revoked;
 
   private record Stored(String file, List<Copy> copies) {
@@ -91,6 +92,7 @@ final class Sweep {
         }
       }
     }
+    this.hasUnlockedFiles = !files.keySet().stream().allMatch(RepositoryLock::wasLocked);
   }
 
   /** Writes a lock or claim, which an idle repository can do without. */
@@ -127,10 +129,10 @@ final class Sweep {
         sparse.add(group.stream().filter(this::isSparse).toList());
       }
     }
-    Parallel.untilFailure(parallel, deletions, this::carryOut);
+    int indexReads = Math.min(parallel, BackupFiles.LARGE_READS_MAX);
+    Parallel.untilFailure(hasUnlockedFiles ? indexReads : parallel, deletions, this::carryOut);
     sparse.sort(Comparator.comparingLong(group -> used.bytesIn(group.getFirst().file)));
-    Parallel.inOrder(
-        Math.min(parallel, BackupFiles.LARGE_READS_MAX), sparse, this::readIndexes, this::shrink);
+    Parallel.inOrder(indexReads, sparse, this::readIndexes, this::shrink);
     if (!dryRun && !revoked) {
       deleteMarkersOfMissingFiles();
     }
@@ -173,15 +175,23 @@ final class Sweep {
     if (revoked || changes.isEmpty()) {
       return;
     }
-    String file = changes.getFirst().stored.file;
+    Stored first = changes.getFirst().stored;
     long gain = changes.stream().mapToLong(Change::gain).sum();
-    if (!assumeIdle && !RepositoryLock.wasLocked(file)) {
+    if (!assumeIdle && hasUnlockedFiles && !isLabelled(first)) {
       withheldBytes.addAndGet(gain);
     } else if (dryRun) {
       freedBytes.addAndGet(gain);
-    } else if (!apply(Catalog.nameOf(file), changes)) {
+    } else if (!apply(Catalog.nameOf(first.file), changes)) {
       revoked = true;
     }
+  }
+
+  /** The name is no proof: the first clients with locks wrote no label. */
+  private boolean isLabelled(Stored stored) throws IOException {
+    return RepositoryLock.wasLocked(stored.file)
+        && BackupFiles.tryPack(place, stored.file, stored.copies.getFirst().originalSize())
+            .filter(RepositoryLock::isLabelled)
+            .isPresent();
   }
 
   private Optional<Change> plan(Stored stored, @Nullable BackupPack index) throws IOException {
