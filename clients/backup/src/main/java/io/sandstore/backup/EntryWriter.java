@@ -63,6 +63,7 @@ final class EntryWriter {
   private final SandstoreClient client;
   private final boolean emptyTarget;
   private final boolean keepExisting;
+  private final boolean keepForeign;
   private final long resumedSinceMs;
   private final RestoreLog log;
 
@@ -77,16 +78,31 @@ final class EntryWriter {
       boolean keepExisting,
       long resumedSinceMs,
       RestoreLog log) {
+    this(client, emptyTarget, keepExisting, false, resumedSinceMs, log);
+  }
+
+  private EntryWriter(
+      SandstoreClient client,
+      boolean emptyTarget,
+      boolean keepExisting,
+      boolean keepForeign,
+      long resumedSinceMs,
+      RestoreLog log) {
     this.client = client;
     this.emptyTarget = emptyTarget;
     this.keepExisting = keepExisting;
+    this.keepForeign = keepForeign;
     this.resumedSinceMs = resumedSinceMs;
     this.log = log;
   }
 
-  /** Returns a writer that keeps the files that were completed since a time of the cluster. */
-  EntryWriter resuming(long sinceMs) {
-    return new EntryWriter(client, false, keepExisting, sinceMs, log);
+  /**
+   * Returns a writer that keeps the files that were completed since a time of the cluster.
+   *
+   * @param onlyOwn replace only what an earlier attempt may have left unfinished
+   */
+  EntryWriter resuming(long sinceMs, boolean onlyOwn) {
+    return new EntryWriter(client, false, keepExisting, onlyOwn, sinceMs, log);
   }
 
   /** Opens the directory that a backup is restored into. */
@@ -102,7 +118,7 @@ final class EntryWriter {
     FileStat old = existing(at);
     if (old == null || !old.isDirectory()) {
       if (old != null) {
-        requireReplaceable();
+        requireReplaceable(old, FromWire.stat(wanted));
         at.directory().unlink(at.name);
       }
       FileStat created = at.directory().mkdir(at.name, OWNER_ACCESS);
@@ -149,12 +165,16 @@ final class EntryWriter {
     DirectoryEntry entry = stored.metadata();
     Attributes attributes = entry.getAttributes();
     FileStat.Type type = stat(entry).type();
+    FileStat old = keepExisting || keepForeign ? existing(at) : null;
+    if (old != null) {
+      requireReplaceable(old, stat(entry));
+    }
     if (type == FileStat.Type.FILE) {
       return createFile(at, stored, data);
     }
     return replace(
         at,
-        existing(at),
+        keepExisting || keepForeign ? old : existing(at),
         name ->
             type == FileStat.Type.SYMLINK
                 ? at.directory().symlink(entry.getTarget(), name)
@@ -162,9 +182,6 @@ final class EntryWriter {
   }
 
   private FileStat createFile(Location at, Entry entry, FileData data) throws IOException {
-    if (keepExisting && existing(at) != null) {
-      requireReplaceable();
-    }
     WholeFiles.Condition condition =
         at.parent.wasEmpty || keepExisting ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
     byte[] small = data.readIfSmall(entry);
@@ -202,6 +219,9 @@ final class EntryWriter {
   void link(long inode, Location at) throws IOException {
     FileStat old = existing(at);
     if (old == null || old.inode() != inode) {
+      if (old != null && (keepExisting || keepForeign)) {
+        requireReplaceable(old, client.inode(inode).stat());
+      }
       replace(at, old, name -> client.inode(inode).link(at.directory(), name));
     }
   }
@@ -211,7 +231,6 @@ final class EntryWriter {
     if (old == null) {
       return creator.create(at.name);
     }
-    requireReplaceable();
     // The same name in every run, so that a resumed restore removes what an interrupted one left.
     String temporary = ".sandstore-restore-%x-%x".formatted(old.inode(), at.name.hashCode());
     Attempts.run(() -> at.directory().unlink(temporary), Errno.ENOENT);
@@ -226,8 +245,15 @@ final class EntryWriter {
     return created;
   }
 
-  private void requireReplaceable() throws PosixException {
-    if (keepExisting) {
+  /** A file gets its name with all its data, and is private unless it has its time as well. */
+  private static boolean mayBeUnfinished(FileStat old, FileStat wanted) {
+    return old.type() == wanted.type()
+        && old.size() == wanted.size()
+        && (old.isSymlink() || (old.mode() & ~0600) == 0 || old.mtimeMs() == wanted.mtimeMs());
+  }
+
+  private void requireReplaceable(FileStat old, FileStat wanted) throws PosixException {
+    if (keepExisting || (keepForeign && !mayBeUnfinished(old, wanted))) {
       throw new PosixException(
           Errno.EEXIST, "exists and differs from the backup; use --overwrite to replace it");
     }

@@ -185,7 +185,8 @@ public final class Restore {
     EntryWriter.Directory top =
         writer.openTarget(target, manifest.root().metadata().getAttributes());
     Job job = new Job(name, manifest, accounts, log, new RepeatedProgress(progress));
-    Report report = writeThroughOutages(job, top, writer, startMs, outages);
+    EntryWriter later = writer.resuming(startMs, empty && !overwrite);
+    Report report = writeThroughOutages(job, top, writer, later, outages);
     if (report.failures.isEmpty()) {
       outages.run(() -> Attempts.run(() -> xattrs.remove(RestoreMarker.XATTR), Errno.ENODATA));
     } else {
@@ -210,15 +211,15 @@ public final class Restore {
       RestoreLog log,
       Progress progress) {}
 
-  /** Resumes after each outage, and keeps the files that were completed since {@code startMs}. */
+  /** Resumes with the {@code later} writer after each outage. */
   private Report writeThroughOutages(
-      Job job, EntryWriter.Directory top, EntryWriter writer, long startMs, Outages outages)
+      Job job, EntryWriter.Directory top, EntryWriter writer, EntryWriter later, Outages outages)
       throws IOException {
     AtomicBoolean started = new AtomicBoolean();
     Waits.Blocking<Report> attempt =
         () ->
             started.getAndSet(true)
-                ? write(job, top.withEntries(), writer.resuming(startMs))
+                ? write(job, top.withEntries(), later)
                 : write(job, top, writer);
     return outages.get(() -> Waits.interruptibly(attempt));
   }
@@ -303,7 +304,8 @@ public final class Restore {
     EntryWriter writer = new EntryWriter(client, false, false, Long.MAX_VALUE, log);
     Job job = new Job(name, manifest, null, log, new RepeatedProgress(progress));
     // Without a marker, a file that was there before cannot be told from a restored one.
-    return writeThroughOutages(job, top, writer, overwrite ? Long.MAX_VALUE : 0, outages);
+    EntryWriter later = writer.resuming(overwrite ? Long.MAX_VALUE : 0, !overwrite);
+    return writeThroughOutages(job, top, writer, later, outages);
   }
 
   /** Returns the time by the clock that dates the restored files. */
