@@ -62,7 +62,8 @@ public final class Parallel {
     }
     Semaphore permits = new Semaphore(atATime);
     List<Future<?>> running = new ArrayList<>();
-    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+    ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+    try {
       for (T item : items) {
         permits.acquire();
         running.add(
@@ -81,6 +82,11 @@ public final class Parallel {
       }
     } catch (ExecutionException e) {
       throw failure(e);
+    } catch (InterruptedException e) {
+      threads.shutdownNow(); // They may be waiting out an outage.
+      throw e;
+    } finally {
+      threads.close();
     }
   }
 
@@ -94,7 +100,8 @@ public final class Parallel {
       return;
     }
     ArrayDeque<Running<T, R>> running = new ArrayDeque<>();
-    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+    ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+    try {
       Iterator<T> rest = items.iterator();
       while (rest.hasNext() || !running.isEmpty()) {
         while (rest.hasNext() && running.size() < atATime) {
@@ -106,6 +113,11 @@ public final class Parallel {
       }
     } catch (ExecutionException e) {
       throw failure(e);
+    } catch (InterruptedException e) {
+      threads.shutdownNow(); // They may be waiting out an outage.
+      throw e;
+    } finally {
+      threads.close();
     }
   }
 

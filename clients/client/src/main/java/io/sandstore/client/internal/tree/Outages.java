@@ -9,6 +9,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -113,7 +114,12 @@ public final class Outages {
           throw e;
         }
         Deadline soon = clock.deadline(PAUSE.plus(PAUSE));
-        left = await(e, clock.deadline(left));
+        try {
+          left = await(e, clock.deadline(left));
+        } catch (InterruptedIOException interrupt) {
+          gaveUp = true; // The caller's cleanup must not wait again.
+          throw interrupt;
+        }
         failedAlone = soon.passed() ? 0 : failedAlone + 1;
         if (failedAlone == ATTEMPTS_MAX) { // The server responds, but never to this request.
           gaveUp = true;
