@@ -63,7 +63,8 @@ final class CopyPlanner {
     }
     if (source instanceof LocalSource
         && top.stat().isFile()
-        && PartialFiles.hasPartialName(root.from())) {
+        && PartialFiles.hasPartialName(root.from())
+        && PartialFiles.hasPartialName(root.to())) {
       context.listener().notice("warning: skipped the unfinished download " + root.from());
       return;
     }
