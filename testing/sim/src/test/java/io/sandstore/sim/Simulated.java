@@ -88,7 +88,15 @@ public final class Simulated {
 
   /** Runs one task, with nodes that know a limited feature level. */
   public static void cluster(Build build, Use use) throws Exception {
-    CalmCluster cluster = new CalmCluster(Map.of(), build);
+    runOn(new CalmCluster(Map.of(), build), use);
+  }
+
+  /** Runs one task, with nodes whose variables differ from the defaults. */
+  public static void cluster(Map<String, String> settings, Use use) throws Exception {
+    runOn(new CalmCluster(settings), use);
+  }
+
+  private static void runOn(CalmCluster cluster, Use use) throws Exception {
     cluster.run(
         host -> {
           cluster.awaitAll(host);
