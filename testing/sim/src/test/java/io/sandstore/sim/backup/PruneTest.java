@@ -13,6 +13,7 @@ import io.sandstore.backup.Prune;
 import io.sandstore.backup.Restore;
 import io.sandstore.backup.Retention;
 import io.sandstore.backup.WaitingPlace;
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -29,6 +30,8 @@ import java.time.LocalDate;
 import java.time.YearMonth;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -48,7 +51,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Retention and pruning, and the use of what remains. */
 class PruneTest {
 
+  private static final String SEEDS = "sandstore-0:9070,sandstore-1:9070,sandstore-2:9070";
   private static final int FILE_BYTES = 16 << 10;
+  private static final int PAGE_BYTES = 4096;
   private static final Retention LAST = new Retention(1, 0, 0, 0, 0, 0, Duration.ZERO);
 
   private final SteppedPlace store = new SteppedPlace();
@@ -184,6 +189,53 @@ class PruneTest {
           assertRestores(client, Backups.list(place).getFirst().name());
           assertRestores(client, "");
         });
+  }
+
+  /**
+   * Overwrites 1% of a file's pages each day, and returns the highest ratio of all stored bytes to
+   * the distinct page versions that the calendar retains.
+   */
+  final double overwriteDaily(int days, int pages) throws Exception {
+    List<Double> ratios = new ArrayList<>();
+    Simulated.cluster(
+        (host, _) -> {
+          // The default block size gives ranges of 4 MiB.
+          SandstoreClient client = new SandstoreClient(host, ClientConfig.of(SEEDS));
+          client.mkdir("/d", 0755);
+          NavigableMap<LocalDate, String> backups = new TreeMap<>();
+          for (int day = 0; day < days; day++) {
+            int changes = day == 0 ? pages : pages / 100;
+            writePages(client, random.ints(0, pages).distinct().limit(changes).sorted().toArray());
+            host.clock().sleep(Duration.ofSeconds(30)); // The cluster merges and compacts.
+            String name = backup(client).name();
+            backups.put(LocalDate.ofInstant(now, ZoneOffset.UTC), name);
+            prune(new Retention(0, 0, 7, 4, 3, 0, Duration.ZERO));
+            models.keySet().retainAll(expectedToStay(backups));
+            Set<Integer> retained = new HashSet<>();
+            models.values().forEach(kept -> retained.addAll(kept.values()));
+            ratios.add((double) store.size() / retained.size() / PAGE_BYTES);
+          }
+          assertIntact();
+          for (Map.Entry<String, Map<String, Integer>> kept : models.entrySet()) {
+            new Restore(client, place, 1).run(kept.getKey(), "/back", true, Progress.NONE);
+            ByteBuffer expected = ByteBuffer.allocate(pages * PAGE_BYTES);
+            for (int page = 0; page < pages; page++) {
+              expected.put(bytes(kept.getValue().get("page " + page), PAGE_BYTES));
+            }
+            assertThat(Arrays.mismatch(client.readAll("/back/db"), expected.array())).isNegative();
+          }
+        });
+    return Collections.max(ratios);
+  }
+
+  private void writePages(SandstoreClient client, int[] pages) throws IOException {
+    var flags = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT);
+    try (SandFile file = client.open("/d/db", flags, 0644)) {
+      for (int page : pages) {
+        file.write(ByteBuffer.wrap(bytes(++counter, PAGE_BYTES)), (long) page * PAGE_BYTES);
+        model.put("page " + page, counter);
+      }
+    }
   }
 
   @Test
@@ -432,6 +484,20 @@ class PruneTest {
 
           store.losesResponse = () -> true;
           assertThatThrownBy(() -> prune(LAST)).hasMessage("no response");
+        });
+  }
+
+  @Test
+  void prunedBackupOfProfileLargeRestoresAndIsExtended() throws Exception {
+    Simulated.cluster(
+        Map.of("SANDSTORE_PROFILE", "large", "SANDSTORE_BLOCK_SEGMENT_MB", "8"),
+        (host, client) -> {
+          history(client);
+          assertThat(prune(LAST).freedBytes()).isGreaterThan(5L * FILE_BYTES);
+          assertRestores(client, "");
+          assertThat(backup(client).bytes()).isEqualTo(FILE_BYTES);
+          assertIntact();
+          assertRestores(client, "");
         });
   }
 }

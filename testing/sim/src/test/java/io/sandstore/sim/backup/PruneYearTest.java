@@ -1,5 +1,7 @@
 package io.sandstore.sim.backup;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -18,5 +20,16 @@ class PruneYearTest extends PruneTest {
   @Test
   void yearWithOnePercentChurnTakesAtMostOneAndAHalfTimesTheRetainedData() throws Exception {
     backUpDaily(365, FILES, FILES / 100);
+  }
+
+  /**
+   * Misses the target of 1.5: merges move unchanged bytes to new blocks, which a backup stores
+   * again. The bound only keeps that from getting worse.
+   */
+  @Test
+  void yearOfSmallOverwritesRestoresAndTakesAtMostEightTimesTheRetainedData() throws Exception {
+    double ratio = overwriteDaily(365, Integer.getInteger("prune.pages", 1024));
+    System.out.printf("repository / retained data, with small overwrites: %.3f%n", ratio);
+    assertThat(ratio).isBetween(1.0, 8.0);
   }
 }
