@@ -197,14 +197,19 @@ class BackupFormatTest {
   }
 
   /** {@code -Dformats.write=true} records the fixture if it is missing. */
-  @Test
-  void prunedFixtureRestoresWithItsInventoryAndLaterVersionsAreReported() throws Exception {
-    String name = "backup-v2-pruned";
+  @ParameterizedTest
+  @ValueSource(strings = {"backup-v2-pruned", "backup-v2-locked"})
+  void prunedFixtureRestoresWithItsInventoryAndLaterVersionsAreReported(String name)
+      throws Exception {
     if (Boolean.getBoolean("formats.write") && fixture(name).list("trees").isEmpty()) {
       recordPruned(fixture(name));
     }
     assertThat(Backups.check(fixture(name), Progress.NONE)).isEmpty();
     load(name);
+    boolean labelled = name.endsWith("locked");
+    byte[] stored = place.files.get(place.list("pruned-packs").firstKey());
+    assertThat(new String(stored, ISO_8859_1).contains("locked:")).isEqualTo(labelled);
+    assertThat(latestManifest().getSnapshot().getName().isEmpty()).isEqualTo(!labelled);
     Simulated.cluster(
         (host, client) -> {
           Restore restore = new Restore(client, place, 1);
