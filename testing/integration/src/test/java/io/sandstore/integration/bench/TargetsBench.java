@@ -326,10 +326,10 @@ final class TargetsBench {
     List<TargetsBench> durable =
         all.stream().filter(bench -> Profile.named(bench.profile).survivesRestart()).toList();
     Function<TargetsBench, String> name = bench -> bench.profile;
-    runner.compare(new Rounds(4, 3), all, name, TargetsBench::createsOfMany);
-    runner.compare(new Rounds(1, 3), all, name, TargetsBench::createLatency);
+    runner.compare(new Rounds(4, 7), all, name, TargetsBench::createsOfMany);
+    runner.compare(new Rounds(1, 7), all, name, TargetsBench::createLatency);
     runner.compare(new Rounds(2, 3), durable, name, TargetsBench::smallWrites);
-    runner.compare(new Rounds(1, 3), durable, name, TargetsBench::writeThenRead);
+    runner.compare(new Rounds(1, 7), durable, name, TargetsBench::writeThenRead);
     runner.compare(new Rounds(0, 5), all, name, TargetsBench::failover);
   }
 
