@@ -7,14 +7,17 @@ import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.Snapshots;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -51,6 +54,31 @@ class PrefetchTest extends ColdTreeFixture {
           readAll(paths, bytes);
           assertThat(queries + reads).isLessThanOrEqualTo(requestsMax);
           assertThat(readBytes).isLessThanOrEqualTo(3L * paths.size() * bytes / 2);
+        });
+  }
+
+  @Test
+  void readersThatFillTheLinkGetNoPrefetch() throws Exception {
+    run(
+        () -> {
+          List<String> paths = tree(1, 96, 110_000);
+          Collections.shuffle(paths, new Random(1));
+          List<CompletableFuture<?>> readers = new ArrayList<>();
+          for (int i = 0; i < paths.size(); i += 12) {
+            List<String> own = paths.subList(i, i + 12);
+            readers.add(
+                Waits.start(
+                    host,
+                    "reader",
+                    () -> {
+                      readAll(own, 110_000);
+                      return true;
+                    }));
+          }
+          for (CompletableFuture<?> reader : readers) {
+            host.clock().await(reader, Duration.ofMinutes(1));
+          }
+          assertThat(reads).as("requests, of one file each").isBetween(90, 100);
         });
   }
 

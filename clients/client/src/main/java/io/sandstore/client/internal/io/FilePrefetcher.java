@@ -73,6 +73,9 @@ public final class FilePrefetcher {
   /** Other searches end after passing this many files that they cannot fetch. */
   private static final int PASSED_MAX = 8;
 
+  /** Once the program's own reads have filled the link, this many more start no prefetch. */
+  private static final int SATURATED_READS = 64;
+
   private final Host host;
   private final ClusterClient cluster;
   private final CacheSession cache;
@@ -85,6 +88,9 @@ public final class FilePrefetcher {
   private long hitBytesSinceScan;
   private long lastReadNanos;
   private boolean largeTree;
+  private long missingBytes;
+  private int misses;
+  private int saturatedReads;
   private long estimatedTop;
   private int missesSinceEstimate;
   private int requests;
@@ -147,6 +153,21 @@ public final class FilePrefetcher {
     return true;
   }
 
+  /**
+   * Records the start of a first read that was not prefetched. Call {@link #missEnded} after it.
+   */
+  synchronized void missStarted(int bytes) {
+    missingBytes += bytes;
+    if (++misses > 1 && missingBytes >= Math.max(START_BYTES / 2, missNanos / nanosPerByte)) {
+      saturatedReads = SATURATED_READS;
+    }
+  }
+
+  synchronized void missEnded(int bytes) {
+    missingBytes -= bytes;
+    misses--;
+  }
+
   /** Records the duration of a first read that was not prefetched. */
   synchronized void missed(long nanos) {
     missNanos = Math.min(nanos, missNanos + missNanos / 8 + LOCAL_NANOS);
@@ -182,7 +203,9 @@ public final class FilePrefetcher {
     file.fetchedInPass = pass;
     long top =
         trail.record(store, file.scope, file.name().isEmpty() ? Long.toString(inode) : file.name());
+    saturatedReads = Math.max(0, saturatedReads - 1);
     if (top == 0
+        || saturatedReads > 0
         || credit < CREDIT_MIN
         || freeRequests() <= 0
         || (hit && hitBytesSinceScan < START_BYTES / 2)) {

@@ -178,6 +178,10 @@ public final class HandleReader {
       }
       long startNanos = clock.nanos();
       int mark = into.position();
+      FilePrefetcher missing = first ? small : null;
+      if (missing != null) {
+        missing.missStarted(length);
+      }
       try {
         // The kernel splits a few bytes off a large read whose buffer is not page-aligned. What
         // they would read ahead, the next fragmented read would discard.
@@ -186,8 +190,8 @@ public final class HandleReader {
         if (!fragmented) {
           fill(into, offset, length, layout, remainder ? none : window, consecutive);
         }
-        if (small != null && first) {
-          small.missed(clock.nanos() - startNanos);
+        if (missing != null) {
+          missing.missed(clock.nanos() - startNanos);
         }
         return length;
       } catch (PosixException e) {
@@ -207,6 +211,10 @@ public final class HandleReader {
           Waits.sleep(clock, MISSING_BLOCK_RETRY);
         }
         failedExtents = layout.getExtentsList();
+      } finally {
+        if (missing != null) {
+          missing.missEnded(length);
+        }
       }
     }
   }
