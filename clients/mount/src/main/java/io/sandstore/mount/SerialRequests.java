@@ -111,9 +111,10 @@ final class SerialRequests {
   }
 
   private void end() {
+    boolean inSeries = reader != null;
     length = 0;
     reader = null;
-    if (!Thread.currentThread().equals(watcher)) {
+    if (inSeries && !Thread.currentThread().equals(watcher)) {
       LockSupport.unpark(watcher);
     }
   }
