@@ -45,6 +45,7 @@ final class Member {
   private long compactedEarlier;
   private Set<SimDisk.Change> stalledChanges = Set.of();
   private long stalledUntil;
+  private long lastStallEnd;
 
   /** What its next process is started as. */
   Build build;
@@ -121,6 +122,12 @@ final class Member {
   void stallDisk(Set<SimDisk.Change> changes, long untilNanos) {
     stalledChanges = changes;
     stalledUntil = untilNanos;
+    lastStallEnd = Math.max(lastStallEnd, untilNanos);
+  }
+
+  /** A stall cannot be ended early, because its operations are already waiting. */
+  boolean isStalled() {
+    return lastStallEnd > simulation.world.nowNanos();
   }
 
   void wipe() {

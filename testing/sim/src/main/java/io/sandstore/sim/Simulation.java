@@ -355,6 +355,7 @@ public final class Simulation {
     heal();
     rolls.finish();
     resizer.ifPresent(this::awaitResized);
+    run(CATCH_UP_LIMIT, () -> failed() || members().stream().noneMatch(Member::isStalled));
     long healedAt = world.nowNanos();
     if (!run(CATCH_UP_LIMIT, () -> failed() || settled())) {
       throw violation("CaughtUp: not within %s: %s".formatted(CATCH_UP_LIMIT, describe()));
