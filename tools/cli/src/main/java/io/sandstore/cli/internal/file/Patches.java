@@ -1,12 +1,15 @@
 package io.sandstore.cli.internal.file;
 
+import static io.sandstore.cli.internal.file.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
-import io.sandstore.cli.internal.output.UnifiedDiff;
+import io.sandstore.cli.internal.output.VisibleText;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
@@ -18,70 +21,119 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 
-/** Prints the contents that differ between two directories, for {@code diff --patch}. */
+/** Prints patches that {@code git apply} and {@code patch} can apply, for {@code diff --patch}. */
 public final class Patches {
-  static final int FILE_BYTES_MAX = 1 << 20;
-
-  private final SandstoreClient client;
-  private final String before;
-  private final String now;
   private final PrintStream out;
 
-  /** A patch must be exact to apply, but a terminal must not interpret it. */
+  /** A patch must be exact to apply, but a terminal must show all of it and interpret none. */
   private final boolean escapes;
 
   private long omitted;
 
-  Patches(SandstoreClient client, String before, String now) {
-    this(client, before, now, System.out, StandardOutput.mayBeTerminal());
-  }
-
-  private Patches(
-      SandstoreClient client, String before, String now, PrintStream out, boolean escapes) {
-    this.client = client;
-    this.before = before;
-    this.now = now;
+  Patches(PrintStream out, boolean escapes) {
     this.out = out;
     this.escapes = escapes;
   }
 
-  /** Returns the patch of one entry, or a line that explains why it has none. Not escaped. */
-  public static String text(SandstoreClient client, String before, String now, TreeDiff.Entry entry)
-      throws IOException {
-    ByteArrayOutputStream text = new ByteArrayOutputStream();
-    new Patches(client, before, now, new PrintStream(text, true, UTF_8), false).print(entry);
-    return text.toString(UTF_8);
+  static Patches toStandardOutput() {
+    return new Patches(System.out, StandardOutput.mayBeTerminal());
   }
 
-  void print(TreeDiff.Entry entry) throws IOException {
-    if (entry.kind() == TreeDiff.Kind.ATTRIBUTES) {
-      return;
-    }
-    String oldPath = ClusterFiles.join(before, entry.path());
-    String newPath = ClusterFiles.join(now, entry.path());
-    Optional<FileStat> old =
-        entry.kind() == TreeDiff.Kind.ADDED ? Optional.empty() : Optional.of(client.lstat(oldPath));
-    Optional<FileStat> current =
-        Optional.of(entry.stat()).filter(_ -> entry.kind() != TreeDiff.Kind.REMOVED);
-    String name = Escapes.value(entry.path());
-    printLink("Old", name, oldPath, old);
-    printLink("New", name, newPath, current);
-    if (old.filter(FileStat::isSymlink).isPresent()
-        || current.filter(FileStat::isSymlink).isPresent()) {
-      omitted++;
-    }
-    old = old.filter(FileStat::isFile);
-    current = current.filter(FileStat::isFile);
-    if (old.isPresent() || current.isPresent()) {
-      Optional<String> oldFile = old.map(_ -> oldPath);
-      Optional<String> newFile = current.map(_ -> newPath);
-      if (!Attempts.run(() -> printFiles(entry.path(), oldFile, newFile), Errno.EACCES)) {
-        omit("File " + name + " is not shown: permission denied");
+  /**
+   * Returns the patch of one entry, or a line that explains why it has none. It is escaped only if
+   * it is not UTF-8.
+   */
+  public static String text(SandstoreClient client, String before, String now, TreeDiff.Entry entry)
+      throws IOException {
+    ByteArrayOutputStream patch = new ByteArrayOutputStream();
+    new Patches(new PrintStream(patch, true, UTF_8), false)
+        .print(entry.path(), read(client, before, now, entry));
+    String text = patch.toString(UTF_8);
+    byte[] bytes = patch.toByteArray();
+    return Arrays.equals(text.getBytes(UTF_8), bytes) ? text : VisibleText.text(bytes);
+  }
+
+  /**
+   * Prints each difference between two directories below its heading.
+   *
+   * @param heading returns complete lines; it is called while the entry's page is the current one
+   */
+  void print(
+      SandstoreClient client,
+      String before,
+      String now,
+      TreeDiff diff,
+      Function<TreeDiff.Entry, String> heading)
+      throws IOException {
+    record Item(String heading, String path, FilePatch patch) {}
+    RequestPipeline<Item> items =
+        new RequestPipeline<>(
+            client.parts().host(),
+            item -> {
+              out.print(item.heading());
+              print(item.path(), item.patch());
+            });
+    while (diff.hasMore()) {
+      for (TreeDiff.Entry entry : diff.nextPage()) {
+        String lines = heading.apply(entry);
+        items.add(() -> new Item(lines, entry.path(), read(client, before, now, entry)));
       }
     }
+    items.finish();
+    finish();
+  }
+
+  /** Prints changes of a plan, from the source to the result, each below its heading. */
+  void print(
+      MergePlan plan, List<MergePlan.Change> changes, Function<MergePlan.Change, String> heading)
+      throws IOException {
+    PlanPatches.read(
+        plan,
+        changes,
+        true,
+        (change, patch) -> {
+          out.print(heading.apply(change));
+          if (change.conflict().isPresent()) {
+            omit("File " + Escapes.value(change.path()) + " is not shown: conflict");
+          } else if (change.renamedFrom().isPresent()) {
+            // Without git's own headers, the tools would take the two names for one file.
+            print(change.renamedFrom().get(), new FilePatch(patch.before(), Optional.empty()));
+            print(change.path(), new FilePatch(Optional.empty(), patch.after()));
+          } else if (change.kind() != TreeDiff.Kind.ATTRIBUTES) {
+            print(change.path(), patch);
+          }
+        });
+    finish();
+  }
+
+  private void print(String path, FilePatch patch) {
+    String name = Escapes.value(path);
+    if (printLink("Old", name, patch.before()) + printLink("New", name, patch.after()) > 0) {
+      omitted++;
+    }
+    switch (patch.form()) {
+      case TEXT ->
+          out.writeBytes(escapes ? VisibleText.text(patch.diff()).getBytes(UTF_8) : patch.diff());
+      case EMPTY -> omit("File " + name + " is not shown: empty");
+      case BINARY -> omit("Binary file " + name + " differs");
+      case TOO_LARGE -> omit("File " + name + " is not shown: larger than 1 MiB");
+      case UNREADABLE -> omit("File " + name + " is not shown: permission denied");
+      case NO_FILE -> {}
+    }
+  }
+
+  /** Returns the number of lines printed. */
+  private int printLink(String label, String name, Optional<FilePatch.Side> side) {
+    if (side.isEmpty() || !side.get().stat().isSymlink()) {
+      return 0;
+    }
+    out.println(label + " link " + name + " -> " + VisibleText.name(side.get().bytes()));
+    return 1;
   }
 
   private void omit(String line) {
@@ -90,66 +142,45 @@ public final class Patches {
   }
 
   /** Warns on standard error, because the tools that apply a patch ignore its other lines. */
-  void finish() {
+  private void finish() {
     if (omitted > 0) {
       Output.error("the patch omits %d file(s) or link(s), which it only names".formatted(omitted));
     }
   }
 
-  private void printLink(String side, String name, String path, Optional<FileStat> stat)
+  private static FilePatch read(SandstoreClient client, String before, String now, TreeDiff.Entry entry)
       throws IOException {
-    if (stat.filter(FileStat::isSymlink).isPresent()) {
-      out.println(side + " link " + name + " -> " + Escapes.value(client.readlink(path)));
+    Optional<FilePatch.Side> old = Optional.empty();
+    Optional<FilePatch.Side> current = Optional.empty();
+    TreeDiff.Kind kind = entry.kind();
+    if (kind == TreeDiff.Kind.REMOVED || kind == TreeDiff.Kind.CHANGED) {
+      FileStat stat = client.lstat(ClusterFiles.join(before, entry.path()));
+      old = side(client, before, entry.path(), stat);
     }
+    if (kind == TreeDiff.Kind.ADDED || kind == TreeDiff.Kind.CHANGED) {
+      current = side(client, now, entry.path(), entry.stat());
+    }
+    return new FilePatch(old, current);
   }
 
-  private void printFiles(String path, Optional<String> oldFile, Optional<String> newFile)
-      throws IOException {
-    ByteBuffer oldBytes = read(oldFile);
-    ByteBuffer newBytes = read(newFile);
-    if (Math.max(oldBytes.remaining(), newBytes.remaining()) > FILE_BYTES_MAX) {
-      omit("File " + Escapes.value(path) + " is not shown: larger than 1 MiB");
-      return;
+  private static Optional<FilePatch.Side> side(
+      SandstoreClient client, String directory, String name, FileStat stat) throws IOException {
+    String path = ClusterFiles.join(directory, name);
+    if (stat.isSymlink()) {
+      return Optional.of(FilePatch.Side.of(name, stat, client.readlink(path).getBytes(UTF_8)));
     }
-    Optional<String> oldText = text(oldBytes);
-    Optional<String> newText = text(newBytes);
-    if (oldText.isEmpty() || newText.isEmpty()) {
-      omit("Binary file " + Escapes.value(path) + " differs");
-      return;
+    if (!stat.isFile()) {
+      return Optional.empty();
     }
-    if (oldText.get().isEmpty() && newText.get().isEmpty()) {
-      omit("File " + Escapes.value(path) + " is not shown: empty");
-      return;
-    }
-    String patch =
-        UnifiedDiff.of(
-            oldFile.map(_ -> "a/" + path),
-            oldText.get(),
-            newFile.map(_ -> "b/" + path),
-            newText.get());
-    out.writeBytes((escapes ? Escapes.text(patch) : patch).getBytes(UTF_8));
+    return Attempts.get(() -> FilePatch.Side.of(name, stat, contents(client, path)), Errno.EACCES)
+        .or(() -> Optional.of(FilePatch.Side.unread(name, stat, FilePatch.Form.UNREADABLE)));
   }
 
   /** Reads at most one byte more than the limit. */
-  private ByteBuffer read(Optional<String> path) throws IOException {
-    if (path.isEmpty()) {
-      return ByteBuffer.allocate(0);
-    }
-    try (SandFile file = ClusterFiles.openToRead(client, path.get())) {
-      ByteBuffer bytes =
-          ByteBuffer.allocate((int) Math.min(file.statWhenOpened().size(), FILE_BYTES_MAX + 1));
-      FileBytes.fill(file::read, bytes, 0);
-      return bytes;
-    }
-  }
-
-  /** Returns empty for invalid UTF-8 or a NUL. */
-  private static Optional<String> text(ByteBuffer bytes) {
-    try {
-      return Optional.of(UTF_8.newDecoder().decode(bytes).toString())
-          .filter(text -> text.indexOf(0) < 0);
-    } catch (CharacterCodingException binary) {
-      return Optional.empty();
+  private static byte[] contents(SandstoreClient client, String path) throws IOException {
+    try (SandFile file = ClusterFiles.openToRead(client, path)) {
+      byte[] bytes = new byte[(int) Math.min(file.statWhenOpened().size(), FILE_BYTES_MAX + 1)];
+      return Arrays.copyOf(bytes, FileBytes.fill(file::read, ByteBuffer.wrap(bytes), 0));
     }
   }
 }

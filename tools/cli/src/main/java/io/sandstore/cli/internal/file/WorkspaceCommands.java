@@ -118,7 +118,8 @@ public final class WorkspaceCommands {
         return;
       }
       if (patch) {
-        printPatches(diff, new Patches(client, before, now));
+        Patches.toStandardOutput()
+            .print(client, before, now, diff, e -> line(e) + details(diff.attributes(e)));
         return;
       }
       while (diff.hasMore()) {
@@ -127,16 +128,6 @@ public final class WorkspaceCommands {
                 .map(entry -> line(entry) + details(diff.attributes(entry)))
                 .collect(Collectors.joining()));
       }
-    }
-
-    private void printPatches(TreeDiff diff, Patches patches) throws IOException {
-      while (diff.hasMore()) {
-        for (TreeDiff.Entry entry : diff.nextPage()) {
-          System.out.print(line(entry) + details(diff.attributes(entry)));
-          patches.print(entry);
-        }
-      }
-      patches.finish();
     }
 
     private String details(List<String> attributes) {

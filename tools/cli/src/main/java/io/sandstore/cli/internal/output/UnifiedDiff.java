@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.output;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.github.difflib.DiffUtils;
@@ -25,9 +26,12 @@ public final class UnifiedDiff {
 
   private UnifiedDiff() {}
 
-  /** Returns "" for equal texts. An empty name stands for a file that does not exist. */
-  public static String of(
-      Optional<String> oldName, String oldText, Optional<String> newName, String newText) {
+  /**
+   * Returns nothing for equal texts, which may have any encoding. An empty name stands for a file
+   * that does not exist.
+   */
+  public static byte[] of(
+      Optional<String> oldName, byte[] oldText, Optional<String> newName, byte[] newText) {
     List<String> before = lines(oldText);
     List<String> after = lines(newText);
     List<String> output =
@@ -43,12 +47,12 @@ public final class UnifiedDiff {
         text.append(line).append(line.endsWith("\n") ? "" : "\n\\ No newline at end of file\n");
       }
     }
-    return text.toString();
+    return text.toString().getBytes(ISO_8859_1);
   }
 
-  /** Lines keep their ends, so that a change of those is a difference. */
-  private static List<String> lines(String text) {
-    return text.isEmpty() ? List.of() : List.of(text.split("(?<=\n)"));
+  /** Lines have one character per byte. They keep their ends, so a change of those differs. */
+  private static List<String> lines(byte[] text) {
+    return text.length == 0 ? List.of() : List.of(new String(text, ISO_8859_1).split("(?<=\n)"));
   }
 
   private static Patch<String> patch(List<String> before, List<String> after) {
@@ -82,7 +86,7 @@ public final class UnifiedDiff {
   private static String header(Optional<String> file) {
     String name = file.orElse("/dev/null");
     if (Escapes.value(name).equals(name) && !name.matches(".*[ \"\\\\].*")) {
-      return name;
+      return new String(name.getBytes(UTF_8), ISO_8859_1);
     }
     StringBuilder quoted = new StringBuilder("\"");
     for (byte each : name.getBytes(UTF_8)) {

@@ -20,7 +20,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class UnifiedDiffTest {
   private static String diff(String before, String after) {
-    return UnifiedDiff.of(Optional.of("a/f"), before, Optional.of("b/f"), after);
+    return diff(Optional.of("a/f"), before, Optional.of("b/f"), after);
+  }
+
+  private static String diff(
+      Optional<String> oldName, String before, Optional<String> newName, String after) {
+    return new String(
+        UnifiedDiff.of(oldName, before.getBytes(UTF_8), newName, after.getBytes(UTF_8)), UTF_8);
   }
 
   @Test
@@ -42,9 +48,9 @@ class UnifiedDiffTest {
 
   @Test
   void missingFileIsDevNullAndUnusualNamesAreQuoted() {
-    assertThat(UnifiedDiff.of(Optional.empty(), "", Optional.of("b/x\n\" y"), "new\n"))
+    assertThat(diff(Optional.empty(), "", Optional.of("b/x\n\" y"), "new\n"))
         .isEqualTo("--- /dev/null\n+++ \"b/x\\012\\042 y\"\n@@ -0,0 +1,1 @@\n+new\n");
-    assertThat(UnifiedDiff.of(Optional.of("a/f"), "old\n", Optional.empty(), ""))
+    assertThat(diff(Optional.of("a/f"), "old\n", Optional.empty(), ""))
         .isEqualTo("--- a/f\n+++ /dev/null\n@@ -1,1 +0,0 @@\n-old\n");
   }
 
@@ -85,7 +91,7 @@ class UnifiedDiffTest {
       expected.put(directory.resolve(name), after);
       patch.append("M name\n");
       patch.append(
-          UnifiedDiff.of(Optional.of("a/" + name), before, Optional.of("b/" + name), after));
+          diff(Optional.of("a/" + name), before, Optional.of("b/" + name), after));
     }
     Files.writeString(directory.resolve("patch"), patch);
 
