@@ -46,10 +46,11 @@ export async function get(route, params = {}, signal) {
  * @template {keyof Changes} Route
  * @param {Route} route
  * @param {Params} params
+ * @param {string} [body]
  * @returns {Promise<Changes[Route]>}
  */
-export async function post(route, params) {
-  return (await send("POST", route, params)).json();
+export async function post(route, params, body) {
+  return (await send("POST", route, params, undefined, body)).json();
 }
 
 /**
@@ -67,11 +68,12 @@ export async function read(path, offset, length, signal) {
  * @param {string} route
  * @param {Params} params
  * @param {AbortSignal} [signal]
+ * @param {string} [body]
  */
-async function send(method, route, params, signal) {
+async function send(method, route, params, signal, body) {
   const headers = { Authorization: authorization() };
   const url = `/api/${route}?${queryString(params)}`;
-  const response = await fetch(url, { method, headers, signal }).catch((cause) => {
+  const response = await fetch(url, { method, headers, signal, body }).catch((cause) => {
     throw new Error(UNREACHABLE, { cause });
   });
   if (!response.ok) throw new ApiError(await response.json());

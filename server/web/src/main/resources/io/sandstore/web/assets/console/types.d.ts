@@ -28,9 +28,10 @@ export interface Queries {
   "history/versions": Version[];
   "history/deleted": { entries: Version[]; complete: boolean };
   "workspaces/list": { entries: Workspace[]; scan: Scan };
-  "workspaces/review": Review;
-  "workspaces/diff": Page<Difference>;
-  "workspaces/patch": { text: string };
+  "workspaces/plan": Plan;
+  "workspaces/changes": Page<Change>;
+  "workspaces/contents": { remark: string; hunks: string };
+  "workspaces/editable": { text: string };
 }
 
 /** The result of each POST route. */
@@ -51,7 +52,8 @@ export interface Changes {
   "snapshots/delete": unknown;
   "history/undelete": { count: number; notes: string[] };
   "workspaces/create": unknown;
-  "workspaces/promote": unknown;
+  "workspaces/resolve": Plan;
+  "workspaces/merge": Merged;
   "workspaces/discard": unknown;
 }
 
@@ -149,14 +151,41 @@ export interface Workspace {
   created: number;
 }
 
-export interface Review {
+/** In a plan, each text that is not a path is escaped already. */
+export interface Plan {
+  id: string;
+  workspace: string;
   source: string;
   version: string;
-  sourceChanged: boolean;
+  conflicts: number;
+  total: number;
+  changes: Page<Change>;
+  resolved: { path: string; shown: string; choice: Choice }[];
+  ignored: { shown: string }[];
+  branches: Branch[];
+  notes: string[];
 }
 
-export interface Difference {
-  kind: "ADDED" | "REMOVED" | "CHANGED" | "ATTRIBUTES";
-  file: FileInfo;
-  attributes: string[];
+export type Choice = "ours" | "theirs" | "edited" | "none";
+
+export interface Change {
+  path: string;
+  shown: string;
+  change: "added" | "removed" | "changed" | "attributes";
+  group: "conflict" | "source" | "generated";
+  conflict?: string;
+  renamedFrom?: string;
+  before?: { type: string };
+  after?: { type: string };
+  details: string[];
+}
+
+export interface Branch {
+  shown: string;
+  subjects: string[];
+}
+
+export interface Merged {
+  snapshot: string;
+  branches: Branch[];
 }

@@ -57,6 +57,7 @@ export const svg = tag("svg");
 export const table = tag("table");
 export const tbody = tag("tbody");
 export const td = tag("td");
+export const textarea = tag("textarea");
 export const th = tag("th");
 export const thead = tag("thead");
 export const time = tag("time");

@@ -1,29 +1,32 @@
+import { useState } from "preact/hooks";
 import { loaded, useQuery } from "../console/load.js";
-import { count, visibleText } from "../lib/format.js";
+import { count } from "../lib/format.js";
 import { div, span } from "../lib/tags.js";
-import { notice } from "../lib/widgets.js";
+import { action } from "../lib/widgets.js";
+import { shown } from "./shown.js";
 
-/** @import { Difference } from "../console/types.js" */
 /** @typedef {{ kind: "note" | "same" | "added" | "removed", text: string, old?: number, now?: number }} Line */
 
-const LINES_MAX = 5000;
+const LINES_AT_ONCE = 5000;
 
 /**
- * Shows the unified diff of one file, with line numbers.
- * @param {{ path: string, entry: Difference }} props
+ * Shows how the merge changes the contents of one file, with line numbers.
+ * @param {{ plan: string, entry: string }} props
  */
-export function Patch({ path, entry }) {
-  const patch = useQuery("workspaces/patch", { path, entry: entry.file.path, kind: entry.kind });
+export function Patch({ plan, entry }) {
+  const [limit, setLimit] = useState(LINES_AT_ONCE);
   return div(
-    loaded(patch, ({ text }) => {
-      const lines = parse(text);
-      const hidden = lines.length - LINES_MAX;
+    loaded(useQuery("workspaces/contents", { plan, entry }), ({ remark, hunks }) => {
+      const lines = parse(hunks);
+      if (remark) lines.unshift({ kind: "note", text: remark });
+      const rest = lines.length - limit;
       return [
-        div({ class: "patch" }, lines.slice(0, LINES_MAX).map(row)),
-        hidden > 0 &&
-          notice(
-            "warning",
-            `${count(hidden)} more lines: run 'sandstore diff --patch' to see them.`,
+        lines.length > 0 && div({ class: "patch" }, lines.slice(0, limit).map(row)),
+        rest > 0 &&
+          div(
+            { class: "toolbar inset" },
+            `${count(rest)} more lines`,
+            action("Show more lines", () => setLimit(limit + LINES_AT_ONCE)),
           ),
       ];
     }),
@@ -32,35 +35,25 @@ export function Patch({ path, entry }) {
 
 /** @param {Line} line */
 function row({ kind, text, old, now }) {
-  return div({ class: kind }, span(old), span(now), span(visibleText(text)));
+  return div({ class: kind }, span(old), span(now), span(shown(text)));
 }
 
-/**
- * Before the first hunk, the names of the files are dropped and remarks are kept.
- * @param {string} patch
- */
-function parse(patch) {
+/** @param {string} hunks */
+function parse(hunks) {
   /** @type {Line[]} */
   const lines = [];
-  let inHunk = false;
   let old = 0;
   let now = 0;
-  for (const text of patch.split("\n").slice(0, -1)) {
+  for (const text of hunks.split("\n").slice(0, -1)) {
     const hunk = /^@@ -(\d+)\S* \+(\d+)/.exec(text);
     if (hunk) {
-      inHunk = true;
       old = Number(hunk[1]);
       now = Number(hunk[2]);
-      lines.push({ kind: "note", text });
-    } else if (!inHunk || text.startsWith("\\")) {
-      if (!/^(---|\+\+\+) /.test(text)) lines.push({ kind: "note", text });
-    } else if (text.startsWith("+")) {
-      lines.push({ kind: "added", text, now: now++ });
-    } else if (text.startsWith("-")) {
-      lines.push({ kind: "removed", text, old: old++ });
-    } else {
-      lines.push({ kind: "same", text, old: old++, now: now++ });
     }
+    if (text.startsWith("+")) lines.push({ kind: "added", text, now: now++ });
+    else if (text.startsWith("-")) lines.push({ kind: "removed", text, old: old++ });
+    else if (text.startsWith(" ")) lines.push({ kind: "same", text, old: old++, now: now++ });
+    else lines.push({ kind: "note", text });
   }
   return lines;
 }

@@ -1,48 +1,116 @@
-// The review of a workspace. Its version is read once, before any difference, and is never
-// refreshed: a promotion names that version, so it cannot include a later change.
+// The review of a workspace. The page holds the ID of one merge plan, and never refreshes it:
+// merging names that ID, so it cannot include a later change.
 
 import { h } from "preact";
-import { useMemo } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { get, post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useLoad } from "../console/load.js";
 import { pageHeader } from "../console/parts.js";
 import { go, href } from "../console/router.js";
 import { notify } from "../console/toasts.js";
-import { visible } from "../lib/format.js";
-import { a, div, p } from "../lib/tags.js";
-import { action, notice } from "../lib/widgets.js";
+import { count, visible } from "../lib/format.js";
+import { snapshotPath } from "../lib/paths.js";
+import { a, button, code, div, li, p, ul } from "../lib/tags.js";
+import { action, notice, panel } from "../lib/widgets.js";
+import { Resolved } from "./conflict.js";
 import { Differences } from "./differences.js";
+import { shown } from "./shown.js";
 
 /** @import { PageProps } from "../console/router.js" */
-/** @import { Review } from "../console/types.js" */
+/** @import { Branch, Choice, Merged, Plan } from "../console/types.js" */
+/** @import { Child } from "../lib/types.js" */
 
-const SOURCE_CHANGED =
-  "The source has changed since this workspace was created. Its changes appear below in reverse. " +
-  "Merging keeps them, and fails if both sides have changed the same path.";
-const NO_VERSION =
-  "This workspace is too large to have a version. Stop the agent before you promote it: " +
-  "a promotion includes changes made after this review.";
+/**
+ * @typedef {object} Review
+ * @property {Plan} plan
+ * @property {(path: string, choice: Choice, text?: string) => Promise<void>} resolve
+ * @property {Map<string, string>} drafts edited texts, which outlive their editors
+ */
 
 /** @param {PageProps} props */
 export function ReviewPage({ path }) {
-  const request = useMemo(() => get("workspaces/review", { path }), [path]);
-  const review = useLoad(path, () => request);
-  const { data } = review;
+  return h(WorkspaceReview, { key: path, path });
+}
+
+/** @param {{ path: string }} props */
+function WorkspaceReview({ path }) {
+  const [ignored, setIgnored] = useState(false);
+  const request = useMemo(() => get("workspaces/plan", { path, ignored }), [path, ignored]);
+  const load = useLoad(String(ignored), () => request);
+  const { data: first } = load;
+  if (first) {
+    return h(PlanReview, { key: first.id, first, ignored, setIgnored });
+  }
   return div(
-    pageHeader(
-      `Review ${visible(path)}`,
-      action("Reload", () => location.reload()),
-      action("Discard", () => discard(path), "danger"),
-      data && action(data.sourceChanged ? "Merge" : "Promote", () => promote(path, data), "accent"),
-    ),
-    loaded(review, ({ source, sourceChanged, version }) => [
-      p({ class: "soft" }, "Changes of ", browse(path), " against ", browse(source)),
-      sourceChanged && notice("warning", SOURCE_CHANGED),
-      !version && notice("warning", NO_VERSION),
-      h(Differences, { path, after: "" }),
-    ]),
+    header(path),
+    loaded(load, () => null),
   );
+}
+
+/**
+ * @param {string} path
+ * @param {Child} [mergeButton]
+ */
+function header(path, mergeButton) {
+  return pageHeader(
+    `Review ${visible(path)}`,
+    action("Reload", () => location.reload()),
+    action("Discard", () => discard(path), "danger"),
+    mergeButton,
+  );
+}
+
+/** @param {{ first: Plan, ignored: boolean, setIgnored: (land: boolean) => void }} props */
+function PlanReview({ first, ignored, setIgnored }) {
+  const [plan, setPlan] = useState(first);
+  const [merged, setMerged] = useState(/** @type {Merged | undefined} */ (undefined));
+  const drafts = useMemo(() => new Map(), []);
+  if (merged) return result(plan, merged);
+
+  /** @type {Review} */
+  const review = {
+    plan,
+    drafts,
+    resolve: async (entry, choice, text) =>
+      setPlan(await post("workspaces/resolve", { plan: plan.id, entry, choice }, text)),
+  };
+  const { workspace, source, conflicts, total } = plan;
+  const onClick = () => merge(plan, setMerged);
+  return div(
+    header(
+      workspace,
+      button({ type: "button", class: "accent", disabled: conflicts > 0, onClick }, "Merge"),
+    ),
+    p({ class: "soft" }, "What merging ", browse(workspace), " changes in ", browse(source)),
+    conflicts > 0 && notice("warning", `Conflicts to resolve before merging: ${count(conflicts)}.`),
+    plan.resolved.length > 0 && h(Resolved, { review }),
+    total === 0 && p({ class: "empty" }, "No changes."),
+    h(Differences, { review, page: plan.changes, offset: 0 }),
+    plan.ignored.length > 0 &&
+      panel(
+        "Ignored files",
+        action(ignored ? "Drop ignored files" : "Land ignored files", () => setIgnored(!ignored)),
+        lines(plan.ignored.map((directory) => directory.shown)),
+      ),
+    branches(plan.branches),
+    plan.notes.length > 0 && panel("Notes", null, lines(plan.notes)),
+    p({ class: "soft small" }, "Version ", code(plan.version)),
+  );
+}
+
+/** @param {string[]} texts */
+function lines(texts) {
+  return ul(
+    { class: "lines" },
+    texts.map((text) => li(shown(text))),
+  );
+}
+
+/** @param {Branch[]} all */
+function branches(all) {
+  const items = all.map((branch) => li(shown(branch.shown), lines(branch.subjects)));
+  return all.length > 0 && panel("Branches", null, ul({ class: "lines" }, items));
 }
 
 /** @param {string} path */
@@ -51,21 +119,36 @@ function browse(path) {
 }
 
 /**
- * @param {string} path
- * @param {Review} review
+ * @param {Plan} plan
+ * @param {Merged} merged
  */
-function promote(path, { source, version, sourceChanged: merge }) {
-  const verb = merge ? "Merge" : "Promote";
+function result({ workspace, source }, merged) {
+  return div(
+    pageHeader(`Merged ${visible(workspace)}`),
+    notice("ok", "The changes are in ", browse(source), ", and the workspace is removed."),
+    merged.snapshot &&
+      p(
+        "The state before the merge is in ",
+        browse(snapshotPath(source, merged.snapshot)),
+        ". To undo the merge and all later changes, roll back to it in the ",
+        a({ href: href("history", { path: source }) }, "history"),
+        ".",
+      ),
+    branches(merged.branches),
+  );
+}
+
+/**
+ * @param {Plan} plan
+ * @param {(merged: Merged) => void} onMerged
+ */
+function merge({ id, workspace, source }, onMerged) {
   return ask({
-    title: `${verb} ${path} into ${source}?`,
-    body: "All its changes are applied in one step, and the workspace is removed.",
-    verb,
+    title: `Merge ${workspace} into ${source}?`,
+    body: "The changes on this page are applied in one step, and the workspace is removed.",
+    verb: "Merge",
     destructive: true,
-    run: async () => {
-      await post("workspaces/promote", { path, source, version, merge });
-      notify(`Applied ${visible(path)} to ${visible(source)}.`);
-      go("files", { path: source });
-    },
+    run: async () => onMerged(await post("workspaces/merge", { plan: id })),
   });
 }
 
