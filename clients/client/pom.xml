@@ -8,6 +8,7 @@
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-base</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId></dependency>
+    <dependency><groupId>org.eclipse.jgit</groupId><artifactId>org.eclipse.jgit</artifactId></dependency>
   </dependencies>
 
   <build>
