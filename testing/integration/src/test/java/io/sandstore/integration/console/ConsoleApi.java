@@ -22,7 +22,11 @@ record ConsoleApi(ConsoleServer server) {
   }
 
   JsonNode post(String call) throws Exception {
-    return json(send("POST", call, new byte[0]));
+    return post(call, "");
+  }
+
+  JsonNode post(String call, String body) throws Exception {
+    return json(send("POST", call, body.getBytes(UTF_8)));
   }
 
   /** Returns the code of the error with which a call fails. */

@@ -1,8 +1,10 @@
 package io.sandstore.integration.console;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Workspaces;
 import io.sandstore.integration.Browser;
 import io.sandstore.integration.TestCluster;
@@ -14,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import javax.imageio.ImageIO;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -357,7 +360,7 @@ class ConsoleBrowserTest {
   }
 
   @Test
-  void workspaceIsReviewedAndPromotedOnlyAsItWasSeen() throws Exception {
+  void workspaceIsReviewedAndMergedOnlyAsItWasSeen() throws Exception {
     String code = "import torch\n\nRATE = %s\n\n\ndef train(model, data):\n    model.fit(data)\n";
     store.write("/repo/main/train.py", code.formatted("1e-3"));
     store.write("/repo/main/TODO", "Tune the learning rate.\n");
@@ -373,29 +376,101 @@ class ConsoleBrowserTest {
     page.screenshot("review");
 
     store.write("/repo/agent/late.txt", "after the review\n");
-    page.click("Promote");
-    page.submit("Promote");
+    page.click("Merge");
+    page.submit("Merge");
     page.awaitTrue("document.querySelector('dialog [role=alert]')");
     page.answer("Cancel");
     assertThat(store.names("/repo/main")).containsExactly("TODO", "train.py");
 
     browser.reload();
     page.awaitText("+after the review");
-    page.click("Promote");
-    page.answer("Promote");
+    page.click("Merge");
+    page.answer("Merge");
     assertThat(store.names("/repo/main")).containsExactly("RESULTS.md", "late.txt", "train.py");
   }
 
   @Test
-  void workspaceOfAChangedSourceIsMerged() throws Exception {
-    store.write("/both/main/shared", "");
-    new Workspaces(store.client).clone("/both/main", "/both/agent");
-    store.write("/both/agent/from-agent", "a\n");
+  void conflictsAreResolvedOneByOneAndTheMergeIsUndone() throws Exception {
+    for (String side : List.of("base", "main", "agent")) {
+      String top = side.equals("agent") ? "/both/agent/" : "/both/main/";
+      store.write(top + "a.txt", side + "\n");
+      store.write(top + "b.txt", side + "\n");
+      store.write(top + "c.bat", ("rem café\r\nset BY=" + side + "\r\n").getBytes(ISO_8859_1));
+      if (side.equals("base")) {
+        new Workspaces(store.client).create("/both/main", "/both/agent", Optional.empty());
+      }
+    }
     store.write("/both/main/from-user", "u\n");
     page.visit("review?path=/both/agent");
+    page.awaitText("before merging: 3.");
+    page.awaitTrue("document.querySelector('.page-header .accent').disabled");
+    assertThat(page.text()).doesNotContain("from-user");
+
+    page.click("Keep the source's");
+    page.awaitText("before merging: 2.");
+    page.click("Reopen");
+    page.awaitText("before merging: 3.");
+    page.click("Take the workspace's");
+    page.awaitText("before merging: 2.");
+    page.click("Keep the source's");
+    page.awaitText("before merging: 1.");
+    page.click("Edit");
+    page.awaitText("still has conflict markers");
+    page.screenshot("conflict");
+    String editor = "document.querySelector('textarea')";
+    assertThat(browser.evaluate(editor + ".value").asText()).startsWith("rem caf<0xE9>\n<<<<<<< ");
+    browser.evaluate("(%1$s.focus(), %1$s.setSelectionRange(14, 1000))".formatted(editor));
+    browser.press("set BY=both" + Browser.ENTER);
+    page.click("Use this text");
+    page.awaitText("edited here");
+    page.awaitText("+set BY=both");
+
     page.click("Merge");
     page.answer("Merge");
-    assertThat(store.names("/both/main")).containsExactly("from-agent", "from-user", "shared");
+    page.awaitText("The state before the merge is in /both/main/.snapshots/");
+    page.screenshot("merged");
+    assertThat(store.read("/both/main/a.txt")).isEqualTo("agent\n");
+    assertThat(store.read("/both/main/b.txt")).isEqualTo("main\n");
+    assertThat(store.client.readAll("/both/main/c.bat"))
+        .asString(ISO_8859_1)
+        .isEqualTo("rem café\r\nset BY=both\r\n");
+
+    page.click("history");
+    page.click("Roll back");
+    page.answer("Roll back");
+    assertThat(store.read("/both/main/a.txt")).isEqualTo("main\n");
+  }
+
+  @Test
+  void reviewShowsInvisibleTextModesAndIgnoredFilesAndRunsNoMarkup() throws Exception {
+    store.write("/subtle/main/.git/HEAD", "ref: refs/heads/main\n");
+    store.write("/subtle/main/.gitignore", "build/\n");
+    store.write("/subtle/main/auth.py", "admin = False\n");
+    new Workspaces(store.client).create("/subtle/main", "/subtle/agent", Optional.empty());
+    store.write("/subtle/agent/auth.py", "ad" + Character.toString(0x200b) + "min = False\n");
+    store.write("/subtle/agent/<img src=x>.sh", "echo '<b>hello</b>'\n");
+    store.client.setattr("/subtle/agent/<img src=x>.sh", AttributeChange.NONE.withMode(0755));
+    store.client.symlink("/etc/passwd", "/subtle/agent/link");
+    store.write("/subtle/agent/Cargo.lock", "version = 4\n");
+    store.write("/subtle/agent/build/out", "built\n");
+
+    page.visit("review?path=/subtle/agent");
+    page.awaitText("+ad<U+200B>min = False");
+    page.awaitText("+echo '<b>hello</b>'");
+    assertThat(page.text())
+        .containsSubsequence(
+            "<img src=x>.sh",
+            "mode 755 (executable)",
+            "new link to /etc/passwd",
+            "Cargo.lock",
+            "build/: ",
+            "will be dropped");
+    page.screenshot("subtle");
+    page.click("Land ignored files");
+    page.awaitText("will land");
+    page.click("Merge");
+    page.answer("Merge");
+    assertThat(store.read("/subtle/main/build/out")).isEqualTo("built\n");
   }
 
   @Test

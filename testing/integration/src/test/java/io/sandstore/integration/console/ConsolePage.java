@@ -40,7 +40,7 @@ record ConsolePage(Browser browser) {
   }
 
   private static String control(String name) {
-    return "//*[self::a or self::button][normalize-space()='%1$s' or @aria-label='%1$s']"
+    return "//*[self::a or self::button][normalize-space()=\"%1$s\" or @aria-label=\"%1$s\"]"
         .formatted(name);
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.integration.console;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -270,6 +271,97 @@ class ConsoleRoutesTest {
     assertThat(store.names("/team/main")).containsExactly("code", "other", "unseen");
   }
 
+  private static String idOf(JsonNode plan) {
+    return "&plan=" + plan.get("id").asText();
+  }
+
+  @Test
+  void mergeAppliesOnlyTheShownPlanAndNamesItsSnapshot() throws Exception {
+    store.write("/shown/main/code", "one\n");
+    api.post("workspaces/create?path=/shown/main&to=/shown/agent");
+    store.write("/shown/agent/code", "t" + Character.toString(0x200b) + "wo\n");
+    store.write("/shown/main/other", "");
+    JsonNode early = api.get("workspaces/plan?path=/shown/agent");
+    assertThat(early.get("changes").findValuesAsText("path")).containsExactly("code");
+    assertThat(api.get("workspaces/contents?entry=code" + idOf(early)).get("hunks").asText())
+        .endsWith("-one\n+t<U+200B>wo\n");
+    assertThat(api.error("GET", "workspaces/contents?entry=other" + idOf(early)))
+        .isEqualTo("ENOENT");
+
+    store.write("/shown/agent/unseen", "");
+    assertThat(api.error("POST", "workspaces/merge?" + idOf(early))).isEqualTo("ESTALE");
+    JsonNode merged =
+        api.post("workspaces/merge?" + idOf(api.get("workspaces/plan?path=/shown/agent")));
+    assertThat(store.names("/shown/main")).containsExactly("code", "other", "unseen");
+    api.post("snapshots/restore?path=/shown/main&name=" + merged.get("snapshot").asText());
+    assertThat(store.read("/shown/main/code")).isEqualTo("one\n");
+  }
+
+  /** Changes the first line of each file on both sides. Returns the plan. */
+  private static JsonNode conflicts(String top, Map<String, String> endings) throws Exception {
+    for (String version : List.of("base", "main", "agent")) {
+      for (Map.Entry<String, String> file : endings.entrySet()) {
+        String path = top + (version.equals("agent") ? "/agent/" : "/main/") + file.getKey();
+        store.write(path, (version + file.getValue()).getBytes(ISO_8859_1));
+      }
+      if (version.equals("base")) {
+        api.post("workspaces/create?path=" + top + "/main&to=" + top + "/agent");
+      }
+    }
+    return api.get("workspaces/plan?path=" + top + "/agent");
+  }
+
+  @Test
+  void conflictsAreResolvedPerPathAndEditsKeepBytesAndLineEndings() throws Exception {
+    Map<String, String> edited =
+        Map.of("crlf", "\r\nb\r\n", "mixed", "\ncafé\r\na\rb <U+0041>\nno end");
+    Map<String, String> endings = new TreeMap<>(edited);
+    endings.putAll(Map.of("ours", "\n", "theirs", "\n"));
+    JsonNode plan = conflicts("/clash", endings);
+    assertThat(plan.get("conflicts").asInt()).isEqualTo(4);
+    assertThat(api.error("POST", "workspaces/merge?" + idOf(plan))).isEqualTo("ESTALE");
+
+    for (String step : List.of("ours=theirs", "ours=none", "ours=ours", "theirs=theirs")) {
+      plan = api.post("workspaces/resolve?entry=" + step.replace("=", "&choice=") + idOf(plan));
+    }
+    for (String name : edited.keySet()) {
+      String text = api.get("workspaces/editable?entry=" + name + idOf(plan)).get("text").asText();
+      assertThat(text).doesNotContain("\r").contains("\nmain\n", "\nagent\n");
+      String typed = text.replaceFirst("(?s)<{7}.*>{7}[^\n]*", "both");
+      plan = api.post("workspaces/resolve?choice=edited&entry=" + name + idOf(plan), typed);
+    }
+    api.post("workspaces/merge?" + idOf(plan));
+    assertThat(store.read("/clash/main/ours")).isEqualTo("agent\n");
+    assertThat(store.read("/clash/main/theirs")).isEqualTo("main\n");
+    for (Map.Entry<String, String> file : edited.entrySet()) {
+      assertThat(store.client.readAll("/clash/main/" + file.getKey()))
+          .asString(ISO_8859_1)
+          .isEqualTo("both" + file.getValue());
+    }
+  }
+
+  @Test
+  void invalidOversizedOrOutdatedResolutionIsRejected() throws Exception {
+    JsonNode plan = conflicts("/late", Map.of("text", "\n", "image", "\0".repeat(9)));
+    assertThat(api.error("GET", "workspaces/editable?entry=image" + idOf(plan)))
+        .isEqualTo("EINVAL");
+    assertThat(api.error("POST", "workspaces/resolve?entry=text&choice=both" + idOf(plan)))
+        .isEqualTo("EINVAL");
+    String edit = "workspaces/resolve?entry=text&choice=edited" + idOf(plan);
+    assertThat(api.send("POST", edit, new byte[] {-1}).statusCode()).isEqualTo(400);
+    assertThat(api.send("POST", edit, new byte[(3 << 20) + 1]).body())
+        .asString(UTF_8)
+        .contains("EFBIG");
+    plan = api.post(edit, "x".repeat(3 << 20));
+    plan = api.post("workspaces/resolve?entry=image&choice=ours" + idOf(plan));
+
+    store.write("/late/main/text", "newer than the edit\n");
+    assertThat(api.error("POST", "workspaces/merge?" + idOf(plan))).isEqualTo("ESTALE");
+    assertThat(api.error("POST", "workspaces/resolve?entry=text&choice=none" + idOf(plan)))
+        .isEqualTo("ESTALE");
+    assertThat(store.read("/late/main/text")).isEqualTo("newer than the edit\n");
+  }
+
   @Test
   void longDiffIsPagedAndDiscardRemovesOnlyAWorkspace() throws Exception {
     store.client.mkdirs("/draft/empty");
@@ -277,6 +369,10 @@ class ConsoleRoutesTest {
     store.fill("/draft/work", 201);
     assertThat(api.get("workspaces/diff?path=/draft/work").get("more").asBoolean()).isTrue();
     assertThat(api.get("workspaces/diff?path=/draft/work&after=f199").findValuesAsText("path"))
+        .containsExactly("f200");
+    JsonNode plan = api.get("workspaces/plan?path=/draft/work");
+    assertThat(plan.at("/changes/more").asBoolean()).isTrue();
+    assertThat(api.get("workspaces/changes?offset=200" + idOf(plan)).findValuesAsText("path"))
         .containsExactly("f200");
     assertThat(api.error("POST", "workspaces/discard?path=/draft/empty")).isEqualTo("EINVAL");
     api.post("workspaces/discard?path=/draft/work");
