@@ -79,7 +79,9 @@ final class Inventory {
 
   private void add(ListedCopy copy) {
     SnapshotPurpose purpose = copy.getPurpose();
-    if (purpose == SnapshotPurpose.BACKUP || purpose == SnapshotPurpose.BACKUP_BASE) {
+    if (purpose == SnapshotPurpose.BACKUP
+        || purpose == SnapshotPurpose.BACKUP_BASE
+        || purpose == SnapshotPurpose.UNDO_PROMOTION) {
       return;
     }
     boolean isClone = copy.getName().isEmpty();

@@ -194,9 +194,16 @@ public final class Snapshots {
         space.getBytes(),
         space.getSnapshots(),
         space.getLargestList().stream()
-            .map(
-                tree -> new Holder(path(tree.getSourcePath(), tree.getName()), tree.getHeldBytes()))
+            .map(Snapshots::holder)
             .toList());
+  }
+
+  /** The base of a clone has no name, and is listed under the clone's path. */
+  private static Holder holder(TreeRecord tree) {
+    String directory = tree.getSourcePath();
+    return new Holder(
+        tree.getName().isEmpty() ? directory : path(directory, tree.getName()),
+        tree.getHeldBytes());
   }
 
   /**

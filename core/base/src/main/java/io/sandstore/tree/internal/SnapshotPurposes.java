@@ -22,7 +22,7 @@ public final class SnapshotPurposes {
     return switch (purpose) {
       case SCHEDULED -> "auto-";
       case BEFORE_DELETE -> "before-delete-";
-      case BEFORE_PROMOTION -> "before-promote-";
+      case BEFORE_PROMOTION, UNDO_PROMOTION -> "before-promote-";
       case BEFORE_TOOL_CALL -> "mcp-auto-";
       case BACKUP, BACKUP_BASE -> "backup-";
       case NAMED, PURPOSE_UNRECORDED, UNRECOGNIZED -> "";
@@ -52,8 +52,17 @@ public final class SnapshotPurposes {
   public static boolean isDisposable(TreeRecord snapshot) {
     return switch (of(snapshot)) {
       case SCHEDULED, BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_TOOL_CALL, BACKUP_BASE -> true;
+      case UNDO_PROMOTION -> true;
       case NAMED, BACKUP, PURPOSE_UNRECORDED, UNRECOGNIZED -> false;
     };
+  }
+
+  /**
+   * Returns true if no user has asked for the snapshot, so it must make nothing fail. Anyone who
+   * may remove its directory deletes it with that, and the cluster does so when space is short.
+   */
+  public static boolean yields(TreeRecord snapshot) {
+    return snapshot.getPurpose() == SnapshotPurpose.UNDO_PROMOTION;
   }
 
   /** Returns true if a schedule took the snapshot, or it replaces those of a deleted tree. */

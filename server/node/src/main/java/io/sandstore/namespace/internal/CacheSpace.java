@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.effect.CacheDirectories;
 import io.sandstore.namespace.internal.effect.CacheEviction;
 import io.sandstore.namespace.internal.effect.PartialUploads;
+import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
@@ -16,6 +17,7 @@ import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Configuration;
+import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.MutateOrBuilder;
 import io.sandstore.wire.QuotaRecord;
@@ -227,6 +229,11 @@ public final class CacheSpace {
               });
           return after;
         });
+  }
+
+  /** Returns the commands that delete the snapshots which must go when space is short. */
+  public List<DeleteSnapshot> yieldingSnapshots() {
+    return reading(() -> SnapshotCommands.yielding(state));
   }
 
   /** Returns true if a snapshot contains the file, so that evicting it frees only its quotas. */

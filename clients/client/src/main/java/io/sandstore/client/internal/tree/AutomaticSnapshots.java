@@ -114,7 +114,7 @@ public final class AutomaticSnapshots {
         if (purged.add(snapshot.getSource())) {
           new Schedules(client).purge(client.directory(snapshot.getSource()));
         }
-      } else if (SnapshotPurposes.isDisposable(snapshot)) {
+      } else if (SnapshotPurposes.isDisposable(snapshot) && !SnapshotPurposes.yields(snapshot)) {
         delete(snapshot);
       }
     }

@@ -138,7 +138,8 @@ final class WalkedCheck {
     if (uid != 0
         && uid != snapshot.getCreator()
         && !byOwner
-        && purpose != SnapshotPurpose.BACKUP_BASE) {
+        && purpose != SnapshotPurpose.BACKUP_BASE
+        && !SnapshotPurposes.yields(snapshot)) {
       throw new PosixException(Errno.EPERM, "another user created the snapshot " + path);
     }
   }

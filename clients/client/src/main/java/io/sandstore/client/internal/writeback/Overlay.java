@@ -96,6 +96,7 @@ final class Overlay {
           CHECK_DELETION,
           DESCRIBE_TREE,
           DIFF_TREES,
+          LIST_CLONE_CHANGES,
           LIST_QUOTAS,
           LOOKUP_RANGES,
           READ_TREE,

@@ -9,11 +9,13 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.UnnamedTrees;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.TreeRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -160,7 +162,23 @@ public final class Confined implements Access {
     return inode.id() == Inode.ROOT
         || isOwnStray(inode)
         || (!isCopy(inode)
+            && !isWithheldBase(inode)
             && namespace.linked.directories(inode).stream().anyMatch(this::getsInto));
+  }
+
+  /**
+   * The base of a clone keeps files that were removed before the clone was handed to a user. It is
+   * only for those who may promote the clone.
+   */
+  private boolean isWithheldBase(Inode inode) {
+    Moment moment = namespace.history.moments.of(inode.id());
+    TreeRecord clone =
+        moment == null || !moment.keepsData() ? null : namespace.cloneStartedBy(moment);
+    if (clone == null) {
+      return false;
+    }
+    Inode source = namespace.tree.inodes.get(clone.getSource());
+    return source == null || !getsInto(source.id()) || !(owns(source) || may(source, WRITE));
   }
 
   private boolean getsInto(long directory) {
@@ -216,7 +234,7 @@ public final class Confined implements Access {
       case GET_LOCK -> requireOpen(query.getGetLock().getInode(), 0);
       case LIST_SCHEDULES, GET_HELD_SPACE, GET_GRANTS -> {}
       case STAT_FS -> requireOpen(query.getStatFs().getInode(), 0);
-      case READ_DIRECTORY, READ_TREE -> {}
+      case READ_DIRECTORY, READ_TREE, LIST_CLONE_CHANGES -> {}
       case LOOKUP_RANGES, WATCH, CHECK_DELETION, LIST_SNAPSHOTS, DESCRIBE_TREE, DIFF_TREES -> {}
       default -> throw notForUsers();
     }

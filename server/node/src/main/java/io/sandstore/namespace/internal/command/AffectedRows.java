@@ -15,6 +15,8 @@ import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.MergeDirective;
+import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.SetQuota;
 import io.sandstore.wire.Write;
 import java.util.ArrayDeque;
@@ -165,6 +167,25 @@ public final class AffectedRows {
             bytes += sum(present, _ -> true, this::deleted);
           }
         }
+      }
+    }
+    return bytes;
+  }
+
+  /** Covers what the directives of a merge may delete at paths that the clone has not changed. */
+  long ofDirectives(PromoteClone op) {
+    Inode source = find(op.getSource());
+    long bytes = 0;
+    entries = 0;
+    for (MergeDirective directive : op.getDirectivesList()) {
+      Inode present = directive.hasSourceIdentity() ? source : null;
+      for (String name : directive.getPath().split("/", -1)) {
+        present = tree.visibleChild(present, name);
+      }
+      if (present != null) {
+        Keys.Dentry name = new Keys.Dentry(present.parent(), directive.getPath());
+        bytes += deleted(new TreeWalk.Entry(name, present));
+        bytes += present.isDirectory() ? sum(present, _ -> true, this::deleted) : 0;
       }
     }
     return bytes;

@@ -5,6 +5,7 @@ import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.MergeDirectives;
 import io.sandstore.namespace.internal.effect.Promotions;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.RecursiveDelete;
@@ -19,6 +20,7 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Limits;
+import io.sandstore.tree.internal.ChangeDigest;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CopyTree;
@@ -69,7 +71,8 @@ final class WorkspaceOperations {
       // Not in validate: below level 12 the field must be ignored, as older members ignore it.
       if (effects.state().semantics().recordsPurposes()
           && (op.getPurpose() == SnapshotPurpose.UNRECOGNIZED
-              || op.getPurpose() == SnapshotPurpose.SCHEDULED)) {
+              || op.getPurpose() == SnapshotPurpose.SCHEDULED
+              || op.getPurpose() == SnapshotPurpose.UNDO_PROMOTION)) {
         throw new Refused(Errno.EINVAL, Reason.SNAPSHOT_PURPOSE_INVALID, op.getPurposeValue());
       }
       return effects.capture().createSnapshot(op, command.getHeapBytesMax());
@@ -163,8 +166,8 @@ final class WorkspaceOperations {
 
   static final class CloneTreeOp extends TreeOperation<CloneTree> {
     CloneTreeOp(Command command, CloneTree op) {
-      super(
-          command, op, FeatureLevel.RELEASE_0_3, WRITERS, copies(command), List.of(op.getSource()));
+      FeatureLevel level = op.getKeepBase() ? FeatureLevel.RELEASE_0_5 : FeatureLevel.RELEASE_0_3;
+      super(command, op, level, WRITERS, copies(command), List.of(op.getSource()));
     }
 
     @Override
@@ -197,6 +200,9 @@ final class WorkspaceOperations {
           op.getMerge() || op.hasPrepare() || op.hasPrepared()
               ? FeatureLevel.RELEASE_0_4
               : FeatureLevel.RELEASE_0_3;
+      if (op.getUndoable() || !op.getChangesDigest().isEmpty() || op.getDirectivesCount() > 0) {
+        level = FeatureLevel.RELEASE_0_5;
+      }
       super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
@@ -207,6 +213,8 @@ final class WorkspaceOperations {
       if (op.getMerge() && op.getForce()) {
         throw new Refused(Errno.EINVAL, Reason.MERGE_FORCED);
       }
+      checkLimit("digest length", op.getChangesDigest().size(), ChangeDigest.BYTES);
+      MergeDirectives.validate(op);
     }
 
     @Override
@@ -234,6 +242,7 @@ final class WorkspaceOperations {
       return Promotions.visitsChangesOnly(rows.state, op, clone)
           ? rows.ofDiscardedTree(op.getWorkspace())
               + rows.ofChanges(tree.inode(clone.getStart()), live, rows.find(op.getSource()))
+              + rows.ofDirectives(op)
           : super.deletedRows(rows);
     }
   }

@@ -3,11 +3,12 @@ package io.sandstore.namespace.internal.effect;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.TreeRecord;
 
 /**
  * Records the states against which a promotion finds the changes of a clone and of its source. They
- * are hidden snapshots that keep no data, and end with the clone's record.
+ * are hidden snapshots that end with the clone's record. Only the clone's start can keep data.
  */
 public record CloneBases(NamespaceState state) {
 
@@ -32,8 +33,8 @@ public record CloneBases(NamespaceState state) {
   }
 
   /** Returns the record to store for a clone that is complete and has its name. */
-  public TreeRecord finish(TreeRecord clone) {
-    long start = state.history.take(state.tree, clone.getRoot(), 0, false).root();
+  public TreeRecord finish(TreeRecord clone, CloneTree request) {
+    long start = state.history.take(state.tree, clone.getRoot(), 0, request.getKeepBase()).root();
     return clone.toBuilder().setStart(start).build();
   }
 }

@@ -85,7 +85,7 @@ public final class CloneCommands {
         .matching(clone.getRoot(), (name, _) -> !CopyRules.isKeptOnTopOfClone(name))
         .keySet()
         .forEach(name -> state.xattrs.drop(new Keys.Xattr(clone.getRoot(), name)));
-    state.copies.put(clone.getRoot(), tracked ? bases.finish(clone) : clone);
+    state.copies.put(clone.getRoot(), tracked ? bases.finish(clone, op) : clone);
     return Outcomes.attributes(tree.inode(clone.getRoot()));
   }
 

@@ -9,6 +9,7 @@ import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.Errno;
@@ -503,9 +504,14 @@ public final class Names {
 
   private void removeDirectory(Tree.Place place, Inode inode) {
     if (!tree.isEmpty(inode)) {
-      throw tree.snapshotsOf(inode).isPresent()
-          ? SnapshotDirectories.inTheWay(place.name())
-          : notEmpty(place);
+      SnapshotDirectories snapshots = new SnapshotDirectories(namespace);
+      if (!snapshots.of(inode, "").allMatch(SnapshotPurposes::yields)) {
+        throw SnapshotDirectories.inTheWay(place.name());
+      }
+      if (TreeWalk.count(tree, inode, 0) > 0) {
+        throw notEmpty(place);
+      }
+      snapshots.of(inode, "").toList().forEach(snapshots::delete);
     }
     unlink(place, inode);
     namespace.remove(inode.id());

@@ -87,6 +87,18 @@ final class PreparedCopy {
     return true;
   }
 
+  /** Says that a directory does not land whole, so only its subdirectories can be moved. */
+  void split(Inode original) {
+    TreeWalk.Entry copy = directories.remove(original.id());
+    if (copy != null) {
+      for (TreeWalk.Entry entry : new TreeWalk(tree, Access.unchecked()).list(copy.inode(), "")) {
+        if (entry.inode().isDirectory()) {
+          directories.put(tree.child(original.id(), entry.name()).orElseThrow().id(), entry);
+        }
+      }
+    }
+  }
+
   /** Takes the planned directories out of the copy, and passes each to the linker. */
   void apply(BiConsumer<Keys.Dentry, Inode> linker) {
     moves.forEach(

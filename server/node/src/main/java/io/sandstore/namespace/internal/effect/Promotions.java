@@ -17,6 +17,7 @@ import io.sandstore.wire.UnnamedTree;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Applies the changes of a clone to its source, and removes the clone (decisions 59 and 72). */
 public final class Promotions {
@@ -27,6 +28,9 @@ public final class Promotions {
 
   /** Per directory and user. Well below {@link SnapshotCommands#QUOTA_MULTIPLE}. */
   private static final int SAVED_MAX = 3;
+
+  /** Likewise for the snapshots that yield, which count toward no limit of other snapshots. */
+  private static final int UNDO_MAX = 16;
 
   /** Bounds the list of conflicts, because an error is stored until the client has it. */
   private static final int CONFLICT_CHARS_MAX = 8192;
@@ -68,18 +72,28 @@ public final class Promotions {
       throw new Refused(Errno.ESTALE, Reason.PROMOTE_CLONE_CHANGED);
     }
 
+    MergeDirectives directives = MergeDirectives.of(op.getDirectivesList());
+    if (!op.getChangesDigest().isEmpty() || op.getDirectivesCount() > 0) {
+      // This also rejects a clone without a start, which would be promoted whole.
+      requireSameChanges(op, directives, new CloneChanges(state, state.caller, clone, source, false));
+    }
+
     if (op.getPrepare()) {
       return prepare(clone, source, heapBytesMax);
     }
 
     CopyRules rules = CopyRules.ofPromotion(state.semantics(), state.caller, clone);
-    boolean saves = op.getForce() && state.semantics().savesBeforeForcedPromotion();
-    long number = saves ? unusedNumber(source) : 0;
-    SnapshotCommands.Planned saved =
-        saves ? planSnapshot(op, workspace, number, heapBytesMax) : null;
+    boolean mustSave = op.getForce() && state.semantics().savesBeforeForcedPromotion();
+    long number = mustSave || op.getUndoable() ? unusedNumber(source) : 0;
+    SnapshotCommands.Planned saved = null;
+    if (mustSave) {
+      saved = planSnapshot(op, workspace, SnapshotPurpose.BEFORE_PROMOTION, number, heapBytesMax);
+    } else if (op.getUndoable()) {
+      saved = planUndoSnapshot(op, workspace, number, heapBytesMax);
+    }
     // The snapshot takes up to two inode numbers first.
     TreeSync sync =
-        new TreeSync(state, names, rules, heapBytesMax, tree.nextInode + (saves ? 2 : 0));
+        new TreeSync(state, names, rules, heapBytesMax, tree.nextInode + (saved == null ? 0 : 2));
     if (op.hasPrepared()) {
       sync.use(new PreparedCopy(state, op.getPrepared(), clone));
     }
@@ -88,9 +102,9 @@ public final class Promotions {
       sync.expectSnapshot();
     }
     if (visitsChangesOnly(state, op, clone)) {
-      TreeMerge merge = new TreeMerge(state, sync, clone, !merges);
+      TreeMerge merge = new TreeMerge(state, sync, clone, source, !merges);
       sync.planChanges(
-          clone, () -> merge.plan(source, Math.clamp(heapBytesMax / 4, 0, CONFLICT_CHARS_MAX)));
+          clone, () -> merge.plan(directives, Math.clamp(heapBytesMax / 4, 0, CONFLICT_CHARS_MAX)));
     } else {
       sync.planOnto(clone, source);
     }
@@ -100,11 +114,21 @@ public final class Promotions {
 
     if (saved != null) {
       snapshots.apply(saved);
-      deleteOldestSaved(source, saved.snapshot().getCreator());
+      deleteOldestSaved(source, saved.snapshot());
     }
     sync.apply();
     deletion.apply();
-    return Outcomes.value(number);
+    return Outcomes.value(saved == null ? 0 : number);
+  }
+
+  /** A {@link PreparedCopy} has its own proof that the new directories have not changed. */
+  private static void requireSameChanges(
+      PromoteClone op, MergeDirectives directives, CloneChanges changes) {
+    boolean staged = op.getPrepare() || op.hasPrepared();
+    if (!op.getChangesDigest().isEmpty()
+        && !changes.digest(directives, !staged).equals(op.getChangesDigest())) {
+      throw new Refused(Errno.ESTALE, Reason.MERGE_OUTDATED);
+    }
   }
 
   /** Starts a {@link PreparedCopy}, which then continues as a clone does. */
@@ -134,15 +158,16 @@ public final class Promotions {
     return clone.getStart() != 0 && (op.getMerge() || (!op.getForce() && large));
   }
 
-  private void deleteOldestSaved(Inode source, int creator) {
+  private void deleteOldestSaved(Inode source, TreeRecord newest) {
+    int creator = newest.getCreator();
     SnapshotDirectories directories = new SnapshotDirectories(state);
     List<TreeRecord> oldest =
         directories
             .of(source, SAVED_PREFIX)
-            .filter(each -> SnapshotPurposes.of(each) == SnapshotPurpose.BEFORE_PROMOTION)
+            .filter(each -> SnapshotPurposes.of(each) == SnapshotPurposes.of(newest))
             .filter(each -> each.getCreator() == creator && each.getTtlMs() == SAVED_TTL_MS)
             .sorted(Comparator.comparingLong(TreeRecord::getRoot).reversed())
-            .skip(SAVED_MAX)
+            .skip(SnapshotPurposes.yields(newest) ? UNDO_MAX : SAVED_MAX)
             .toList();
     oldest.forEach(directories::delete);
   }
@@ -155,8 +180,18 @@ public final class Promotions {
     return number;
   }
 
-  private SnapshotCommands.Planned planSnapshot(
+  /** Returns null if a limit or a name is in the way, which must not stop the promotion. */
+  private SnapshotCommands.@Nullable Planned planUndoSnapshot(
       PromoteClone op, Inode workspace, long number, long heapBytesMax) {
+    try {
+      return planSnapshot(op, workspace, SnapshotPurpose.UNDO_PROMOTION, number, heapBytesMax);
+    } catch (Refused _) {
+      return null;
+    }
+  }
+
+  private SnapshotCommands.Planned planSnapshot(
+      PromoteClone op, Inode workspace, SnapshotPurpose purpose, long number, long heapBytesMax) {
     if (tree.snapshotsOf(workspace).isEmpty()
         && tree.dentries.get(new Keys.Dentry(workspace.id(), Tree.SNAPSHOTS)) != null) {
       throw SnapshotDirectories.nameTaken();
@@ -165,7 +200,7 @@ public final class Promotions {
       return snapshots.plan(
           SnapshotPurposes.request(
               op.getSource(),
-              SnapshotPurpose.BEFORE_PROMOTION,
+              purpose,
               Long.toString(number),
               SAVED_TTL_MS),
           heapBytesMax);

@@ -59,7 +59,9 @@ public final class RecursiveDelete {
       List<TreeRecord> all = snapshots.of(directory.inode(), "").toList();
       all.forEach(snapshot -> requireDisposable(directory, snapshot));
       for (TreeRecord snapshot : all) {
-        snapshots.requireDelete(caller, directory.inode(), snapshot);
+        if (!SnapshotPurposes.yields(snapshot)) {
+          snapshots.requireDelete(caller, directory.inode(), snapshot);
+        }
         count++;
         if (SnapshotPurposes.isForUndelete(snapshot)) {
           ttlMs = Math.max(ttlMs, Math.max(1, snapshot.getExpiresAgeMs() - state.time.ageMs()));

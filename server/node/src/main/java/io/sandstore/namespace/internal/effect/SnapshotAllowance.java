@@ -6,6 +6,7 @@ import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Moment;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
@@ -14,7 +15,12 @@ import java.util.List;
  * Limits what users' snapshots hold under a quota. They do not count as usage, or a full directory
  * could not be saved before a cleanup.
  */
-record SnapshotAllowance(NamespaceState state) {
+record SnapshotAllowance(NamespaceState state, boolean countsYielding) {
+
+  /** Snapshots that yield only limit each other. */
+  SnapshotAllowance(NamespaceState state) {
+    this(state, false);
+  }
 
   /** A copy holds its full size. */
   void requireCopy(Inode directory, TreeRecord copy) {
@@ -46,6 +52,7 @@ record SnapshotAllowance(NamespaceState state) {
       Moment moment = state.history.moments.of(isClone ? other.getStart() : other.getRoot());
       if ((moment != null || !isClone)
           && other.getCreator() != 0
+          && (countsYielding || !SnapshotPurposes.yields(other))
           && state.quotas.limits(chargedProject(other), other.getCreator()).contains(quota)) {
         bytes = Usage.saturate(bytes + (moment == null ? other.getBytes() : moment.heldBytes()));
         files += moment == null ? other.getFiles() : Math.max(1, moment.heldFiles());

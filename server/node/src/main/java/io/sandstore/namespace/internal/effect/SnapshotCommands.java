@@ -72,7 +72,7 @@ public final class SnapshotCommands {
     if (planned.heapBytes() > heapBytesMax) {
       throw new Refused(Errno.E2BIG, Reason.TREE_TOO_LARGE, heapBytesMax);
     }
-    new SnapshotAllowance(state).requireCopyOnWrite(directory);
+    new SnapshotAllowance(state, SnapshotPurposes.yields(snapshot)).requireCopyOnWrite(directory);
     return planned;
   }
 
@@ -133,7 +133,9 @@ public final class SnapshotCommands {
       throw new Refused(Errno.EEXIST, Reason.SNAPSHOT_EXISTS, name);
     }
     Inode hidden = present.orElseGet(() -> newHiddenDirectory(directory));
-    if (hidden.links() - 2 >= countMax) {
+    if (hidden.links() - 2 >= countMax
+        && snapshots.of(directory, "").filter(each -> !SnapshotPurposes.yields(each)).count()
+            >= countMax) {
       throw new Refused(Errno.EMLINK, Reason.TOO_MANY_SNAPSHOTS, countMax);
     }
     return hidden;
@@ -246,13 +248,24 @@ public final class SnapshotCommands {
                         schedule ->
                             copy.getScheduled() && schedule.getNewest().equals(copy.getName())))
         .limit(PER_DIRECTORY_MAX)
-        .map(
-            copy ->
-                DeleteSnapshot.newBuilder()
-                    .setDirectory(Location.newBuilder().setBase(copy.getSource()))
-                    .setName(copy.getName())
-                    .setRoot(copy.getRoot())
-                    .build())
+        .map(SnapshotCommands::deletion)
         .toList();
+  }
+
+  /** Likewise, for the snapshots that must go when space is short. */
+  public static List<DeleteSnapshot> yielding(NamespaceState state) {
+    return state.copies.live.values().stream()
+        .filter(SnapshotPurposes::yields)
+        .limit(PER_DIRECTORY_MAX)
+        .map(SnapshotCommands::deletion)
+        .toList();
+  }
+
+  private static DeleteSnapshot deletion(TreeRecord snapshot) {
+    return DeleteSnapshot.newBuilder()
+        .setDirectory(Location.newBuilder().setBase(snapshot.getSource()))
+        .setName(snapshot.getName())
+        .setRoot(snapshot.getRoot())
+        .build();
   }
 }

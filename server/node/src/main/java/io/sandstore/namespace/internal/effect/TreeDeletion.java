@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayList;
@@ -174,12 +175,15 @@ final class TreeDeletion {
 
   private void planSnapshots(TreeWalk.Entry directory) {
     for (TreeRecord snapshot : snapshots.of(directory.inode(), "").toList()) {
+      deletedSnapshots.add(snapshot);
+      if (SnapshotPurposes.yields(snapshot)) {
+        continue;
+      }
       boolean overrules = caller.isRoot() && snapshot.getCreator() != 0;
       if (!withSnapshots && !overrules && snapshot.getPurpose() != SnapshotPurpose.BACKUP_BASE) {
         throw SnapshotDirectories.inTheWay(directory.name());
       }
       snapshots.requireDelete(caller, directory.inode(), snapshot);
-      deletedSnapshots.add(snapshot);
     }
   }
 

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -9,6 +8,8 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.MergeDirective.Action;
+import io.sandstore.wire.MergeDirective;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -22,7 +23,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Plans a three-way merge by path (decision 72). "Ours" is the clone, "theirs" its source, and
  * "base" the clone as it was created. It visits only what the clone has changed, and passes each
- * change to a {@link TreeSync}.
+ * change to a {@link TreeSync}. A client that has merged contents overrides it with {@link
+ * MergeDirectives}.
  */
 final class TreeMerge {
 
@@ -30,15 +32,17 @@ final class TreeMerge {
    * The three versions of one path.
    *
    * @param moved their directory, or one above it, was moved here since the clone was created
+   * @param directives those that apply to the entries, by name
    */
   private record Versions(
       String path,
       @Nullable Inode base,
       @Nullable Inode ours,
       @Nullable Inode theirs,
-      boolean moved) {
+      boolean moved,
+      Map<String, MergeDirectives> directives) {
     Versions(String path, @Nullable Inode base, @Nullable Inode ours, @Nullable Inode theirs) {
-      this(path, base, ours, theirs, false);
+      this(path, base, ours, theirs, false, Map.of());
     }
   }
 
@@ -46,8 +50,8 @@ final class TreeMerge {
   private final Tree tree;
   private final TreeSync sync;
   private final TreeRecord clone;
-  private final OwnerRuns owners;
-  private final long copiedMs;
+  private final Inode source;
+  private final CloneComparison comparison;
   private final boolean sourceIsUnchanged;
   private final TreeWalk ourWalk;
   private final TreeWalk theirWalk;
@@ -59,13 +63,13 @@ final class TreeMerge {
   /**
    * @param sourceIsUnchanged the caller has checked that, so no path can conflict
    */
-  TreeMerge(NamespaceState state, TreeSync sync, TreeRecord clone, boolean sourceIsUnchanged) {
+  TreeMerge(NamespaceState state, TreeSync sync, TreeRecord clone, Inode source, boolean sourceIsUnchanged) {
     this.state = state;
     this.tree = state.tree;
     this.sync = sync;
     this.clone = clone;
-    this.owners = new OwnerRuns(clone.getOwners());
-    this.copiedMs = clone.getSourceMs() == 0 ? clone.getCreatedMs() : clone.getSourceMs();
+    this.source = source;
+    this.comparison = new CloneComparison(state, clone);
     this.sourceIsUnchanged = sourceIsUnchanged;
     this.ourWalk = new TreeWalk(tree, state.caller);
     this.theirWalk = new TreeWalk(tree, state.caller);
@@ -77,9 +81,10 @@ final class TreeMerge {
    * @param listedMax how many characters of conflicting paths the error may have
    * @throws Refused ESTALE if both sides have changed a path
    */
-  void plan(Inode source, int listedMax) {
+  void plan(MergeDirectives directives, int listedMax) {
+    Inode base = tree.inode(clone.getStart());
     pending.add(
-        new Versions("", tree.inode(clone.getStart()), tree.inode(clone.getRoot()), source));
+        new Versions("", base, tree.inode(clone.getRoot()), source, false, directives.entries()));
     while (!pending.isEmpty()) {
       mergeEntries(pending.removeFirst());
     }
@@ -98,41 +103,123 @@ final class TreeMerge {
     throw new Refused(Errno.ESTALE, Reason.MERGE_CONFLICT, conflicts.size(), listed.toString());
   }
 
-  /** Ours is a directory. The others are directories, or null. */
+  /** Each version is a directory or null. */
   private void mergeEntries(Versions directory) {
-    Inode ours = Objects.requireNonNull(directory.ours);
+    Inode ours = directory.ours;
     Inode base = directory.base;
-    LongPredicate skipped = base == null ? _ -> false : unchanged.between(base, ours);
-    if (directory.theirs != null) {
+    LongPredicate skipped =
+        base == null || ours == null ? _ -> false : unchanged.between(base, ours);
+    if (directory.theirs != null && !sync.isNew(directory.theirs.id())) {
       TreeWalk.requireRead(state.caller, directory.theirs, directory.path);
     }
-    for (TreeWalk.Entry entry : ourWalk.list(ours, directory.path, skipped)) {
-      merge(directory, entry.name(), child(base, entry.name()), entry);
+    if (ours != null) {
+      for (TreeWalk.Entry entry : ourWalk.list(ours, directory.path, skipped)) {
+        merge(directory, entry.name(), tree.visibleChild(base, entry.name()), entry);
+      }
     }
     if (base != null) {
-      for (TreeWalk.Entry entry : baseWalk.removed(state.history, base, ours)) {
+      for (TreeWalk.Entry entry :
+          ours == null ? baseWalk.list(base, "") : baseWalk.removed(state.history, base, ours)) {
         merge(directory, entry.name(), entry.inode(), null);
       }
     }
+    directory.directives.forEach((name, directives) -> follow(directory, name, directives));
+  }
+
+  /** Plans a name that has directives at or below it. */
+  private void follow(Versions directory, String name, MergeDirectives directives) {
+    MergeDirective directive = directives.own();
+    Action action = directive.getAction();
+    String path = directory.path.isEmpty() ? name : directory.path + "/" + name;
+    TreeWalk.Entry ours = entry(directory.ours, name);
+    TreeWalk.Entry present = entry(directory.theirs, name);
+    Inode theirs = present == null ? null : present.inode();
+    if (directive.hasSourceIdentity()
+        && !directive
+            .getSourceIdentity()
+            .equals(CloneComparison.identity(state, state.caller, theirs))) {
+      throw new Refused(Errno.ESTALE, Reason.MERGE_OUTDATED);
+    }
+    Inode parent = directory.theirs;
+    if (action == Action.REMOVE) {
+      if (parent != null && present != null) {
+        sync.planRemoval(parent, present);
+      }
+    } else if (action != Action.WRITE && action != Action.TAKE) {
+      enter(directory, path, name, directives, theirs);
+    } else if (parent == null) {
+      conflicts.add(path);
+    } else if (action == Action.WRITE) {
+      new ComposedFiles(state, sync, tree.inode(clone.getRoot()), source)
+          .plan(directive, name, parent, present);
+    } else if (ours == null) {
+      throw new Refused(Errno.ESTALE, Reason.MERGE_OUTDATED);
+    } else if (!ours.inode().isDirectory()) {
+      sync.plan(ours, parent, present);
+    } else if (theirs != null && theirs.isDirectory()) {
+      sync.planUpdate(ours.inode(), theirs, name);
+      enter(directory, path, name, directives, theirs);
+    } else {
+      enter(directory, path, name, directives, sync.planDirectory(ours, parent, present));
+    }
+  }
+
+  /**
+   * Continues with the entries of a path that has directives.
+   *
+   * @param target what the source has there after the merge
+   */
+  private void enter(
+      Versions directory,
+      String path,
+      String name,
+      MergeDirectives directives,
+      @Nullable Inode target) {
+    boolean skips = directives.own().getAction() == Action.SKIP;
+    TreeWalk.Entry entry = skips ? null : entry(directory.ours, name);
+    Inode base = skips ? null : asDirectory(tree.visibleChild(directory.base, name));
+    Inode ours = entry == null ? null : asDirectory(entry.inode());
+    Inode theirs = asDirectory(target);
+    boolean existing = theirs != null && !sync.isNew(theirs.id());
+    if (entry != null && ours != null && theirs != null && existing && !sync.matches(entry, theirs)) {
+      conflicts.add(path);
+    } else if (!skips || !directives.entries().isEmpty()) {
+      boolean moved = directory.moved || (theirs != null && comparison.hasArrived(theirs));
+      pending.add(new Versions(path, base, ours, theirs, moved, directives.entries()));
+    }
+  }
+
+  private TreeWalk.@Nullable Entry entry(@Nullable Inode directory, String name) {
+    Inode inode = tree.visibleChild(directory, name);
+    return directory == null || inode == null
+        ? null
+        : new TreeWalk.Entry(new Keys.Dentry(directory.id(), name), inode);
+  }
+
+  private static @Nullable Inode asDirectory(@Nullable Inode inode) {
+    return inode != null && inode.isDirectory() ? inode : null;
   }
 
   private void merge(
       Versions directory, String name, @Nullable Inode base, TreeWalk.@Nullable Entry entry) {
-    String path = directory.path.isEmpty() ? name : directory.path + "/" + name;
-    Inode ours = entry == null ? null : entry.inode();
-    Inode theirs = child(directory.theirs, name);
-    if (ours != null
-        && ours.isDirectory()
-        && mergeDirectory(new Versions(path, base, ours, theirs, directory.moved), name)) {
+    if (directory.directives.containsKey(name)) {
       return;
     }
-    if (ours == null ? theirs == null : base != null && isOurOriginal(base, ours)) {
+    String path = directory.path.isEmpty() ? name : directory.path + "/" + name;
+    Inode ours = entry == null ? null : entry.inode();
+    Inode theirs = tree.visibleChild(directory.theirs, name);
+    if (ours != null
+        && ours.isDirectory()
+        && mergeDirectory(new Versions(path, base, ours, theirs, directory.moved, Map.of()), name)) {
+      return;
+    }
+    if (ours == null ? theirs == null : base != null && comparison.isOurOriginal(base, ours)) {
       return;
     }
     if (directory.theirs == null
         || (directory.moved && base != null)
         || !isTheirOriginal(base, theirs)) {
-      if (ours == null || theirs == null || !areEqualFiles(ours, theirs)) {
+      if (ours == null || theirs == null || !comparison.areEqualFiles(ours, theirs)) {
         conflicts.add(path);
       }
       return;
@@ -157,7 +244,7 @@ final class TreeMerge {
     if (base != null && !base.isDirectory()) {
       return false;
     }
-    boolean changed = base == null || !haveSameAttributes(base, ours, true);
+    boolean changed = base == null || !comparison.haveSameAttributes(base, ours, true);
     if (theirs == null || !theirs.isDirectory()) {
       if (base == null) {
         return false;
@@ -173,28 +260,14 @@ final class TreeMerge {
       return false;
     }
     if (changed
-        && (sourceIsUnchanged || (base != null && haveSameAttributes(base, theirs, false)))) {
+        && (sourceIsUnchanged || (base != null && comparison.haveSameAttributes(base, theirs, false)))) {
       sync.planUpdate(ours, theirs, name);
-    } else if (changed && !haveSameAttributes(ours, theirs, false)) {
+    } else if (changed && !comparison.haveSameAttributes(ours, theirs, false)) {
       conflicts.add(path);
     }
-    boolean moved = !sourceIsUnchanged && (at.moved || theirs.arrivedMs() > copiedMs);
-    pending.add(new Versions(path, base, ours, theirs, moved));
+    boolean moved = !sourceIsUnchanged && (at.moved || comparison.hasArrived(theirs));
+    pending.add(new Versions(path, base, ours, theirs, moved, Map.of()));
     return true;
-  }
-
-  private @Nullable Inode child(@Nullable Inode directory, String name) {
-    Inode inode = directory == null ? null : tree.child(directory.id(), name).orElse(null);
-    return directory == null || inode == null || inode.isHiddenIn(directory) ? null : inode;
-  }
-
-  private boolean isOurOriginal(Inode base, Inode ours) {
-    return !ours.isDirectory()
-        && state.history.original(base.id()) == ours.id()
-        && base.links() == ours.links()
-        && base.overwrites() == ours.overwrites()
-        && haveSameShape(base, ours)
-        && haveSameAttributes(base, ours, true);
   }
 
   /** Returns true if the source still has at a path what was cloned from there. */
@@ -205,7 +278,7 @@ final class TreeMerge {
     ArrayDeque<Versions> rest = new ArrayDeque<>(List.of(new Versions("", base, null, theirs)));
     while (!rest.isEmpty()) {
       Versions next = rest.removeFirst();
-      if (next.base == null || next.theirs == null || !wasCopiedFrom(next.base, next.theirs)) {
+      if (next.base == null || next.theirs == null || !comparison.wasCopiedFrom(next.base, next.theirs)) {
         return false;
       }
       if (next.base.isDirectory()) {
@@ -218,51 +291,5 @@ final class TreeMerge {
       }
     }
     return true;
-  }
-
-  /** Any change or rename of a file sets its ctime. The rest tells apart those within 1 ms. */
-  private boolean wasCopiedFrom(Inode base, Inode theirs) {
-
-    OwnerRuns.Owner owner = owners.find(state.history, clone, base.id());
-    return base.type() == theirs.type()
-        && (owner == null || owner.equals(OwnerRuns.Owner.of(theirs)))
-        && haveSameAttributes(base, theirs, false)
-        && (base.isDirectory()
-            ? theirs.arrivedMs() <= copiedMs
-            : (theirs.ctimeMs() <= copiedMs
-                && theirs.id() < clone.getRoot()
-                && base.overwrites() == theirs.overwrites()
-                && haveSameShape(base, theirs)));
-  }
-
-  private boolean areEqualFiles(Inode ours, Inode theirs) {
-    return !ours.isDirectory()
-        && ours.hasShapeOf(theirs)
-        && haveSameAttributes(ours, theirs, false)
-        && state.extents.areEqual(ours.id(), theirs.id());
-  }
-
-  private static boolean haveSameShape(Inode one, Inode other) {
-    return one.hasShapeOf(other)
-        && one.mtimeMs() == other.mtimeMs()
-        && one.mtimeNs() == other.mtimeNs();
-  }
-
-  /**
-   * @param inClone both are in the clone; otherwise what a change of owner drops is left out
-   */
-  private boolean haveSameAttributes(Inode one, Inode other, boolean inClone) {
-    boolean exact = inClone || !clone.getReowned();
-    int ignored = exact || one.isDirectory() ? 0 : Access.SET_UID | Access.SET_GID;
-    return ((one.mode() ^ other.mode()) & ~ignored) == 0
-        && (!exact || (one.uid() == other.uid() && one.gid() == other.gid()))
-        && xattrs(one, exact).equals(xattrs(other, exact));
-  }
-
-  private Map<String, ByteString> xattrs(Inode inode, boolean exact) {
-    Map<String, ByteString> found =
-        (exact ? CopyRules.PRESERVE : CopyRules.ADOPT).xattrs(state.xattrs, inode);
-    found.keySet().removeAll(CopyRules.DERIVED);
-    return found;
   }
 }

@@ -42,8 +42,9 @@ public final class TreeSync {
   /** A directory whose entries are yet to be planned. */
   private record Pending(String name, Inode source, Inode target) {}
 
-  /** A new inode. */
-  private record Copy(Keys.Dentry name, Inode source, Inode result) {}
+  /** A new inode, with the attributes of {@code source} and the data of {@code contents}. */
+  private record Copy(
+      Keys.Dentry name, Inode source, Inode contents, CopyRules rules, Inode result) {}
 
   /** The new attributes of a directory. */
   private record Update(CopyRules rules, Inode source, Inode result) {}
@@ -284,16 +285,7 @@ public final class TreeSync {
     if (present != null && !source.isDirectory() && keeps(source, present.inode())) {
       return;
     }
-    if (present != null) {
-      deletion.add(directory, present);
-    }
-    if (!isNew(directory.id())) {
-      requireAdd(directory, wanted.name());
-      reserve(saving.ofEntry(directory.id(), wanted.name()));
-    } else if (isRevived(directory.id())) {
-      // A later snapshot of the directory may have to save that it lacks the name.
-      reserve(Weights.dentry(wanted.key(), 0L));
-    }
+    planName(wanted.key(), directory, present);
     Inode counterpart = source.links() > 1 ? counterparts.get(linked(source, directory)) : null;
     if (counterpart == null && revival != null && source.links() > 1 && !source.isDirectory()) {
       counterpart = revival.linkTarget(source, directory);
@@ -308,6 +300,57 @@ public final class TreeSync {
           rebinding.charged(counterpart),
           counterpart.has(Inode.EXEMPT) ? Usage.NONE : Usage.ONE_NAME);
       hardLinks.add(new HardLink(name, counterpart.id()));
+    }
+  }
+
+  /** Plans a new directory like one of the source, and returns it. The caller plans its entries. */
+  Inode planDirectory(TreeWalk.Entry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
+    if (prepared != null) {
+      prepared.split(wanted.inode());
+    }
+    plan(wanted, directory, present);
+    return takeDirectory();
+  }
+
+  /**
+   * Plans that a name gets a file with the attributes of one file and the data of another.
+   *
+   * @param model has the name, and is not a directory
+   * @param heir null if the model is the source's file of that name, to which the usual rules for
+   *     owners apply. Otherwise root's copy gets the owner of this inode
+   */
+  void planComposed(
+      TreeWalk.Entry model,
+      Inode contents,
+      @Nullable Inode heir,
+      Inode directory,
+      TreeWalk.@Nullable Entry present) {
+    planName(model.key(), directory, present);
+    Inode replaced = present == null ? null : present.inode();
+    boolean adopts = heir != null && state.caller.isRoot();
+    CopyRules applied = adopts ? CopyRules.ADOPT : rules;
+    Inode source = model.inode().withContent(contents.size(), state.time.dateMs());
+    Inode result = draft(applied, source, model.name(), directory, adopts ? heir : replaced);
+    if (heir == null) {
+      result = owners.copy(model, directory, replaced, result);
+    }
+    Keys.Dentry key = new Keys.Dentry(directory.id(), model.name());
+    reserve(Weights.dentry(key, 0L) + state.copyWeight(source) + state.copyWeight(contents));
+    demand.change(null, result);
+    copies.add(new Copy(key, source, contents, applied, result));
+    numbersUsed++;
+  }
+
+  private void planName(Keys.Dentry wanted, Inode directory, TreeWalk.@Nullable Entry present) {
+    if (present != null) {
+      deletion.add(directory, present);
+    }
+    if (!isNew(directory.id())) {
+      requireAdd(directory, wanted.name());
+      reserve(saving.ofEntry(directory.id(), wanted.name()));
+    } else if (isRevived(directory.id())) {
+      // A later snapshot of the directory may have to save that it lacks the name.
+      reserve(Weights.dentry(wanted, 0L));
     }
   }
 
@@ -355,23 +398,28 @@ public final class TreeSync {
     return same;
   }
 
-  private void copy(TreeWalk.Entry wanted, Inode directory, @Nullable Inode replaced) {
-    Inode source = wanted.inode();
-    String name = wanted.name();
+  private Inode draft(
+      CopyRules applied, Inode source, String name, Inode directory, @Nullable Inode replaced) {
     TreeWalk.requireRead(state.caller, source, name);
     boolean frozen = directory.has(Inode.READ_ONLY);
     if (source.isDevice() && !frozen && !state.caller.isRoot()) {
       throw new Refused(Errno.EPERM, Reason.ROOT_ONLY_DEVICE_COPY, name);
     }
     Inode result =
-        rules
+        applied
             .owned(source, directory, replaced, frozen ? source.ctimeMs() : state.time.dateMs())
             .copied(
                 firstInode + numbersUsed, source.isDirectory() ? source.links() : 1, directory.id())
             .tagged(
                 frozen ? Inode.SNAPSHOT : Inode.CLONED,
                 frozen ? directory.project() : new ProjectWalk(state).projectOf(directory));
-    result = Arrivals.record(state, result);
+    return Arrivals.record(state, result);
+  }
+
+  private void copy(TreeWalk.Entry wanted, Inode directory, @Nullable Inode replaced) {
+    Inode source = wanted.inode();
+    String name = wanted.name();
+    Inode result = draft(rules, source, name, directory, replaced);
     if (revival != null) {
       result = revival.plan(wanted, result);
     }
@@ -387,7 +435,7 @@ public final class TreeSync {
     }
     demand.change(null, rebinding.charged(result));
     fileBytes = Usage.saturate(fileBytes + (source.isRegular() ? source.size() : 0));
-    copies.add(new Copy(key, source, result));
+    copies.add(new Copy(key, source, source, rules, result));
     if (!isRevived(result.id())) {
       numbersUsed++;
     } else if (source.isDirectory()) {
@@ -457,14 +505,17 @@ public final class TreeSync {
     }
     tree.inodes.put(copy.result.id(), copy.result);
     tree.directories += copy.result.isDirectory() ? 1 : 0;
-    if (copy.result.isRegular() && state.extents.copyAll(copy.source, copy.result.id()) > 1) {
-      Inode original = tree.inodes.get(state.history.original(copy.source.id()));
+    if (copy.result.isRegular() && state.extents.copyAll(copy.contents, copy.result.id()) > 1) {
+      Inode original = tree.inodes.get(state.history.original(copy.contents.id()));
       if (original != null && !original.has(Inode.CLONED)) {
         tree.inodes.put(original.id(), original.with(Inode.CLONED, true));
       }
     }
-    CopyRules applied = isRevived(copy.result.id()) ? CopyRules.PRESERVE : rules;
+    CopyRules applied = isRevived(copy.result.id()) ? CopyRules.PRESERVE : copy.rules;
     copyXattrs(applied, copy.source, copy.result.id());
+    if (copy.contents.id() != copy.source.id()) {
+      CopyRules.DERIVED.forEach(name -> state.xattrs.drop(new Keys.Xattr(copy.result.id(), name)));
+    }
   }
 
   private void copyXattrs(CopyRules applied, Inode source, long target) {

@@ -144,6 +144,13 @@ public final class TreeWalk {
     }
   }
 
+  /** Returns true if {@link #requireRead} passes. */
+  public static boolean mayRead(Access caller, Inode inode) {
+    return !(inode.isDirectory() || inode.isRegular())
+        || caller.owns(inode)
+        || caller.may(inode, Access.READ | (inode.isDirectory() ? Access.EXECUTE : 0));
+  }
+
   /**
    * Returns the entries of a directory in name order, without its snapshots. Valid until the tree
    * changes.

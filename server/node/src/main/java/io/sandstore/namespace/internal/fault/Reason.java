@@ -54,6 +54,7 @@ public enum Reason {
       191, "the clone was abandoned because its client paused for too long: start it again"),
   CLONE_INCOMPLETE(192, "the clone cannot get its name before all of it is copied"),
   CLONE_INTO_ITSELF(29, "a directory cannot be cloned into itself"),
+  CLONE_WITHOUT_START(276, "cannot list the clone's changes: it predates feature level 11"),
   CLONE_NESTED(30, "a clone and its source must not contain each other"),
   CLONE_SOURCE_DELETED(193, "cannot clone: the snapshot was deleted during the copy"),
   CLONE_TARGET_CHANGED(
@@ -105,8 +106,10 @@ public enum Reason {
   MERGE_OVERLAP(64, "the extents to merge overlap"),
   MERGE_CONFLICT(
       181, "cannot merge: the clone and its source have both changed {} of the paths: {}"),
+  MERGE_DIRECTIVE_INVALID(274, "invalid merge directive for {}: {}"),
   MERGE_FORCED(182, "a promotion cannot both merge and force"),
   MERGE_OLD_CLONE(183, "cannot merge: {} has changed, and the clone predates feature level 11"),
+  MERGE_OUTDATED(275, "cannot promote: the clone or its source has changed since they were compared"),
   MERGE_OVERWRITTEN(65, "the extents to merge were overwritten"),
   MERGE_SHARED(66, "the extents to merge are shared with a copy"),
   MKNOD_TYPE(67, "mknod does not support file type {}"),

@@ -11,6 +11,7 @@ import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Credentials;
+import io.sandstore.wire.ListCloneChanges;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
 import java.util.LinkedHashSet;
@@ -51,6 +52,12 @@ public final class Consulted {
     }
     if (query.hasDiffTrees()) {
       return List.of(query.getDiffTrees().getBefore(), query.getDiffTrees().getNow());
+    }
+    if (query.hasListCloneChanges()) {
+      ListCloneChanges op = query.getListCloneChanges();
+      return op.hasSource()
+          ? List.of(op.getWorkspace(), op.getSource())
+          : List.of(op.getWorkspace());
     }
     return query.getDescribeTree().getVersion()
         ? List.of(query.getDescribeTree().getDirectory())
@@ -106,7 +113,7 @@ public final class Consulted {
       case LAYOUT -> inode(query.getLayout().getInode());
       case LIST_SNAPSHOTS -> file(0, query.getListSnapshots().getDirectory(), true);
       case DESCRIBE_TREE -> file(0, query.getDescribeTree().getDirectory(), true);
-      case DIFF_TREES, CHECK_DELETION -> trees(query).forEach(top -> file(0, top, true));
+      case DIFF_TREES, CHECK_DELETION, LIST_CLONE_CHANGES -> trees(query).forEach(top -> file(0, top, true));
       case STAT_FS -> {
         if (query.getStatFs().hasLocation()) {
           file(0, query.getStatFs().getLocation(), true);

@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.query;
 
+import io.sandstore.namespace.internal.effect.CloneChanges;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -13,20 +14,19 @@ import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Computes one page of the differences between two trees. The last path visited is the cursor. */
 final class DiffQuery {
   static final int VISITS_MAX = 1024;
-  private static final int BYTES_MAX = 256 << 10;
+  static final int BYTES_MAX = 256 << 10;
 
   /** The path of the top directories, which come first. */
   private static final String TOP = ".";
 
   /** So many hard links count as one visit. A page must outlast a file with the most links. */
-  private static final int LINKS_PER_VISIT = 64;
+  static final int LINKS_PER_VISIT = 64;
 
   /** A directory that one or both trees have. */
   private static final class Level {
@@ -138,19 +138,8 @@ final class DiffQuery {
     return (level.before != null || level.now != null) && levels.add(level);
   }
 
-  /** Tests the names of a live directory against its own version in a snapshot. */
   private Predicate<String> unchangedNames(@Nullable Inode saved, @Nullable Inode live) {
-    if (saved == null
-        || live == null
-        || saved.id() == live.id()
-        || state.history.original(saved.id()) != live.id()) {
-      return _ -> false;
-    }
-    LongPredicate unchanged = state.history.unchangedEntries(saved.id());
-    return name -> {
-      Long id = state.tree.dentries.get(new Keys.Dentry(live.id(), name));
-      return id != null && !name.equals(Tree.SNAPSHOTS) && unchanged.test(id);
-    };
+    return state.history.unchangedNames(state.tree, saved, live);
   }
 
   private @Nullable Inode listable(@Nullable Inode inode, String path) {
@@ -167,7 +156,7 @@ final class DiffQuery {
     while (!levels.isEmpty()) {
       Level level = levels.getLast();
       String name =
-          first(nextName(level.before, level.lastName), nextName(level.now, level.lastName));
+          CloneChanges.first(nextName(level.before, level.lastName), nextName(level.now, level.lastName));
       if (name == null) {
         levels.removeLast();
         continue;
@@ -190,7 +179,7 @@ final class DiffQuery {
         answer.addDifferences(difference);
         bytes += difference.getSerializedSize();
       }
-      visits += 1 + repeatedWork(before) + repeatedWork(now);
+      visits += 1 + repeatedWork(state, before) + repeatedWork(state, now);
       if (visits + attributes.work() / LINKS_PER_VISIT >= VISITS_MAX || bytes > BYTES_MAX) {
         return answer.setMore(true).setTarget(path).build();
       }
@@ -202,7 +191,7 @@ final class DiffQuery {
   }
 
   /** The extents and attributes of a file with hard links are compared for each of its names. */
-  private int repeatedWork(@Nullable Inode inode) {
+  static int repeatedWork(NamespaceState state, @Nullable Inode inode) {
     return inode == null || inode.links() == 1 ? 0 : (int) (state.copyWeight(inode) >> 10);
   }
 
@@ -213,16 +202,8 @@ final class DiffQuery {
     return state.history.nameAfter(state.tree, directory.id(), after);
   }
 
-  private static @Nullable String first(@Nullable String one, @Nullable String other) {
-    return one == null || (other != null && Keys.compareBytes(other, one) < 0) ? other : one;
-  }
-
   private @Nullable Inode child(@Nullable Inode directory, String name) {
-    if (directory == null) {
-      return null;
-    }
-    Inode inode = state.tree.child(directory.id(), name).orElse(null);
-    return inode == null || inode.isHiddenIn(directory) ? null : inode;
+    return state.tree.visibleChild(directory, name);
   }
 
   private @Nullable PathDifference compare(

@@ -29,15 +29,17 @@ final class HeldSpaceQuery {
     List<TreeRecord> holders = new ArrayList<>();
     long total = 0;
     for (TreeRecord snapshot : state.copies.live.values()) {
-      Moment moment = state.history.moments.of(snapshot.getRoot());
+      boolean isClone = snapshot.getName().isEmpty();
+      long directory = isClone ? snapshot.getRoot() : snapshot.getSource();
+      Moment moment = state.history.moments.of(isClone ? snapshot.getStart() : snapshot.getRoot());
       long bytes = moment == null ? 0 : moment.heldBytes();
       if (bytes > 0
-          && listable.computeIfAbsent(snapshot.getSource(), id -> mayList(state, id, caller))) {
+          && listable.computeIfAbsent(directory, id -> mayList(state, id, caller))) {
         total = Usage.saturate(total + bytes);
         holders.add(
             TreeRecord.newBuilder()
-                .setSource(snapshot.getSource())
-                .setSourcePath(snapshot.getSourcePath())
+                .setSource(directory)
+                .setSourcePath(isClone ? "" : snapshot.getSourcePath())
                 .setName(snapshot.getName())
                 .setHeldBytes(bytes)
                 .build());

@@ -95,7 +95,7 @@ final class HolderListing {
         ? new Copy(tree, own.heldBytes(), own.heldFiles())
         : new Copy(
             tree,
-            tree.getBytes(),
+            Math.max(tree.getBytes(), hidden(tree).mapToLong(Moment::heldBytes).sum()),
             tree.getFiles() + hidden(tree).mapToLong(Moment::heldFiles).sum());
   }
 
@@ -152,7 +152,7 @@ final class HolderListing {
   private static String kind(TreeRecord snapshot) {
     return switch (SnapshotPurposes.of(snapshot)) {
       case SCHEDULED -> "scheduled_snapshot";
-      case BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_TOOL_CALL -> "undo_snapshot";
+      case BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_TOOL_CALL, UNDO_PROMOTION -> "undo_snapshot";
       case BACKUP -> "unfinished_backup";
       case BACKUP_BASE -> "backup_base";
       case NAMED, PURPOSE_UNRECORDED, UNRECOGNIZED -> "snapshot";
@@ -217,7 +217,9 @@ final class HolderListing {
     long bytes = 0;
     long metadata = 0;
     for (Moment moment : state.history.moments.all.live.values()) {
-      if (moment.isDeleted() || (moment.parent() == 0 && moment.keepsData())) {
+      boolean ofCopy =
+          moment.parent() == 0 && moment.keepsData() && state.cloneStartedBy(moment) == null;
+      if (moment.isDeleted() || ofCopy) {
         bytes = Usage.saturate(bytes + moment.heldBytes());
         metadata += Weights.MOMENT;
       }

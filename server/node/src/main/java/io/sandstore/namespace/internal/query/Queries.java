@@ -66,6 +66,10 @@ public final class Queries {
           RecursiveDelete delete = new RecursiveDelete(namespace, caller, query.getCheckDeletion());
           yield Answer.newBuilder().setDeletion(delete.check()).build();
         }
+        case LIST_CLONE_CHANGES -> {
+          requireLevel(FeatureLevel.RELEASE_0_5);
+          yield CloneChangesQuery.answer(namespace, query.getListCloneChanges(), caller);
+        }
         case LAYOUT -> withHoles(ask, layout(query.getLayout()));
         case READ_LINK -> readLink(query.getReadLink(), caller);
         case STAT_FS -> statFs(query.getStatFs(), caller);

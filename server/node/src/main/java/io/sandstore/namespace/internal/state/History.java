@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -309,6 +310,24 @@ public final class History {
       return inode < moment.number()
           && (versionOrPin == null
               || (versionOrPin.getKey().kind() == Saved.Kind.PIN && contains(moment, inode)));
+    };
+  }
+
+  /**
+   * Returns a test for the names of a live directory that is true only if nothing at or below the
+   * name has changed since that directory's own version in a snapshot. It reads no inodes.
+   */
+  public Predicate<String> unchangedNames(Tree tree, @Nullable Inode saved, @Nullable Inode live) {
+    if (saved == null
+        || live == null
+        || saved.id() == live.id()
+        || original(saved.id()) != live.id()) {
+      return _ -> false;
+    }
+    LongPredicate unchanged = unchangedEntries(saved.id());
+    return name -> {
+      Long id = tree.dentries.get(new Keys.Dentry(live.id(), name));
+      return id != null && !name.equals(Tree.SNAPSHOTS) && unchanged.test(id);
     };
   }
 

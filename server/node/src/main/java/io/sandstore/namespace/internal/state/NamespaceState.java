@@ -5,6 +5,7 @@ import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.namespace.internal.table.Table;
 import io.sandstore.namespace.internal.table.Tables;
 import io.sandstore.namespace.internal.table.Weights;
@@ -184,6 +185,12 @@ public final class NamespaceState {
     forgetCopy(inode);
     schedules.removeAll(inode);
     locks.removeFile(inode);
+  }
+
+  /** Returns the clone whose start a snapshot is, if it is one. */
+  public @Nullable TreeRecord cloneStartedBy(Moment moment) {
+    TreeRecord clone = copies.get(moment.directory());
+    return clone != null && clone.getStart() == moment.root() ? clone : null;
   }
 
   /** Deletes a directory's clone record, and the hidden snapshots that only serve promotions. */

@@ -332,6 +332,12 @@ public final class Tree {
     return Optional.ofNullable(dentries.get(new Keys.Dentry(directory, name))).map(this::inode);
   }
 
+  /** Like {@link #child}, but null without a directory and for the directory of its snapshots. */
+  public @Nullable Inode visibleChild(@Nullable Inode directory, String name) {
+    Inode inode = directory == null ? null : child(directory.id(), name).orElse(null);
+    return directory == null || inode == null || inode.isHiddenIn(directory) ? null : inode;
+  }
+
   /** Returns the hidden directory with a directory's snapshots, if it has any. */
   public Optional<Inode> snapshotsOf(Inode directory) {
     return child(directory.id(), SNAPSHOTS).filter(inode -> inode.isHiddenIn(directory));

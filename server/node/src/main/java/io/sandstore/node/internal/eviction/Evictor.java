@@ -21,6 +21,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.CacheUse;
 import io.sandstore.wire.Command;
+import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Evict;
 import io.sandstore.wire.Header;
@@ -222,12 +223,39 @@ public final class Evictor extends PeriodicJob {
             Duration.ZERO, clock.deadline(LIMIT)); // This member is too full to become ready.
       }
     }
-    releasePartialUploads();
+    // On every node, because only the one that rejected a block knows of it.
+    boolean full = rejectedForSpace.getAndSet(false);
+    releasePartialUploads(full);
+    releaseUndoSnapshots(full);
   }
 
-  /** Runs on every node, because only the one that rejected a block knows of it. */
-  private void releasePartialUploads() throws IOException, InterruptedException {
-    boolean full = rejectedForSpace.getAndSet(false);
+  /** Usually runs at the high mark, before a writer finds no space. */
+  private void releaseUndoSnapshots(boolean full) throws IOException, InterruptedException {
+    List<DeleteSnapshot> snapshots =
+        full || commands.coordinates() ? namespace.yieldingSnapshots() : List.of();
+    if (snapshots.isEmpty() || !(full || isShortOfSpace())) {
+      return;
+    }
+    log.info("deleting {} undo snapshots of promotions, because space is short", snapshots.size());
+    for (DeleteSnapshot snapshot : snapshots) {
+      // It may be gone already.
+      var _ =
+          cluster.mutate(
+              Command.newBuilder().setDeleteSnapshot(snapshot).build(), clock.deadline(LIMIT));
+    }
+  }
+
+  private boolean isShortOfSpace() throws IOException, InterruptedException {
+    turn.acquire();
+    try {
+      Map<Resource, Long> needs = pressure.needs(false);
+      return needs.containsKey(Resource.HEAP) || needs.containsKey(Resource.BLOCKS);
+    } finally {
+      turn.release();
+    }
+  }
+
+  private void releasePartialUploads(boolean full) throws IOException, InterruptedException {
     List<Long> uploads = namespace.takeObstructingUploads(full);
     if (!uploads.isEmpty() && (full || commands.coordinates())) {
       ReapOrphans.Builder op = ReapOrphans.newBuilder().addAllPartialUploads(uploads);

@@ -173,7 +173,7 @@ final class SpaceHolders {
   }
 
   private static String describe(TreeRecord snapshot) {
-    return ShellSyntax.printableWord(snapshot.getName())
+    return (snapshot.getName().isEmpty() ? "the base" : ShellSyntax.printableWord(snapshot.getName()))
         + " of "
         + ShellSyntax.printableWord(snapshot.getSourcePath());
   }
