@@ -315,10 +315,10 @@ final class FileOperations {
 
   private ByteBuffer created(SandFile file, FuseRequest request) throws IOException {
     long handle = opened(file, request);
-    if (file.statWhenOpened().uid() == request.uid()) {
+    Replies.Attributes attributes = kernel.attributes(file.statWhenOpened(), 0);
+    if (attributes.stat().uid() == request.uid()) {
       unflushed.created(callers.of(request), file.statWhenOpened());
     }
-    Replies.Attributes attributes = kernel.attributes(file.statWhenOpened(), 0);
     ByteBuffer entry = Replies.entry(ids.node(file.inode()), attributes, Duration.ZERO);
     return Replies.created(entry, handle, flagsOf(file));
   }

@@ -1,5 +1,7 @@
 package io.sandstore.mount;
 
+import java.nio.file.Path;
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
@@ -166,7 +168,8 @@ public final class FuseMount implements Closeable {
         point,
         options,
         writeBack ? WriteBack.Storage.of(Optional.empty()) : null,
-        hidePrivileges);
+        hidePrivileges,
+        Owners.UNMAPPED);
   }
 
   /**
@@ -189,7 +192,30 @@ public final class FuseMount implements Closeable {
                 .orElseGet(() -> WriteBack.Storage.of(journal));
     return kept.isPresent()
         ? mountSupervised(client, point, options, writeBack, hidePrivileges, kept.get())
-        : mountAlone(client, point, options, writeBack, hidePrivileges);
+        : mountAlone(client, point, options, writeBack, hidePrivileges, Owners.UNMAPPED);
+  }
+
+  /**
+   * Mounts from this process alone, and shows the files of the client's user as those of this
+   * process's user. Programs that check the owner, such as git, then accept them.
+   *
+   * @param options without {@code allowOther}
+   * @param journal present if the mount writes back
+   */
+  public static FuseMount mountAsLocalUser(
+      SandstoreClient client, MountPoint point, Options options, Optional<Disk> journal)
+      throws IOException {
+    if (options.allowOther) {
+      throw new IllegalArgumentException("a mount that maps owners cannot allow other users");
+    }
+    Path self = Path.of("/proc/self");
+    Owners owners =
+        new Owners(
+            client.effectiveIdentity(),
+            (Integer) Files.getAttribute(self, "unix:uid"),
+            (Integer) Files.getAttribute(self, "unix:gid"));
+    WriteBack.Storage writeBack = journal.isEmpty() ? null : WriteBack.Storage.of(journal);
+    return mountAlone(client, point, options, writeBack, false, owners);
   }
 
   private static FuseMount mountAlone(
@@ -197,7 +223,8 @@ public final class FuseMount implements Closeable {
       MountPoint point,
       Options options,
       WriteBack.@Nullable Storage writeBack,
-      boolean hidePrivileges)
+      boolean hidePrivileges,
+      Owners owners)
       throws IOException {
     FuseKernel kernel = FuseKernel.linux();
     check(client, point);
@@ -218,6 +245,7 @@ public final class FuseMount implements Closeable {
                 fd,
                 options,
                 hidePrivileges,
+                owners,
                 new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
                 writeBack));
     FuseSession session = new FuseSession(kernel, fd, initFlags(writeBack != null), operations);
@@ -290,7 +318,7 @@ public final class FuseMount implements Closeable {
             client,
             kept.generation(),
             kept::setGeneration,
-            factory(kernel, Kept.DEVICE, options, hidePrivileges, kept.places(), writeBack));
+            factory(kernel, Kept.DEVICE, options, hidePrivileges, Owners.UNMAPPED, kept.places(), writeBack));
     FuseSession session =
         new FuseSession(kernel, Kept.DEVICE, initFlags(writeBack != null), operations);
     Optional<List<byte[]>> unanswered = kept.unanswered();
@@ -316,12 +344,13 @@ public final class FuseMount implements Closeable {
       int fd,
       Options options,
       boolean hidePrivileges,
+      Owners owners,
       ShownPlaces places,
       WriteBack.@Nullable Storage writeBack) {
     KernelNotifier notifier = new DeviceNotifier(kernel, fd);
     Privileges privileges = hidePrivileges ? Privileges.HIDDEN : Privileges.SHOWN;
     return (client, ids) ->
-        new Operations(client, options.cache, privileges, writeBack, ids, notifier, places);
+        new Operations(client, options.cache, privileges, owners, writeBack, ids, notifier, places);
   }
 
   /** No mount of nothing, nor on nothing. */
@@ -395,6 +424,15 @@ public final class FuseMount implements Closeable {
                   () -> new IOException("a request did not complete before the handover")));
     } finally {
       operations.cluster().latest().flushForSuccessor();
+    }
+  }
+
+  /** Like {@link #close}, and waits until what was written is in the cluster or has failed. */
+  public void closeAndFlush() throws IOException {
+    try {
+      close();
+    } finally {
+      operations.closeAll();
     }
   }
 

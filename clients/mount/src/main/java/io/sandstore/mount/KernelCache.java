@@ -1,5 +1,6 @@
 package io.sandstore.mount;
 
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
@@ -43,6 +44,7 @@ final class KernelCache implements InodeCache.Listener {
   private final NodeIds ids;
   private final KernelNotifier notifier;
   private final Privileges privileges;
+  private final Owners owners;
   private final KernelPages pages;
   private final InodeCache inodes;
   private final Clock clock;
@@ -62,7 +64,8 @@ final class KernelCache implements InodeCache.Listener {
 
   private long namesPausedUntil;
 
-  KernelCache(SandstoreClient client, NodeIds ids, KernelNotifier notifier, Privileges privileges) {
+  KernelCache(SandstoreClient client, NodeIds ids, KernelNotifier notifier, Privileges privileges, Owners owners) {
+    this.owners = owners;
     this.privileges = privileges;
     this.ids = ids;
     this.notifier = notifier;
@@ -94,7 +97,7 @@ final class KernelCache implements InodeCache.Listener {
       record(attributes, stat.inode());
     }
     return new Replies.Attributes(
-        privileges.show(stat),
+        owners.show(privileges.show(stat)),
         leased.map(InodeCache.Inode::holeBytes).orElse(holeBytes),
         granted ? TIMEOUT : Duration.ZERO);
   }

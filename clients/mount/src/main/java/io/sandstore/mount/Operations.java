@@ -1,5 +1,6 @@
 package io.sandstore.mount;
 
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
@@ -61,6 +62,7 @@ final class Operations implements FuseSession.Handler {
   private final SandstoreClient client;
   private final Callers callers;
   private final Privileges privileges;
+  private final Owners owners;
   private final NodeIds ids;
   private final KernelCache kernel;
   private final InodeCache inodes;
@@ -84,6 +86,7 @@ final class Operations implements FuseSession.Handler {
       SandstoreClient client,
       boolean cachesWriters,
       Privileges privileges,
+      Owners owners,
       WriteBack.@Nullable Storage writeBack,
       NodeIds ids,
       KernelNotifier notifier,
@@ -91,10 +94,11 @@ final class Operations implements FuseSession.Handler {
       throws IOException {
     this.client = client;
     this.privileges = privileges;
+    this.owners = owners;
     this.ids = ids;
     this.places = places;
     this.callers = new Callers(client);
-    this.kernel = new KernelCache(client, ids, notifier, privileges);
+    this.kernel = new KernelCache(client, ids, notifier, privileges, owners);
     this.inodes = kernel.inodes();
     this.entries = new DirectoryEntries(ids, notifier, inodes.clock(), client.parts().handover());
     this.durability = new Durability(client, writeBack);
@@ -397,10 +401,10 @@ final class Operations implements FuseSession.Handler {
       change = change.withMode(mode & 07777);
     }
     if ((valid & Fuse.FATTR_UID) != 0) {
-      change = change.withUid(uid);
+      change = change.withUid(owners.uid(uid));
     }
     if ((valid & Fuse.FATTR_GID) != 0) {
-      change = change.withGid(gid);
+      change = change.withGid(owners.gid(gid));
     }
     boolean sized = (valid & Fuse.FATTR_SIZE) != 0;
     boolean atimeNow = (valid & Fuse.FATTR_ATIME_NOW) != 0;

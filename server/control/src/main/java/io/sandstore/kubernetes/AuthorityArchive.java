@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Map;
 
 /** Converts between the CA directories and the Secret that holds them as a tar file. */
-final class AuthorityArchive {
+public final class AuthorityArchive {
 
-  static final String SECRET = "sandstore-authorities";
+  public static final String SECRET = "sandstore-authorities";
 
   private static final String KEY = "archive";
   private static final Duration LIMIT = Duration.ofMinutes(1);
@@ -28,6 +28,13 @@ final class AuthorityArchive {
   static void unpack(Map<String, String> data, Path home) throws IOException, InterruptedException {
     Files.write(home.resolve(KEY), Base64.getDecoder().decode(data.getOrDefault(KEY, "")));
     tar(home, "-xzf", KEY, TlsSecret.STORE, TlsSecret.ETCD);
+  }
+
+  /** Unpacks the Secret's data, and returns the directory of the cluster's own CA. */
+  public static Path unpackStore(Map<String, String> data, Path home)
+      throws IOException, InterruptedException {
+    unpack(data, home);
+    return home.resolve(TlsSecret.STORE);
   }
 
   private static void tar(Path home, String... arguments) throws IOException, InterruptedException {

@@ -1,5 +1,6 @@
 package io.sandstore.mount;
 
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import java.nio.ByteBuffer;
@@ -12,7 +13,7 @@ public final class MountGenerations {
   public static void run(WriteBack.Storage writeBack, SandstoreClient... clients) throws Exception {
     var options = new FuseMount.Options("test", false, false, false);
     var places = new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES));
-    var factory = FuseMount.factory(null, -1, options, false, places, writeBack);
+    var factory = FuseMount.factory(null, -1, options, false, Owners.UNMAPPED, places, writeBack);
     for (int i = 0; i < clients.length; i++) {
       factory.create(clients[i], new NodeIds(i)).closeAll();
     }

@@ -1,5 +1,6 @@
 package io.sandstore.mount;
 
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import java.io.IOException;
@@ -42,6 +43,7 @@ public final class RequestServer {
             client,
             false,
             Privileges.SHOWN,
+            Owners.UNMAPPED,
             writeBack,
             new NodeIds(0),
             new NoKernelCache(),

@@ -42,6 +42,7 @@ import io.sandstore.cli.internal.transfer.ImportCommands;
 import io.sandstore.cli.internal.transfer.PutCommand;
 import io.sandstore.cli.internal.transfer.RestoreCommand;
 import io.sandstore.cli.internal.transfer.SyncCommand;
+import io.sandstore.cli.internal.workspace.WorkspaceCommand;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine;
@@ -202,6 +203,12 @@ final class Commands {
                   "sandstore watch --json --after 4711.1 /inbox")),
           new Group(
               "Snapshots, workspaces and quotas",
+              new Entry(
+                  "workspace",
+                  "Run an agent in its own clone, then review and merge its work.",
+                  "sandstore workspace run /repo --name fix -- make test",
+                  "sandstore workspace review fix",
+                  "sandstore workspace merge fix"),
               new Entry(
                   "snapshot",
                   "Create, list, restore, delete and schedule snapshots.",
@@ -398,6 +405,7 @@ final class Commands {
       case "diff" -> new WorkspaceCommands.Diff();
       case "promote" -> new WorkspaceCommands.Promote();
       case "discard" -> new WorkspaceCommands.Discard();
+      case "workspace" -> new WorkspaceCommand();
       case "quota" -> new QuotaCommands();
       case "watch" -> new WatchCommand();
       case "mount" -> new MountCommand();

@@ -149,6 +149,7 @@ public final class Certificates {
   private final InstantSource clock;
   private final Optional<Provider> library;
   private final ReloadingFiles<Loaded> files;
+  private volatile boolean ignoresTokenVariable;
 
   /**
    * Reads the files.
@@ -186,6 +187,13 @@ public final class Certificates {
     }
   }
 
+  /** Like {@link #Certificates(Path)}, but a guest ignores {@code SANDSTORE_TOKEN}. */
+  public static Certificates withTokenFile(Path directory) {
+    Certificates certificates = new Certificates(directory);
+    certificates.ignoresTokenVariable = true;
+    return certificates;
+  }
+
   /** What a setting names; empty: nothing, and links are open. */
   public static Optional<Certificates> in(String directory) {
     return directory.isBlank()
@@ -212,7 +220,7 @@ public final class Certificates {
       return "";
     }
     String named = System.getenv().getOrDefault("SANDSTORE_TOKEN", "");
-    if (!named.isBlank()) {
+    if (!named.isBlank() && !ignoresTokenVariable) {
       return named.strip();
     }
     Path file = directory.resolve("token");

@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.host.Clock;
 import io.sandstore.mount.internal.rpc.XdrReader;

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
+import java.util.Set;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.S3Command;
@@ -207,10 +208,17 @@ public final class AccountCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException {
       List<Account> all = new AccountBook(client).list(of.kind());
+      Set<Long> ended = Grants.ended(client, all);
+      List<Map<String, Object>> rows = all.stream().map(each -> fields(each, ended)).toList();
       if (json) {
-        Output.json(all.stream().map(AccountCommands::fields).toList());
-      } else {
-        all.forEach(AccountCommands::show);
+        Output.json(rows);
+        return;
+      }
+      rows.forEach(AccountCommands::show);
+      if (!ended.isEmpty()) {
+        Output.warn(
+            "a grant ends with its directory, and does not apply to a new one at the same path;"
+                + " renew it with 'sandstore user add NAME --replace --tree DIR=ROLE'");
       }
     }
   }
@@ -246,13 +254,35 @@ public final class AccountCommands {
   }
 
   private static void show(Account account) {
+    show(fields(account));
+  }
+
+  private static void show(Map<String, Object> fields) {
     String rest =
-        fields(account).entrySet().stream()
+        fields.entrySet().stream()
             .skip(1)
             .filter(field -> !field.getValue().equals(List.of()))
             .map(field -> field.getKey() + " " + field.getValue())
             .collect(Collectors.joining("  "));
-    System.out.printf("%-20s %s%n", account.getName(), Escapes.value(rest));
+    System.out.printf("%-20s %s%n", fields.get("name"), Escapes.value(rest));
+  }
+
+  /**
+   * Like {@link #fields(Account)}, and a user has {@code ended_trees}.
+   *
+   * @param ended from {@link Grants#ended}
+   */
+  public static Map<String, Object> fields(Account account, Set<Long> ended) {
+    Map<String, Object> fields = fields(account);
+    if (account.hasUser()) {
+      fields.put(
+          "ended_trees",
+          account.getUser().getTreesList().stream()
+              .filter(tree -> ended.contains(tree.getDirectory()))
+              .map(Account.Grant::getPath)
+              .toList());
+    }
+    return fields;
   }
 
   /** Returns the JSON fields of an account, without secrets. */

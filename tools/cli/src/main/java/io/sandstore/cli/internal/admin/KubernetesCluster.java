@@ -134,6 +134,16 @@ final class KubernetesCluster {
     return result;
   }
 
+  /** Returns a Secret's values in Base64. */
+  Map<String, String> secret(String name) throws IOException, InterruptedException {
+    Map<String, String> values = new HashMap<>();
+    require("secret", name)
+        .path("data")
+        .properties()
+        .forEach(entry -> values.put(entry.getKey(), entry.getValue().asText()));
+    return values;
+  }
+
   private static String secretOfVolume(JsonNode deployment, String name) {
     for (JsonNode volume : deployment.at("/spec/template/spec/volumes")) {
       if (volume.path("name").asText().equals(name)) {

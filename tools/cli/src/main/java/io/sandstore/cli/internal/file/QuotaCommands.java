@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
     })
 public final class QuotaCommands {
   /** The options that give limits. */
-  static final class LimitOptions {
+  public static final class LimitOptions {
     @Option(
         names = "--max-bytes",
         paramLabel = "SIZE",
@@ -51,11 +51,11 @@ public final class QuotaCommands {
       return bytes != null || files != null;
     }
 
-    long bytesOr(long absent) {
+    public long bytesOr(long absent) {
       return parse(Units.BYTES, "--max-bytes", bytes, absent);
     }
 
-    long filesOr(long absent) {
+    public long filesOr(long absent) {
       return parse(Units.COUNT, "--max-files", files, absent);
     }
 

@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.serve;
 
+import picocli.CommandLine.Model.CommandSpec;
+import java.time.Duration;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.host.Failures;
 import java.io.IOException;
@@ -13,7 +15,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /** Runs a user's command in the foreground, and forwards signals to it. */
-final class ChildCommand {
+public final class ChildCommand {
 
   /** The shell's exit code for a command that cannot be started. */
   private static final int NOT_FOUND = 127;
@@ -21,27 +23,46 @@ final class ChildCommand {
   /** The JVM uses USR2 and QUIT itself. */
   private static final List<String> FORWARDED = List.of("TERM", "INT", "HUP", "USR1");
 
+  /** A signal to the process group can end the child before this process handles it. */
+  private static final Duration SAME_SIGNAL = Duration.ofSeconds(1);
+
   private ChildCommand() {}
 
+  /** Rejects a command that does not follow {@code --}, and so may be a mistaken argument. */
+  public static void requireSeparator(CommandSpec spec, List<String> command) {
+    List<String> words = spec.root().commandLine().getParseResult().expandedArgs();
+    if (!words.get(words.size() - command.size() - 1).equals("--")) {
+      throw new IllegalArgumentException(
+          "unexpected argument '%s': put a command to run after '--'"
+              .formatted(command.getFirst()));
+    }
+  }
+
   /** Returns the command's exit code, which is 128 plus the number of a signal that killed it. */
-  static int run(ProcessBuilder command) throws InterruptedException {
+  public static int run(ProcessBuilder command) throws InterruptedException {
     CompletableFuture<Process> started = new CompletableFuture<>();
+    CompletableFuture<Long> exitNanos = new CompletableFuture<>();
     for (String signal : FORWARDED) {
-      handle(signal, () -> forward(signal, started.join()));
+      handle(signal, () -> forward(signal, started.join(), exitNanos));
     }
     try {
       Process child = command.inheritIO().start();
       started.complete(child);
-      return child.waitFor();
+      int status = child.waitFor();
+      exitNanos.complete(System.nanoTime());
+      return status;
     } catch (IOException e) {
       Output.error(Failures.describe(e));
       return NOT_FOUND;
     }
   }
 
-  private static void forward(String signal, Process child) {
+  private static void forward(String signal, Process child, CompletableFuture<Long> exitNanos) {
     if (!child.isAlive()) {
-      Runtime.getRuntime().halt(child.exitValue()); // The user does not want to wait for cleanup.
+      if (exitNanos.isDone() && System.nanoTime() - exitNanos.join() > SAME_SIGNAL.toNanos()) {
+        Runtime.getRuntime().halt(child.exitValue()); // The user does not want to wait for cleanup.
+      }
+      return;
     }
     if (signal.equals("INT") && isInForeground()) {
       return; // The terminal sends Ctrl-C to the child too.

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
+import io.sandstore.testkit.LocalCluster;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.InodeCache;
@@ -32,7 +33,7 @@ public final class MountJournals {
   private MountJournals() {}
 
   /** Connects to the cluster that is being mounted. */
-  interface Connector {
+  public interface Connector {
     SandstoreClient connect() throws IOException;
   }
 
@@ -43,9 +44,27 @@ public final class MountJournals {
         .toList();
   }
 
-  /** Prints the pending and rescued changes of one mount point. */
-  static void warnAbout(Path mountPoint) {
-    of(mountPoint).forEach(journal -> describe(journal).forEach(System.err::println));
+  /** Prints the pending and rescued changes of one mount point. Returns whether it has any. */
+  public static boolean warnAbout(Path mountPoint) {
+    List<String> lines = of(mountPoint).stream().flatMap(each -> describe(each).stream()).toList();
+    lines.forEach(System.err::println);
+    return !lines.isEmpty();
+  }
+
+  public static boolean hasPending(Path mountPoint) throws IOException {
+    for (JournalDirectory journal : of(mountPoint)) {
+      if (!journal.contents().pending().isEmpty()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Deletes the pending and rescued changes of a mount point that is not in use. */
+  public static void drop(Path mountPoint) throws IOException {
+    for (JournalDirectory journal : of(mountPoint)) {
+      LocalCluster.wipe(journal.path);
+    }
   }
 
   static List<JournalDirectory> of(Path mountPoint) {
@@ -113,7 +132,7 @@ public final class MountJournals {
   }
 
   /** Commits what earlier mounts on a directory have left, whatever the new mount's options are. */
-  static void recover(Path mountPoint, Connector cluster) throws IOException, InterruptedException {
+  public static void recover(Path mountPoint, Connector cluster) throws IOException, InterruptedException {
     for (JournalDirectory journal : of(mountPoint)) {
       try (journal) {
         if (takeOver(journal)) {

@@ -167,13 +167,7 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
     if (command.isEmpty()) {
       return;
     }
-    // Otherwise a mistaken 'sandstore s3 rm FILE' would run rm.
-    List<String> words = spec.root().commandLine().getParseResult().expandedArgs();
-    if (!words.get(words.size() - command.size() - 1).equals("--")) {
-      throw new IllegalArgumentException(
-          "unexpected argument '%s': put a command to run after '--'"
-              .formatted(command.getFirst()));
-    }
+    ChildCommand.requireSeparator(spec, command); // Or 'sandstore s3 rm FILE' would run rm.
     if (tlsCert.isPresent() || !keys.keys.isEmpty()) {
       throw new IllegalArgumentException(
           "a command gets plain HTTP and a temporary key: omit --tls-cert and --keys");

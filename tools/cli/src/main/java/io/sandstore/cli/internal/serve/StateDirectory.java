@@ -3,15 +3,15 @@ package io.sandstore.cli.internal.serve;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** Locates the files that this user's mounts keep on the local disk. */
-final class StateDirectory {
+/** Locates the files that this user's mounts and workspaces keep on the local disk. */
+public final class StateDirectory {
 
   private StateDirectory() {}
 
   /**
    * Returns a path in {@code $XDG_STATE_HOME/sandstore}, by default below {@code ~/.local/state}.
    */
-  static Path resolve(String name) {
+  public static Path resolve(String name) {
     Path home = variable("HOME").orElse(Path.of(System.getProperty("user.home")).toAbsolutePath());
     return variable("XDG_STATE_HOME")
         .orElse(home.resolve(".local/state"))

@@ -1,0 +1,61 @@
+package io.sandstore.cli.internal.admin;
+
+import io.sandstore.client.AccountBook;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.cli.internal.connection.RequestPipeline;
+import io.sandstore.wire.Account;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Finds and replaces the grants whose directory has been removed. Such a grant stays in its account,
+ * because a user without any is not confined, and because undelete can bring the directory back.
+ */
+public final class Grants {
+
+  private Grants() {}
+
+  /** Returns the directories of these accounts' grants that no longer exist. */
+  public static Set<Long> ended(SandstoreClient client, List<Account> accounts) throws IOException {
+    Set<Long> ended = new HashSet<>();
+    Set<Long> checked = new HashSet<>();
+    RequestPipeline<Optional<Long>> checks =
+        new RequestPipeline<>(client.parts().host(), gone -> gone.ifPresent(ended::add));
+    for (Account account : accounts) {
+      for (Account.Grant grant : account.getUser().getTreesList()) {
+        long directory = grant.getDirectory();
+        if (checked.add(directory)) {
+          checks.add(() -> exists(client, directory) ? Optional.empty() : Optional.of(directory));
+        }
+      }
+    }
+    checks.finish();
+    return ended;
+  }
+
+  private static boolean exists(SandstoreClient client, long directory) throws IOException {
+    return Attempts.get(() -> client.inode(directory).stat(), Errno.ESTALE, Errno.ENOENT)
+        .filter(stat -> stat.links() > 0)
+        .isPresent();
+  }
+
+  /** Lets a confined user change a directory, and drops its ended grants. Others need no grant. */
+  public static void add(SandstoreClient client, Account account, String directory)
+      throws IOException {
+    Account.User user = account.getUser();
+    if (user.getTreesCount() > 0) {
+      Set<Long> ended = ended(client, List.of(account));
+      AccountBook book = new AccountBook(client);
+      Account.User.Builder changed = user.toBuilder().clearTrees();
+      user.getTreesList().stream()
+          .filter(grant -> !ended.contains(grant.getDirectory()))
+          .forEach(changed::addTrees);
+      book.addUser(account.getName(), changed.addTrees(book.tree(directory, true)));
+    }
+  }
+}

@@ -1,0 +1,299 @@
+package io.sandstore.cli.internal.workspace;
+
+import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
+
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.Location;
+import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.StandardOutput;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.cli.internal.output.VisibleText;
+import io.sandstore.cli.internal.serve.MountJournals;
+import io.sandstore.client.MergeOptions;
+import io.sandstore.client.MergePlan;
+import io.sandstore.client.Resolution;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Workspaces;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** The commands {@code workspace review} and {@code workspace merge}. */
+final class MergeCommands {
+
+  /** The size of a file that is shown or edited as a whole. */
+  static final int FILE_BYTES_MAX = 16 << 20;
+
+  private MergeCommands() {}
+
+  /** A command that plans a merge. */
+  abstract static class Planning extends WorkspaceCommand.OnWorkspace {
+    @Option(
+        names = "--with-ignored",
+        description = "let the changes to files that git ignores land too")
+    boolean withIgnored;
+
+    /** Commits what a killed command has left in its journal, as the agent. */
+    void recover(LocalWorkspace local)
+        throws IOException, InterruptedException {
+      if (local.hasPending()) {
+        AgentAccess agent = new AgentAccess(target.seeds(), local.certificates(), path());
+        MountJournals.recover(local.mountPoint(), agent::connect);
+      }
+      MountJournals.warnAbout(local.mountPoint());
+    }
+
+    MergePlan plan(SandstoreClient client, Map<String, Resolution> resolutions) throws IOException {
+      return new Workspaces(client).plan(path(), new MergeOptions(withIgnored, resolutions));
+    }
+
+    String again(String verb) {
+      return suggestion(verb, path()) + (withIgnored ? " --with-ignored" : "");
+    }
+
+    void explainConflicts() {
+      System.err.printf(
+          """
+          Resolve each conflict with an option of '%s':
+            --ours PATH         take the workspace's version
+            --theirs PATH       keep the source's version
+            --edited PATH FILE  take a local file; for a start, run '%s --show PATH > FILE'
+          """,
+          again("merge"), again("review"));
+    }
+  }
+
+  @Command(
+      name = "review",
+      description =
+          "Show everything that merging a workspace would change in its source, and record that"
+              + " version for 'workspace merge'.")
+  static final class Review extends Planning {
+    @Option(names = "--json", description = "print a JSON object, without the contents")
+    boolean json;
+
+    @Option(names = "--no-patch", description = "list the changes without their contents")
+    boolean noPatch;
+
+    @Option(
+        names = "--show",
+        paramLabel = "PATH",
+        description = "only print this file as it would land, with markers around conflicts")
+    Optional<String> show = Optional.empty();
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException, InterruptedException {
+      if (show.isPresent() && (json || noPatch)) {
+        throw new IllegalArgumentException("--show cannot be combined with --json or --no-patch");
+      }
+      if (ClusterFiles.find(client, path(), false).isEmpty()) {
+        throw WorkspaceLifecycle.missing(workspace);
+      }
+      try (LocalWorkspace local = LocalWorkspace.of(client, path())) {
+        if (!local.exists() || local.tryLock()) {
+          recover(local);
+        } else {
+          Output.warn("a command is still running in the workspace");
+        }
+      }
+      MergePlan plan = plan(client, Map.of());
+      if (show.isPresent()) {
+        printFile(plan, show.get());
+        return;
+      }
+      if (json) {
+        Output.json(ReviewPrinter.json(plan));
+      } else {
+        ReviewPrinter.print(plan, System.out, !noPatch);
+      }
+      if (!System.out.checkError()) { // Otherwise the reviewer has not seen all of it.
+        record(client, plan);
+      }
+    }
+
+    private void record(SandstoreClient client, MergePlan plan) throws IOException {
+      boolean recorded = new ReviewRecord(client, path()).write(plan.version(), withIgnored);
+      if (!json) {
+        String version = recorded ? "" : " --if-version " + plan.version();
+        System.err.println("next: " + again("merge") + version);
+        if (!plan.conflicts().isEmpty()) {
+          explainConflicts();
+        }
+      }
+    }
+
+    private static void printFile(MergePlan plan, String path) throws IOException {
+      PosixException absent =
+          new PosixException(
+              Errno.ENOENT, "the merge writes no file " + path + "; give a path of the review");
+      MergePlan.Change change =
+          plan.changes().stream()
+              .filter(each -> each.path().equals(path))
+              .findFirst()
+              .orElseThrow(() -> absent);
+      byte[] bytes =
+          plan.read(change, MergePlan.Side.RESULT, FILE_BYTES_MAX).orElseThrow(() -> absent);
+      if (StandardOutput.mayBeTerminal()) {
+        System.out.print(Escapes.text(new String(bytes, StandardCharsets.UTF_8)));
+      } else {
+        System.out.write(bytes, 0, bytes.length);
+      }
+    }
+  }
+
+  @Command(
+      name = "merge",
+      description =
+          "Apply exactly what your last review showed, atomically, and remove the workspace with"
+              + " its user, credentials and quota. Commits arrive as the branch workspace/NAME."
+              + " Repeat it after an interruption.")
+  static final class Merge extends Planning {
+    @Option(
+        names = "--if-version",
+        paramLabel = "VERSION",
+        description = "the version that must land (default: that of your last review)")
+    Optional<String> version = Optional.empty();
+
+    @Option(
+        names = "--ours",
+        paramLabel = "PATH",
+        description = "resolve a conflict with the workspace's version; repeatable")
+    List<String> ours = new ArrayList<>();
+
+    @Option(
+        names = "--theirs",
+        paramLabel = "PATH",
+        description = "resolve a conflict with the source's version; repeatable")
+    List<String> theirs = new ArrayList<>();
+
+    @Option(
+        names = "--edited",
+        arity = "2",
+        paramLabel = "PATH FILE",
+        hideParamSyntax = true,
+        description = "resolve a conflict with a local file of up to 16 MiB; repeatable")
+    List<String> edited = new ArrayList<>();
+
+    @Override
+    protected boolean isDestructive() {
+      return true;
+    }
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException, InterruptedException {
+      Map<String, Resolution> resolutions = resolutions();
+      if (version.filter(given -> !given.matches("[0-9a-f]{32}")).isPresent()) {
+        throw new IllegalArgumentException(
+            "--if-version must be the 32 hexadecimal digits that a review prints");
+      }
+      if (finishRemoval(client)) {
+        return;
+      }
+      try (LocalWorkspace local = LocalWorkspace.of(client, path())) {
+        local.lockIfPresent();
+        recover(local);
+      }
+      String reviewed = version.isPresent() ? version.get() : lastReview(client);
+      MergePlan plan = plan(client, resolutions);
+      if (!plan.version().equals(reviewed)) {
+        throw needsReview("what would land has changed since version " + reviewed);
+      }
+      if (plan.conflicts().isEmpty()) {
+        report(plan, new WorkspaceLifecycle(client).merge(plan));
+      } else {
+        reportConflicts(plan);
+      }
+    }
+
+    private String lastReview(SandstoreClient client) throws IOException {
+      ReviewRecord.Review review =
+          new ReviewRecord(client, path())
+              .read()
+              .orElseThrow(() -> needsReview("it has not been reviewed"));
+      if (!review.reviewer().equals(ReviewRecord.reviewer())) {
+        throw needsReview("its last review was by " + review.reviewer());
+      }
+      if (review.withIgnored() != withIgnored) {
+        throw needsReview(
+            "its last review was %s --with-ignored".formatted(withIgnored ? "without" : "with"));
+      }
+      return review.version();
+    }
+
+    private PosixException needsReview(String reason) {
+      return new PosixException(
+          Errno.ESTALE, "cannot merge %s: %s; run '%s'".formatted(path(), reason, again("review")));
+    }
+
+    private Map<String, Resolution> resolutions() throws IOException {
+      Map<String, Resolution> all = new HashMap<>();
+      ours.forEach(path -> add(all, path, Resolution.ours()));
+      theirs.forEach(path -> add(all, path, Resolution.theirs()));
+      for (int i = 0; i < edited.size(); i += 2) {
+        add(all, edited.get(i), Resolution.edited(read(edited.get(i + 1))));
+      }
+      return all;
+    }
+
+    private static void add(Map<String, Resolution> all, String path, Resolution resolution) {
+      if (all.put(path, resolution) != null) {
+        throw new IllegalArgumentException(
+            path + " is resolved twice: give it to one of --ours, --theirs and --edited");
+      }
+    }
+
+    private static byte[] read(String file) throws IOException {
+      try (InputStream in = Files.newInputStream(Location.local(file))) {
+        byte[] bytes = in.readNBytes(FILE_BYTES_MAX + 1);
+        if (bytes.length > FILE_BYTES_MAX) {
+          throw new IllegalArgumentException(
+              "--edited: %s is larger than %s; put it into the workspace, review again, and use --ours"
+                  .formatted(file, Text.bytes(FILE_BYTES_MAX)));
+        }
+        return bytes;
+      }
+    }
+
+    private void reportConflicts(MergePlan plan) {
+      exitCode = ExitCode.REFUSED;
+      Output.error("nothing was merged, because these paths conflict:");
+      for (MergePlan.Change change : plan.conflicts()) {
+        System.err.printf(
+            "  %s: %s%n",
+            VisibleText.name(change.path()), VisibleText.name(change.conflict().orElse("")));
+      }
+      explainConflicts();
+    }
+
+    private static void report(MergePlan plan, Workspaces.Merged merged) {
+      System.out.printf(
+          "merged %s into %s%n",
+          VisibleText.name(plan.workspace()), VisibleText.name(plan.source()));
+      for (MergePlan.Branch branch : merged.branches()) {
+        System.out.printf(
+            "branch %s in %s%n",
+            VisibleText.name(branch.name()),
+            VisibleText.name(ClusterFiles.join(plan.source(), branch.repository())));
+      }
+      merged
+          .snapshot()
+          .ifPresent(
+              snapshot ->
+                  System.out.printf(
+                      "to undo this and all later changes: sandstore snapshot restore %s %s%n",
+                      Text.shellWord(plan.source()), snapshot));
+    }
+  }
+}

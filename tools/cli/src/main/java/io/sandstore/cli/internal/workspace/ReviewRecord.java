@@ -1,0 +1,65 @@
+package io.sandstore.cli.internal.workspace;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.host.internal.Digests;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.HexFormat;
+import java.util.Optional;
+
+/**
+ * The last review of a workspace. It is stored in a directory of the cluster that only admins can
+ * enter, because an agent can write every local file that its reviewer can.
+ */
+final class ReviewRecord {
+
+  private static final String DIRECTORY = WorkspaceNames.HOME + "/.reviews";
+
+  /**
+   * @param reviewer the local user, so that one admin's review does not stand in for another's
+   */
+  record Review(String version, boolean withIgnored, String reviewer) {}
+
+  private final SandstoreClient client;
+  private final String file;
+
+  ReviewRecord(SandstoreClient client, String workspace) {
+    this.client = client;
+    this.file = DIRECTORY + "/" + HexFormat.of().formatHex(Digests.sha256(workspace));
+  }
+
+  static String reviewer() {
+    return System.getProperty("user.name", "");
+  }
+
+  /** Returns false if the caller may not record reviews. */
+  boolean write(String version, boolean withIgnored) throws IOException {
+    byte[] text = String.join("\n", version, "" + withIgnored, reviewer()).getBytes(UTF_8);
+    if (client.effectiveIdentity().uid() != 0) {
+      return false;
+    }
+    AtomicFile record = new AtomicFile(client, file).mode(AtomicFile.PRIVATE);
+    if (!Attempts.run(() -> record.write(text), Errno.ENOENT)) {
+      client.mkdirs(WorkspaceNames.HOME);
+      Attempts.run(() -> client.mkdir(DIRECTORY, 0700), Errno.EEXIST);
+      record.write(text);
+    }
+    return true;
+  }
+
+  Optional<Review> read() throws IOException {
+    return Attempts.get(() -> client.readAll(file), Errno.ENOENT, Errno.EACCES)
+        .map(bytes -> new String(bytes, UTF_8).split("\n", 3))
+        .filter(lines -> lines.length == 3)
+        .map(lines -> new Review(lines[0], Boolean.parseBoolean(lines[1]), lines[2]));
+  }
+
+  /** Returns whether there was a record. */
+  boolean delete() throws IOException {
+    return Attempts.run(() -> client.unlink(file), Errno.ENOENT, Errno.EACCES, Errno.ENOTDIR);
+  }
+}

@@ -1,0 +1,133 @@
+package io.sandstore.cli.internal.workspace;
+
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Text;
+import io.sandstore.cli.internal.output.VisibleText;
+import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
+import io.sandstore.client.SandstoreClient;
+import java.io.IOException;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code workspace}, with {@code list} and {@code discard}. */
+@Command(
+    synopsisSubcommandLabel = "(create | run | list | review | merge | discard)",
+    description =
+        "A workspace is a clone in /workspaces, with a quota and a user who can reach nothing else"
+            + " in the cluster. It does not sandbox the local machine. For admins. See"
+            + " docs/guides/agents.md.",
+    subcommands = {
+      StartCommands.Create.class,
+      StartCommands.Run.class,
+      WorkspaceCommand.ListAll.class,
+      MergeCommands.Review.class,
+      MergeCommands.Merge.class,
+      WorkspaceCommand.Discard.class
+    })
+public final class WorkspaceCommand {
+
+  /** A command on one workspace. */
+  abstract static class OnWorkspace extends FileCommand {
+    @Parameters(paramLabel = "NAME", description = "the workspace's name, or the path of any clone")
+    String workspace = "";
+
+    String path() {
+      return WorkspaceNames.resolve(workspace);
+    }
+
+    /** Returns true if the clone is gone, after completing an interrupted merge or discard. */
+    boolean finishRemoval(SandstoreClient client) throws IOException {
+      if (ClusterFiles.find(client, path(), false).isPresent()) {
+        return false;
+      }
+      if (!new WorkspaceLifecycle(client).cleanUp(path())) {
+        throw WorkspaceLifecycle.missing(workspace);
+      }
+      System.out.println(
+          VisibleText.name(path()) + " was already merged or discarded; removed what it had left");
+      return true;
+    }
+  }
+
+  /** Returns a command line to suggest, in which the workspace is quoted for a shell. */
+  static String suggestion(String verb, String path) {
+    return "sandstore workspace " + verb + " " + Text.shellWord(WorkspaceNames.argument(path));
+  }
+
+  @Command(
+      name = "list",
+      description = "List the workspaces, and where they are mounted on this machine.")
+  static final class ListAll extends FileCommand {
+    @Option(names = "--json", description = "print a JSON array")
+    boolean json;
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      WorkspaceLifecycle lifecycle = new WorkspaceLifecycle(client);
+      List<String> withoutClone = new ArrayList<>(lifecycle.namesWithUser());
+      List<Map<String, String>> rows = new ArrayList<>();
+      for (Workspace workspace : lifecycle.list()) {
+        withoutClone.remove(workspace.name());
+        rows.add(fields(workspace, LocalWorkspace.of(client, workspace.path())));
+      }
+      if (json) {
+        Output.json(rows);
+      } else {
+        rows.forEach(ListAll::print);
+      }
+      for (String name : withoutClone) {
+        Output.warn(
+            "%s has a user but no clone; unless it is being created, run '%s'"
+                .formatted(name, suggestion("discard", WorkspaceNames.path(name))));
+      }
+    }
+
+    private static Map<String, String> fields(Workspace workspace, LocalWorkspace local)
+        throws IOException {
+      Map<String, String> fields = new LinkedHashMap<>();
+      fields.put("name", workspace.name());
+      fields.put("path", workspace.path());
+      fields.put("source", workspace.source());
+      fields.put("created", workspace.created().truncatedTo(ChronoUnit.SECONDS).toString());
+      fields.put("directory", local.isMounted() ? local.workingDirectory().toString() : "");
+      return fields;
+    }
+
+    private static void print(Map<String, String> row) {
+      String directory = row.getOrDefault("directory", "");
+      System.out.printf(
+          "%-24s %s  %s%s%n",
+          row.get("name"),
+          row.get("created"),
+          VisibleText.name(row.getOrDefault("source", "")),
+          directory.isEmpty() ? "" : "  mounted at " + VisibleText.name(directory));
+    }
+  }
+
+  @Command(
+      name = "discard",
+      description =
+          "Remove a workspace with its changes, user, credentials and quota. Repeat it after an"
+              + " interruption.")
+  static final class Discard extends OnWorkspace {
+    @Override
+    protected boolean isDestructive() {
+      return true;
+    }
+
+    @Override
+    protected void run(SandstoreClient client) throws IOException {
+      if (!finishRemoval(client)) {
+        new WorkspaceLifecycle(client).discard(path());
+      }
+    }
+  }
+}

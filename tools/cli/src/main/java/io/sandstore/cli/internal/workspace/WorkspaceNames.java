@@ -1,0 +1,77 @@
+package io.sandstore.cli.internal.workspace;
+
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.connection.FileCommand;
+import java.util.HexFormat;
+import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.regex.Pattern;
+
+/** Derives a workspace's path and user from its name, which is also valid in a git branch. */
+public final class WorkspaceNames {
+
+  /** The directory of the agents' workspaces. */
+  public static final String HOME = "/workspaces";
+
+  static final int LENGTH_MAX = 48;
+
+  private static final String USER_PREFIX = "workspace.";
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9]([\\w-]*[A-Za-z0-9])?");
+  private static final int RANDOM_DIGITS = 8;
+
+  private WorkspaceNames() {}
+
+  static boolean isName(String text) {
+    return text.length() <= LENGTH_MAX && NAME.matcher(text).matches();
+  }
+
+  static String require(String name) {
+    if (!isName(name)) {
+      throw new IllegalArgumentException(
+          "invalid workspace name '%s': use up to %d letters, digits, '-' and '_', with a letter or digit at each end"
+              .formatted(name, LENGTH_MAX));
+    }
+    return name;
+  }
+
+  /** Returns the source's name, if that is usable, with a random suffix. */
+  static String generate(String source) {
+    String suffix = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextInt());
+    String stem = ClusterFiles.name(source);
+    return isName(stem) && stem.length() < LENGTH_MAX - RANDOM_DIGITS
+        ? stem + "-" + suffix
+        : suffix;
+  }
+
+  static String path(String name) {
+    return HOME + "/" + name;
+  }
+
+  /** Returns the path that an argument means: a workspace's name, or the path of any clone. */
+  static String resolve(String argument) {
+    return argument.contains("/") ? FileCommand.absolute(argument) : path(require(argument));
+  }
+
+  /** Returns the shortest argument that {@link #resolve} turns into this path. */
+  static String argument(String path) {
+    return nameAt(path).orElse(path);
+  }
+
+  static Optional<String> nameAt(String path) {
+    return nameAfter(HOME + "/", path);
+  }
+
+  static String user(String name) {
+    return USER_PREFIX + name;
+  }
+
+  static Optional<String> nameOfUser(String user) {
+    return nameAfter(USER_PREFIX, user);
+  }
+
+  private static Optional<String> nameAfter(String prefix, String text) {
+    return text.startsWith(prefix)
+        ? Optional.of(text.substring(prefix.length())).filter(WorkspaceNames::isName)
+        : Optional.empty();
+  }
+}
