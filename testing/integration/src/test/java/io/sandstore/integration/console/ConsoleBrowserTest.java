@@ -474,16 +474,24 @@ class ConsoleBrowserTest {
   }
 
   @Test
-  void workspaceIsCreatedAndDiscarded() throws Exception {
+  void workspaceIsCreatedAndDiscardedWithItsUser() throws Exception {
     store.write("/trial/main/file", "kept");
     page.visit("workspaces?path=/trial/main");
     page.click("New workspace");
-    page.fill("Path of the workspace", "/trial/work");
+    page.fill("Name or path", "trial");
+    page.screenshot("new-workspace");
     page.answer("Create");
     page.awaitText("No changes.");
+    page.awaitText("sandstore workspace run trial -- COMMAND");
+    page.screenshot("created");
+    page.visit("users");
+    page.awaitText("workspace.trial");
+    page.visit("review?path=/workspaces/trial");
     page.click("Discard");
     page.answer("Discard");
-    assertThat(store.names("/trial")).containsExactly("main");
+    assertThat(store.names("/workspaces")).isEmpty();
+    page.visit("users");
+    page.awaitText("No users.");
   }
 
   @Test

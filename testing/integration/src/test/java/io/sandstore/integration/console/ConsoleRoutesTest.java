@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.sandstore.cli.internal.console.ConsoleServer;
+import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.Identity;
@@ -360,6 +361,40 @@ class ConsoleRoutesTest {
     assertThat(api.error("POST", "workspaces/resolve?entry=text&choice=none" + idOf(plan)))
         .isEqualTo("ESTALE");
     assertThat(store.read("/late/main/text")).isEqualTo("newer than the edit\n");
+  }
+
+  private static void writeAs(String user, String path) throws Exception {
+    TestCluster.write(new AccountBook(store.client).as(user, 0), path, user.getBytes(UTF_8));
+  }
+
+  @Test
+  void userAndWorkspaceWorkTogetherInEitherOrder() throws Exception {
+    store.write("/pair/main/code", "one");
+    store.client.setattr("/pair/main", AttributeChange.NONE.withMode(0755));
+    assertThat(api.post("users/create?name=bo&role=user&tree=/pair/main").get("warning").asText())
+        .contains("bo cannot change /pair/main");
+    api.post("workspaces/create?path=/pair/main&to=/pair/bo&user=bo&bytes=1KiB");
+    writeAs("bo", "/pair/bo/code");
+    assertThat(api.send("POST", "files/upload?path=/pair/bo/big", new byte[2000]).statusCode())
+        .isEqualTo(507);
+    api.post("workspaces/merge?" + idOf(api.get("workspaces/plan?path=/pair/bo")));
+    assertThat(store.read("/pair/main/code")).isEqualTo("bo");
+    assertThat(api.get("users/list").at("/0/ended_trees/0").asText()).isEqualTo("/pair/bo");
+
+    assertThat(api.post("workspaces/create?path=/pair/main&to=/workspaces/a").get("name").asText())
+        .isEqualTo("a");
+    assertThat(api.post("users/create?name=cy&role=user&tree=/workspaces/a").get("warning").asText())
+        .isEmpty();
+    writeAs("cy", "/workspaces/a/code");
+    writeAs("workspace.a", "/workspaces/a/new");
+    api.post("workspaces/merge?" + idOf(api.get("workspaces/plan?path=/workspaces/a")));
+    assertThat(store.read("/pair/main/code")).isEqualTo("cy");
+    api.post("workspaces/create?path=/pair/main&to=/workspaces/b");
+    api.post("workspaces/discard?path=/workspaces/b");
+
+    api.post("users/revoke?name=bo");
+    api.post("users/revoke?name=cy");
+    assertThat(api.get("users/list").findValuesAsText("name")).isEmpty();
   }
 
   @Test

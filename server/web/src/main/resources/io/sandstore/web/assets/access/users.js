@@ -3,6 +3,7 @@ import { hasCode, post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
 import { pageHeader } from "../console/parts.js";
+import { warn } from "../console/toasts.js";
 import { visible } from "../lib/format.js";
 import { absolute } from "../lib/paths.js";
 import { div } from "../lib/tags.js";
@@ -35,7 +36,7 @@ function userTable(rows) {
       { title: "Role", cell: (user) => badge(user.role) },
       { title: "User ID", kind: "number", cell: (user) => user.uid },
       { title: "Groups", kind: "minor", cell: (user) => user.groups.join(", ") },
-      { title: "Confined to", kind: "wide", cell: (user) => visible(user.trees.join(", ")) },
+      { title: "Confined to", kind: "wide", cell: confinement },
       {
         title: "Actions",
         kind: "actions",
@@ -43,6 +44,12 @@ function userTable(rows) {
       },
     ],
   });
+}
+
+/** @param {User} user */
+function confinement({ trees, ended_trees: ended }) {
+  const removed = ended.length > 0 ? ` (removed since: ${ended.join(", ")})` : "";
+  return visible(trees.join(", ") + removed);
 }
 
 function create() {
@@ -54,12 +61,14 @@ function create() {
       { name: "role", title: "Role", choices: ["user", "reader", "operator", "admin"] },
       { name: "tree", title: "Confine to a directory", hint: "optional", optional: true },
     ],
-    run: (value) =>
-      post("users/create", {
+    run: async (value) => {
+      const { warning } = await post("users/create", {
         name: value("name"),
         role: value("role"),
         tree: value("tree") && absolute(value("tree")),
-      }),
+      });
+      if (warning) warn(warning);
+    },
   });
 }
 

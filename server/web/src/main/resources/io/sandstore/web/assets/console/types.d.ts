@@ -43,7 +43,7 @@ export interface Changes {
   "quotas/set": unknown;
   "buckets/create": unknown;
   "buckets/delete": unknown;
-  "users/create": unknown;
+  "users/create": { warning: string };
   "users/revoke": unknown;
   "keys/create": { name: string; secret: string };
   "keys/revoke": unknown;
@@ -51,7 +51,7 @@ export interface Changes {
   "snapshots/restore": unknown;
   "snapshots/delete": unknown;
   "history/undelete": { count: number; notes: string[] };
-  "workspaces/create": unknown;
+  "workspaces/create": { name: string };
   "workspaces/resolve": Plan;
   "workspaces/merge": Merged;
   "workspaces/discard": unknown;
@@ -123,6 +123,8 @@ export interface User {
   uid: number;
   groups: string[];
   trees: string[];
+  /** The paths of the trees that have been removed. */
+  ended_trees: string[];
 }
 
 export interface Key {

@@ -3,13 +3,16 @@ import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
 import { pathHeader, scanNotices } from "../console/parts.js";
 import { go, href } from "../console/router.js";
+import { openToast } from "../console/toasts.js";
 import { date, visible } from "../lib/format.js";
-import { absolute } from "../lib/paths.js";
-import { a, div, p } from "../lib/tags.js";
+import { absolute, join } from "../lib/paths.js";
+import { a, code, div, p, span } from "../lib/tags.js";
 import { action, dataTable } from "../lib/widgets.js";
 
 /** @import { PageProps } from "../console/router.js" */
 /** @import { Workspace } from "../console/types.js" */
+
+const HOME = "/workspaces";
 
 /** @param {PageProps} props */
 export function WorkspacesPage({ path }) {
@@ -46,16 +49,39 @@ function reviewLink({ path }) {
 function create(path) {
   return ask({
     title: "New workspace",
-    body: "A writable clone that shares all data with its source.",
+    body: [
+      "A writable clone that shares all data with its source. ",
+      `With a name and no owner, it is in ${HOME}, and an admin's gets its own user and quota.`,
+    ],
     verb: "Create",
     fields: [
       { name: "source", title: "Source directory", value: path === "/" ? "" : path },
-      { name: "to", title: "Path of the workspace", hint: "/agents/a" },
+      { name: "to", title: "Name or path", hint: "fix-tests" },
+      { name: "user", title: "Owner", hint: "optional: an existing user", optional: true },
+      { name: "bytes", title: "Size limit", hint: "optional, such as 10GiB", optional: true },
     ],
     run: async (value) => {
-      const to = absolute(value("to"));
-      await post("workspaces/create", { path: absolute(value("source")), to });
+      const to = absolute(value("to").includes("/") ? value("to") : join(HOME, value("to")));
+      const { name } = await post("workspaces/create", {
+        path: absolute(value("source")),
+        to,
+        user: value("user"),
+        bytes: value("bytes"),
+      });
+      if (name) showCommands(name);
       go("review", { path: to });
     },
   });
+}
+
+/** @param {string} name needs no quotes in a shell */
+function showCommands(name) {
+  const toast = openToast();
+  toast.show(
+    span(
+      p("Start an agent with ", code(`sandstore workspace run ${name} -- COMMAND`)),
+      p("For its MCP configuration, run ", code(`sandstore workspace create ${name}`)),
+    ),
+    action("Dismiss", toast.close),
+  );
 }

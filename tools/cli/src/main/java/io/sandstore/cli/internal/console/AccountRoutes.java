@@ -1,7 +1,12 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.admin.AccountCommands;
+import io.sandstore.cli.internal.admin.Grants;
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.wire.Account;
@@ -10,12 +15,18 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** Lists, creates and revokes users and their S3 access keys. The cluster allows only admins. */
-record AccountRoutes(AccountBook book, GatewayKeys keys) {
+record AccountRoutes(SandstoreClient client, AccountBook book, GatewayKeys keys) {
+  private static final int WRITABLE_BY_ALL = 02;
+  private static final String NOT_THE_OWNER =
+      "%1$s cannot change %2$s, which belongs to user ID %3$d. Create a workspace with %1$s as its"
+          + " owner, or run 'sandstore chown'.";
+
   void addTo(Routes routes) {
     routes.get("users/list", _ -> list(KindCase.USER));
-    routes.change("users/create", this::addUser);
+    routes.post("users/create", this::addUser);
     routes.change("users/revoke", call -> book.revoke(KindCase.USER, call.text("name")));
     routes.get("keys/list", _ -> list(KindCase.KEY));
     routes.post("keys/create", this::addKey);
@@ -23,20 +34,41 @@ record AccountRoutes(AccountBook book, GatewayKeys keys) {
   }
 
   private List<Map<String, Object>> list(KindCase kind) throws IOException {
-    return book.list(kind).stream().map(AccountCommands::fields).toList();
+    List<Account> accounts = book.list(kind);
+    Set<Long> ended = Grants.ended(client, accounts);
+    return accounts.stream().map(account -> AccountCommands.fields(account, ended)).toList();
   }
 
-  private void addUser(Call call) throws IOException {
+  /**
+   * Adds a user. One that is confined to a workspace gets the IDs of its owner, unless that is
+   * root, because a grant gives no permission to change files. Returns a warning, or "".
+   */
+  private Map<String, String> addUser(Call call) throws IOException {
     String name = call.text("name");
     if (book.find(KindCase.USER, name).isPresent()) {
       throw new PosixException(Errno.EEXIST, "user " + name + " already exists");
     }
     String role = call.text("role");
     Account.User.Builder user = Account.User.newBuilder().setRole(role);
+    String warning = "";
     if (!call.optional("tree").isEmpty()) {
-      user.addTrees(book.tree(call.path("tree"), !role.equals("reader")));
+      String tree = call.path("tree");
+      boolean writes = !role.equals("reader");
+      user.addTrees(book.tree(tree, writes));
+      FileStat top = client.stat(tree);
+      if (writes && top.uid() != 0 && isWorkspace(tree)) {
+        user.setUid(top.uid()).setGid(top.gid());
+      } else if (writes && (top.mode() & WRITABLE_BY_ALL) == 0) {
+        warning = NOT_THE_OWNER.formatted(name, tree, Integer.toUnsignedLong(top.uid()));
+      }
     }
     book.addUser(name, user);
+    return Map.of("warning", warning);
+  }
+
+  private boolean isWorkspace(String path) throws IOException {
+    return Attempts.get(() -> new Workspaces(client).origin(path).isPresent(), Errno.EPROTO)
+        .orElse(false);
   }
 
   private Map<String, String> addKey(Call call) throws IOException {

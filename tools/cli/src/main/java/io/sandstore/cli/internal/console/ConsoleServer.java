@@ -61,7 +61,7 @@ public final class ConsoleServer implements Closeable {
     new ContentRoutes(client, tickets).addTo(routes);
     new SpaceRoutes(client).addTo(routes);
     new BucketRoutes(client, options.buckets()).addTo(routes);
-    new AccountRoutes(new AccountBook(client), options.keys()).addTo(routes);
+    new AccountRoutes(client, new AccountBook(client), options.keys()).addTo(routes);
     new HistoryRoutes(client).addTo(routes);
     new WorkspaceRoutes(client).addTo(routes);
     new ReviewRoutes(client, new OpenReviews()).addTo(routes);

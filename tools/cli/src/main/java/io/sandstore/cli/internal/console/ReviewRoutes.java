@@ -10,6 +10,7 @@ import io.sandstore.cli.internal.output.Text;
 import io.sandstore.cli.internal.output.VisibleText;
 import io.sandstore.cli.internal.workspace.ChangeText;
 import io.sandstore.cli.internal.workspace.ReviewPrinter;
+import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.MergePlan.Change;
@@ -174,7 +175,7 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
 
   private Merged merge(Call call) throws IOException {
     String id = call.text("plan");
-    Workspaces.Merged merged = new Workspaces(client).merge(reviews.get(id).plan());
+    Workspaces.Merged merged = new WorkspaceLifecycle(client).merge(reviews.get(id).plan());
     reviews.remove(id);
     return new Merged(
         merged.snapshot().orElse(""), merged.branches().stream().map(ReviewPrinter::json).toList());

@@ -3,19 +3,27 @@ package io.sandstore.cli.internal.console;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.file.Patches;
+import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
+import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Limits;
+import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Predicate;
 
-/** Finds workspaces, shows their differences from their sources, and promotes or discards them. */
+/**
+ * Finds, creates and discards workspaces. The page reviews them through {@link ReviewRoutes}; the
+ * routes review, diff, patch and promote, which compare whole trees, remain for other programs.
+ */
 record WorkspaceRoutes(SandstoreClient client) {
   /** The cluster has no list of clones, so directories are examined down to this depth. */
   private static final int SEARCH_DEPTH = 3;
@@ -41,9 +49,23 @@ record WorkspaceRoutes(SandstoreClient client) {
     routes.get("workspaces/review", this::review);
     routes.get("workspaces/diff", this::diff);
     routes.get("workspaces/patch", this::patch);
-    routes.change("workspaces/create", call -> workspaces().clone(call.path(), call.path("to")));
+    routes.post("workspaces/create", this::create);
     routes.change("workspaces/promote", this::promote);
-    routes.change("workspaces/discard", call -> workspaces().discard(call.path()));
+    routes.change("workspaces/discard", call -> lifecycle().discard(call.path()));
+  }
+
+  /** Returns the name for {@code sandstore workspace}, if the workspace has its own user. */
+  private Map<String, String> create(Call call) throws IOException {
+    Optional<String> user = Optional.of(call.optional("user")).filter(name -> !name.isEmpty());
+    var limits = new Limits(limit(call, "bytes", Units.BYTES), limit(call, "files", Units.COUNT));
+    Optional<Workspace> agents = lifecycle().create(call.path(), call.path("to"), user, limits);
+    return Map.of("name", agents.map(Workspace::name).orElse(""));
+  }
+
+  private static OptionalLong limit(Call call, String name, Units units) {
+    return call.optional(name).isEmpty()
+        ? OptionalLong.empty()
+        : OptionalLong.of(call.quantity(name, units, 0));
   }
 
   private WorkspaceList list(Call call) throws IOException {
@@ -122,6 +144,12 @@ record WorkspaceRoutes(SandstoreClient client) {
     } else {
       workspaces().promote(call.path(), call.path("source"), false, version);
     }
+    // While a command still runs there, its user stays until 'workspace discard'.
+    Attempts.run(() -> lifecycle().cleanUp(call.path()), Errno.EAGAIN);
+  }
+
+  private WorkspaceLifecycle lifecycle() {
+    return new WorkspaceLifecycle(client);
   }
 
   private Workspaces workspaces() {
