@@ -11,13 +11,13 @@ import java.util.concurrent.CompletableFuture;
  * Runs up to 64 queries concurrently, and delivers their results in order on the caller's thread.
  * Not thread-safe.
  */
-final class QueryWindow<T> {
+public final class QueryWindow<T> {
   private static final int IN_FLIGHT_MAX = 64;
 
   /** Each query has its own, shorter deadline. */
   private static final Duration LIMIT = Duration.ofDays(1);
 
-  interface Receiver<T> {
+  public interface Receiver<T> {
     void accept(T result) throws IOException;
   }
 
@@ -25,18 +25,18 @@ final class QueryWindow<T> {
   private final Receiver<T> receiver;
   private final ArrayDeque<CompletableFuture<T>> inFlight = new ArrayDeque<>();
 
-  QueryWindow(Host host, Receiver<T> receiver) {
+  public QueryWindow(Host host, Receiver<T> receiver) {
     this.host = host;
     this.receiver = receiver;
   }
 
   /** May throw the error of an earlier query. */
-  void add(Waits.Blocking<T> query) throws IOException {
+  public void add(Waits.Blocking<T> query) throws IOException {
     deliverUntil(IN_FLIGHT_MAX - 1);
     inFlight.add(Waits.start(host, "tree query", query));
   }
 
-  void finish() throws IOException {
+  public void finish() throws IOException {
     deliverUntil(0);
   }
 
