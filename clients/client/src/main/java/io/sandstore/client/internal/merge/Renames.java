@@ -1,0 +1,143 @@
+package io.sandstore.client.internal.merge;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sandstore.client.FileStat;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+
+/**
+ * Finds both sides' renames of files and directories. Like git, it searches only for those that can
+ * change the result of the merge. A smaller search names the workspace's other renames.
+ */
+final class Renames {
+  static final int NAMING_FILES_MAX = 256;
+  static final int NAMING_BYTES_MAX = 4 << 20;
+
+  private final Collection<PathVersions> files;
+  private final Map<MergeSide, Map<String, String>> found = new EnumMap<>(MergeSide.class);
+  private final Map<String, String> oldPaths = new HashMap<>();
+  private final Map<String, String> stranded = new HashMap<>();
+
+  /**
+   * @param paths all versions, sorted by path
+   * @param files the same without directories
+   * @param contents has the files that both sides have changed; this reads one more batch
+   */
+  Renames(Collection<PathVersions> paths, Collection<PathVersions> files, LoadedContents contents)
+      throws IOException {
+    this.files = files;
+    Map<MergeSide, RenameSearch> searches = new EnumMap<>(MergeSide.class);
+    Map<MergeSide, Set<String>> extended = new EnumMap<>(MergeSide.class);
+    for (MergeSide side : MergeSide.values()) {
+      Set<String> removed = removedDirectories(side, paths);
+      Set<String> withNewFiles = new HashSet<>();
+      addedBy(side.other()).forEach(path -> withNewFiles.add(PathParts.parent(path)));
+      withNewFiles.retainAll(removed);
+      Predicate<PathVersions> isNeeded =
+          file ->
+              FileMerge.differs(side.other(), file, contents)
+                  || PathParts.ancestors(file.path()).stream().anyMatch(withNewFiles::contains);
+      RenameSearch search = new RenameSearch(side, files, isNeeded, removed, contents);
+      contents.request(search.inputs());
+      searches.put(side, search);
+      extended.put(side, withNewFiles);
+    }
+    contents.request(namingSearch(files, contents).inputs(), NAMING_FILES_MAX, NAMING_BYTES_MAX);
+    contents.fetch();
+    searches.forEach((side, search) -> found.put(side, search.find()));
+    extended.forEach(this::findStranded);
+
+    Map<String, String> ours = of(MergeSide.OURS);
+    ours.forEach((from, to) -> oldPaths.put(to, from));
+    List<PathVersions> rest =
+        files.stream()
+            .filter(file -> !ours.containsKey(file.path()) && !oldPaths.containsKey(file.path()))
+            .toList();
+    namingSearch(rest, contents).find().forEach((from, to) -> oldPaths.put(to, from));
+  }
+
+  private static RenameSearch namingSearch(Collection<PathVersions> files, LoadedContents contents) {
+    return new RenameSearch(MergeSide.OURS, files, file -> file.theirs() != null, Set.of(), contents);
+  }
+
+  private static Set<String> removedDirectories(MergeSide side, Collection<PathVersions> paths) {
+    Set<String> removed = new HashSet<>();
+    for (PathVersions versions : paths) {
+      FileStat base = versions.base();
+      FileStat now = side.file(versions);
+      if (base != null && base.isDirectory() && (now == null || !now.isDirectory())) {
+        removed.add(versions.path());
+      }
+    }
+    return removed;
+  }
+
+  /** Returns the paths at which only this side has a file. */
+  private List<String> addedBy(MergeSide side) {
+    return files.stream()
+        .filter(
+            file ->
+                file.base() == null && side.file(file) != null && side.other().file(file) == null)
+        .map(PathVersions::path)
+        .toList();
+  }
+
+  /**
+   * A removed directory counts as renamed if one of its files has moved, or a subdirectory has
+   * moved under its old name.
+   *
+   * @param extended the directories that the side has removed, and the other has added a file to
+   */
+  private void findStranded(MergeSide side, Set<String> extended) {
+    Map<String, Map<String, Integer>> votes = new HashMap<>();
+    for (Map.Entry<String, String> rename : of(side).entrySet()) {
+      String from = rename.getKey();
+      String to = rename.getValue();
+      do {
+        from = PathParts.parent(from);
+        to = PathParts.parent(to);
+        if (extended.contains(from)) {
+          votes.computeIfAbsent(from, _ -> new TreeMap<>()).merge(to, 1, Integer::sum);
+        }
+      } while (!from.isEmpty() && PathParts.name(from).equals(PathParts.name(to)));
+    }
+    for (String path : addedBy(side.other())) {
+      for (String directory : PathParts.ancestors(path)) {
+        Map<String, Integer> targets = votes.get(directory);
+        if (targets != null) {
+          String target = Collections.max(targets.entrySet(), Map.Entry.comparingByValue()).getKey();
+          stranded.putIfAbsent(
+              path,
+              "%s added it to %s, which %s moved to %s"
+                  .formatted(
+                      side.other().label(), directory, side.label(), target.isEmpty() ? "." : target));
+        }
+      }
+    }
+  }
+
+  /** Returns the new paths by their old paths. */
+  Map<String, String> of(MergeSide side) {
+    return requireNonNull(found.get(side));
+  }
+
+  /** Returns the old paths of the workspace's renamed files, by their new paths. */
+  Map<String, String> oldPaths() {
+    return oldPaths;
+  }
+
+  /** Returns the files added to a directory that the other side renamed, each with a message. */
+  Map<String, String> stranded() {
+    return stranded;
+  }
+}
