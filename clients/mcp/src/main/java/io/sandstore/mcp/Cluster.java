@@ -9,6 +9,7 @@ import io.sandstore.client.WholeFiles;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ClusterTracker;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
@@ -86,6 +87,11 @@ final class Cluster implements Closeable {
 
   Workspaces workspaces() throws IOException {
     return new Workspaces(client());
+  }
+
+  /** Returns true from feature level 12, where merges have plans and clones keep their start. */
+  boolean plansMerges() throws IOException {
+    return client().parts().level().includes(ClusterLevel.RELEASE_0_5);
   }
 
   /** Returns the origin of a clone, or empty if the directory is not one or is unreadable. */

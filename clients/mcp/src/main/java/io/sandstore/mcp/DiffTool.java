@@ -1,12 +1,21 @@
 package io.sandstore.mcp;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.MergePlan;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 
 /** The tool {@code diff}, and the previews of plans that replace a tree. */
 final class DiffTool {
+  static final int PREVIEW_ENTRIES = 50;
+
   private static final Duration TIME_MAX = Duration.ofSeconds(5);
 
   private final Cluster cluster;
@@ -18,12 +27,13 @@ final class DiffTool {
   Tool tool() {
     return Tool.reading(
         "diff",
-        "List the paths that were added, removed or changed in a directory compared with a base.",
+        "List the paths that were added, removed or changed in a directory compared with a base."
+            + " For a clone without a base: its own changes, without .git and ignored files.",
         this::diff,
         Parameter.text("path", "The newer directory (default: the root)").optional(),
         Parameter.text(
                 "base",
-                "The older directory, such as .snapshots/NAME (default: the clone's source)")
+                "The older directory, such as .snapshots/NAME (default: for a clone, its start)")
             .optional(),
         Page.LIMIT,
         Page.CURSOR);
@@ -31,36 +41,60 @@ final class DiffTool {
 
   private ObjectNode diff(Arguments arguments) throws IOException {
     String path = cluster.resolve(arguments.text("path"));
-    String base =
-        arguments.text("base").isEmpty()
-            ? cluster.workspaces().source(path)
-            : cluster.resolve(arguments.text("base"));
-    return fill(new Page(arguments), base, path, Page.position(arguments));
+    String after = Page.position(arguments);
+    Page page = new Page(arguments);
+    if (!arguments.text("base").isEmpty() || !cluster.plansMerges()) {
+      String base =
+          arguments.text("base").isEmpty()
+              ? cluster.workspaces().source(path)
+              : cluster.resolve(arguments.text("base"));
+      return fill(page, new TreeDiff(cluster.client(), base, path, after), IgnoredPaths.none(), after);
+    }
+    cluster.client().access(path, SandstoreClient.READ);
+    if (cluster.origin(path).isEmpty()) {
+      throw Arguments.invalid(path + " is not a clone: give a base, such as .snapshots/NAME");
+    }
+    Optional<MergePlan> plan =
+        Attempts.get(() -> cluster.workspaces().plan(path, PlanPages.OPTIONS), Errno.EACCES);
+    if (plan.isPresent()) {
+      return PlanPages.page(plan.get(), Page.limit(arguments), after);
+    }
+    // A confined agent may not read the source.
+    TreeDiff own = TreeDiff.sinceCloned(cluster.client(), path, after);
+    return fill(page, own, IgnoredPaths.below(cluster, path), after);
   }
 
   /** Returns the first differences, with a cursor for the tool if there are more. */
   ObjectNode preview(String before, String now) throws IOException {
-    return fill(new Page(50, Page.BYTES_MAX), before, now, "");
+    TreeDiff diff = new TreeDiff(cluster.client(), before, now, "");
+    return fill(new Page(PREVIEW_ENTRIES, Page.BYTES_MAX), diff, IgnoredPaths.none(), "");
   }
 
-  private ObjectNode fill(Page page, String before, String now, String start) throws IOException {
+  static ObjectNode entry(String path, TreeDiff.Kind kind, FileStat stat, List<String> attributes) {
+    ObjectNode entry =
+        Json.object()
+            .put("path", path)
+            .put("change", Json.word(kind))
+            .put("type", Json.word(stat.type()));
+    if (!attributes.isEmpty()) {
+      attributes.forEach(entry.putArray("attributes")::add);
+    }
+    return entry;
+  }
+
+  private static ObjectNode fill(Page page, TreeDiff diff, IgnoredPaths ignored, String start)
+      throws IOException {
     long started = System.nanoTime();
-    TreeDiff diff = new TreeDiff(cluster.client(), before, now, start);
     String after = start;
     while (diff.hasMore()) {
       if (!after.equals(start) && System.nanoTime() - started > TIME_MAX.toNanos()) {
         return page.continuedAt(after);
       }
-      for (TreeDiff.Entry entry : diff.nextPage()) {
-        ObjectNode change =
-            Json.object()
-                .put("path", entry.path())
-                .put("change", Json.word(entry.kind()))
-                .put("type", Json.word(entry.stat().type()));
-        if (!diff.attributes(entry).isEmpty()) {
-          diff.attributes(entry).forEach(change.putArray("attributes")::add);
-        }
-        if (!page.add(change)) {
+      List<TreeDiff.Entry> entries = diff.nextPage();
+      ignored.load(entries.stream().map(TreeDiff.Entry::path).toList());
+      for (TreeDiff.Entry entry : entries) {
+        if (!ignored.contains(entry.path(), entry.stat())
+            && !page.add(entry(entry.path(), entry.kind(), entry.stat(), diff.attributes(entry)))) {
           return page.continuedAt(after);
         }
         after = entry.path();

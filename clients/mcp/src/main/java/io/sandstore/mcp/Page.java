@@ -31,12 +31,16 @@ final class Page {
   private int freeBytes;
 
   Page(Arguments arguments) {
-    this(arguments.number("limit", DEFAULT_ENTRIES), BYTES_MAX);
+    this(limit(arguments), BYTES_MAX);
   }
 
   Page(long limit, int bytes) {
     this.limit = limit;
     this.freeBytes = bytes;
+  }
+
+  static long limit(Arguments arguments) {
+    return arguments.number("limit", DEFAULT_ENTRIES);
   }
 
   /** Adds an entry, or returns false if the page is full. The first entry is always added. */

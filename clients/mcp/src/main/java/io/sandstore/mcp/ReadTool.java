@@ -36,9 +36,12 @@ final class ReadTool {
   Tool tool() {
     return Tool.reading(
         "read",
-        "Read part of a file, as UTF-8 text or else as base64. Continue with next_cursor.",
+        "Read part of a file, as UTF-8 text or else as base64. Select lines with line and lines."
+            + " Continue with next_cursor.",
         this::read,
         Parameter.text("path", "File"),
+        Parameter.number("line", "First line, counted from 1 as in search", 1, Integer.MAX_VALUE),
+        Parameter.number("lines", "Number of lines (default: all)", 1, Integer.MAX_VALUE),
         Parameter.number(
             "offset", "First byte, if there is no cursor (default 0)", 0, LARGEST_JSON_INTEGER),
         Parameter.number(
@@ -56,25 +59,45 @@ final class ReadTool {
       long overwrites = WholeFiles.overwrites(opened.xattrs());
       file.failReadsAfterOverwrite(overwrites);
       String version = file.inode() + "." + overwrites + "." + cluster.client().clusterId();
-      long offset = offset(arguments, version);
+      LineRange range = range(arguments, file);
+      long offset = offset(arguments, version, range.start());
       long size = file.statWhenOpened().size();
       int length = (int) arguments.number("length", 0);
-      ByteBuffer bytes = FileText.read(file, offset, length == 0 ? Page.BYTES_MAX : length);
+      int wanted = Math.clamp(range.end() - offset, 0, length == 0 ? Page.BYTES_MAX : length);
+      ByteBuffer bytes = FileText.read(file, offset, wanted);
       int budget = length == 0 ? Page.BYTES_MAX : RESULT_BYTES_MAX;
-      ObjectNode result = encode(bytes, offset + bytes.limit() >= size);
+      ObjectNode result = encode(bytes, offset + bytes.limit() >= range.end());
       while (Json.wireSize(result) > budget) {
         result = encode(bytes.rewind().limit(bytes.limit() * 9 / 10), false);
       }
       long end = offset + bytes.position();
       result.put("offset", offset).put("size", size);
-      return end < size ? result.put("next_cursor", Page.cursor(end + ":" + version)) : result;
+      if (end < range.end()) {
+        result.put("next_cursor", Page.cursor(end + ":" + version));
+      } else if (end < size) {
+        result.put("next_line", arguments.number("line", 1) + arguments.number("lines", 0));
+      }
+      return result;
     }
   }
 
-  private static long offset(Arguments arguments, String version) throws PosixException {
+  private static LineRange range(Arguments arguments, SandFile file) throws IOException {
+    long line = arguments.number("line", 0);
+    long lines = arguments.number("lines", 0);
+    if (line == 0 && lines == 0) {
+      return new LineRange(arguments.number("offset", 0), file.statWhenOpened().size());
+    }
+    if (arguments.number("offset", 0) != 0) {
+      throw Arguments.invalid("argument offset cannot be combined with line or lines");
+    }
+    return LineRange.find(file, Math.max(1, line), lines);
+  }
+
+  private static long offset(Arguments arguments, String version, long first)
+      throws PosixException {
     String position = Page.position(arguments);
     if (position.isEmpty()) {
-      return arguments.number("offset", 0);
+      return first;
     }
     Matcher parts = POSITION.matcher(position);
     if (!parts.matches()) {

@@ -44,6 +44,7 @@ final class Search {
   private final Glob glob;
   private final Pattern text;
   private final Page page;
+  private final IgnoredPaths ignored;
   private final long startedNanos = System.nanoTime();
   private String startPath = "";
   private int startLine;
@@ -60,9 +61,10 @@ final class Search {
   static Tool tool(Cluster cluster) {
     return Tool.reading(
         "search",
-        "Find files by name, or lines by text. Results are relative to path. Does not follow links,"
-            + " and counts unreadable, binary and large files (over 4 MiB) as skipped. Continue"
-            + " while there is a next_cursor, even after an empty page.",
+        "Find files by name, or lines by text. Results are relative to path. Leaves out .git and"
+            + " what git ignores. Does not follow links, and counts unreadable, binary and large"
+            + " files (over 4 MiB) as skipped. Continue while there is a next_cursor, even after"
+            + " an empty page.",
         arguments -> new Search(cluster, arguments).run(Page.position(arguments)),
         Parameter.text("path", "Directory or file (default: the root)").optional(),
         Parameter.text(
@@ -72,6 +74,7 @@ final class Search {
             .optional(),
         Parameter.text("text", "Literal text within one line; not a regular expression").optional(),
         Parameter.flag("ignore_case", "Ignore the case of text"),
+        Parameter.flag("include_ignored", "Also search .git and what git ignores"),
         Page.LIMIT,
         Page.CURSOR);
   }
@@ -88,6 +91,9 @@ final class Search {
     int flags = arguments.flag("ignore_case") ? Pattern.CASE_INSENSITIVE | Pattern.UNICODE_CASE : 0;
     this.text = Pattern.compile(literal, Pattern.LITERAL | flags);
     this.page = new Page(arguments);
+    cluster.client().access(top, SandstoreClient.READ);
+    this.ignored =
+        arguments.flag("include_ignored") ? IgnoredPaths.none() : IgnoredPaths.below(cluster, top);
   }
 
   private ObjectNode run(String position) throws IOException {
@@ -95,7 +101,6 @@ final class Search {
     if (!start.matches()) {
       throw Page.invalidCursor();
     }
-    cluster.client().access(top, SandstoreClient.READ);
     startLine = Integer.parseInt(start.group(1));
     startPath = start.group(2);
     TreeWalk walk =
@@ -115,20 +120,40 @@ final class Search {
     for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
       boolean late = advanced && isLate();
       if (late || batch.size() == BATCH_FILES || waiting == BATCH_ENTRIES) {
-        Optional<String> next = examine(batch);
+        Optional<String> next = examine(visible(batch, entry.path()));
         if (late || next.isPresent()) {
           return Optional.of(next.orElse("1:" + entry.path()));
         }
         batch.clear();
         waiting = 0;
       }
-      if (nameMatches(entry)) {
+      if (ignored.isKnownToContain(entry.path(), entry.stat())) {
+        walk.skip();
+      } else if (nameMatches(entry)) {
         batch.add(new Candidate(entry, skippedDirectories));
       }
       advanced = true;
       waiting++;
     }
-    return examine(batch);
+    return examine(visible(batch, ""));
+  }
+
+  /**
+   * Removes the ignored candidates. The walk runs ahead of the rules, which are read in batches.
+   *
+   * @param position of the walk; its rules let the walk leave an ignored directory early
+   */
+  private List<Candidate> visible(List<Candidate> batch, String position) throws IOException {
+    List<String> paths = new ArrayList<>(List.of(position));
+    batch.forEach(candidate -> paths.add(candidate.entry().path()));
+    ignored.load(paths);
+    List<Candidate> visible = new ArrayList<>();
+    for (Candidate candidate : batch) {
+      if (!ignored.contains(candidate.entry().path(), candidate.entry().stat())) {
+        visible.add(candidate);
+      }
+    }
+    return visible;
   }
 
   private boolean isLate() {

@@ -1,6 +1,7 @@
 package io.sandstore.mcp;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
@@ -54,7 +55,7 @@ final class WorkspaceTools {
             this::promote,
             clone,
             Parameter.flag(
-                "merge", "Keep the source's changes to other paths; a conflict changes nothing")),
+                "merge", "Merge with the source's changes, as git does; a conflict changes nothing")),
         planner.tool(
             "discard",
             "Remove a clone with its changes and snapshots. Returns a plan first.",
@@ -117,22 +118,27 @@ final class WorkspaceTools {
   }
 
   private ObjectNode createClone(Arguments arguments) throws IOException {
-    cluster
-        .workspaces()
-        .clone(
-            cluster.resolve(arguments.text("source")),
-            cluster.resolveEntry(arguments.text("target")));
+    String source = cluster.resolve(arguments.text("source"));
+    String target = cluster.resolveEntry(arguments.text("target"));
+    if (cluster.plansMerges()) {
+      cluster.workspaces().create(source, target, Optional.empty());
+    } else {
+      cluster.workspaces().clone(source, target);
+    }
     return Change.done();
   }
 
   private Change promote(Arguments arguments) throws IOException {
-    String path = Observed.toChange(cluster, cluster.resolve(arguments.text("path"))).path();
+    String path = ownClone(arguments).path();
     Workspaces workspaces = cluster.workspaces();
     Workspaces.Origin origin =
         workspaces.origin(path).orElseThrow(() -> Arguments.invalid(path + " is not a clone"));
     String source = cluster.resolve(origin.source());
     cluster.client().access(source, SandstoreClient.WRITE);
     boolean merge = arguments.flag("merge");
+    if (merge && cluster.plansMerges()) {
+      return merge(path, source);
+    }
     // The cluster checks a source of any size again when it promotes.
     if (!merge
         && !origin.sourceVersion().isEmpty()
@@ -161,8 +167,23 @@ final class WorkspaceTools {
         () -> replaceTree(source, path, promotion, promotion));
   }
 
+  private Change merge(String clone, String source) throws IOException {
+    MergePlan plan = cluster.workspaces().plan(clone, source, PlanPages.OPTIONS);
+    String summary =
+        plan.conflicts().isEmpty()
+            ? "Merge the changes into %s, and remove %s with its snapshots.".formatted(source, clone)
+            : "The merge into %s will fail: %d path(s) conflict. Change them in %s first."
+                .formatted(source, plan.conflicts().size(), clone);
+    Attempts.Task merge = () -> cluster.workspaces().merge(plan);
+    return new Change.Destructive(
+        plan.version() + snapshotsOf(clone),
+        () -> Change.summary(summary).set("changes", PlanPages.page(plan, DiffTool.PREVIEW_ENTRIES, "")),
+        AutoSnapshots.Scope.exactly(source, ""),
+        () -> replaceTree(source, clone, merge, merge));
+  }
+
   private Change discard(Arguments arguments) throws IOException {
-    Observed clone = Observed.toChange(cluster, cluster.resolve(arguments.text("path")));
+    Observed clone = ownClone(arguments);
     String path = clone.path();
     String summary =
         "Remove %s, a clone of %s, with its changes and snapshots."
@@ -172,6 +193,20 @@ final class WorkspaceTools {
         () -> Change.summary(summary),
         AutoSnapshots.Scope.containing(path),
         () -> cluster.workspaces().discard(path));
+  }
+
+  /** An agent that is confined to a workspace cannot end it, and needs to know who can. */
+  private Observed ownClone(Arguments arguments) throws IOException {
+    String path = cluster.resolve(arguments.text("path"));
+    var _ = cluster.require(path);
+    return Attempts.get(() -> Observed.toChange(cluster, path), Errno.EACCES)
+        .orElseThrow(
+            () ->
+                new PosixException(
+                    Errno.EACCES,
+                    ("cannot promote or discard %s without write permission on %s: leave your"
+                            + " changes in it, and ask its owner to review and merge them")
+                        .formatted(path, Cluster.parent(path))));
   }
 
   /** Identifies the named snapshots that are removed with a clone. Its version omits them. */

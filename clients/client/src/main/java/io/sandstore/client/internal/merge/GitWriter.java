@@ -81,8 +81,8 @@ final class GitWriter {
    */
   void writePack(Map<ObjectId, Integer> types, VerifiedObjects objects) throws IOException {
     MessageDigest ids = Digests.create("SHA-1");
-    types.keySet().stream().sorted().forEach(id -> ids.update(id.name().getBytes(US_ASCII)));
-    // A repeated merge replaces the pack of an earlier attempt, which has the same objects.
+    types.keySet().forEach(id -> ids.update(id.name().getBytes(US_ASCII)));
+    // A repeated merge replaces the pack of an earlier attempt, which has the same contents.
     String name = PACKS + "/pack-" + HexFormat.of().formatHex(ids.digest());
     createDirectory(PACKS);
     List<PackedObjectInfo> entries = new ArrayList<>();
