@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.AccountBook;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -15,13 +16,17 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.mcp.McpService;
 import io.sandstore.mcp.StdioTransport;
+import io.sandstore.wire.Account;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -29,9 +34,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * The MCP tools on real nodes. The suite {@code mcp} adds the official client and a confined user.
- */
+/** The MCP tools on real nodes. The suite {@code mcp} adds the official client and TLS. */
 @Tag("slow")
 class McpToolsTest {
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -47,7 +50,7 @@ class McpToolsTest {
     TestCluster.await(
         () ->
             client.status().getNodesList().stream()
-                .allMatch(node -> node.getStatus().getFeatureLevel() >= 11));
+                .allMatch(node -> node.getStatus().getFeatureLevel() >= 12));
     Duration hour = Duration.ofHours(1);
     service =
         new McpService(
@@ -74,6 +77,11 @@ class McpToolsTest {
   }
 
   private static JsonNode call(String tool, ObjectNode arguments) throws IOException {
+    return call(service, tool, arguments);
+  }
+
+  private static JsonNode call(McpService server, String tool, ObjectNode arguments)
+      throws IOException {
     var request =
         Map.of(
             "jsonrpc",
@@ -86,7 +94,7 @@ class McpToolsTest {
             Map.of("name", tool, "arguments", arguments));
     ByteArrayOutputStream output = new ByteArrayOutputStream();
     StdioTransport.serve(
-        service, new ByteArrayInputStream(JSON.writeValueAsBytes(request)), output);
+        server, new ByteArrayInputStream(JSON.writeValueAsBytes(request)), output);
     assertThat(output.size()).isLessThan(10_000);
     JsonNode response = JSON.readTree(output.toByteArray());
     if (response.at("/result/isError").asBoolean(true)) {
@@ -182,6 +190,138 @@ class McpToolsTest {
     ObjectNode third = plan("promote", arguments("path", "three").put("merge", true));
     assertThatThrownBy(() -> call("promote", third)).hasMessageContaining("ESTALE");
     assertThat(text("/work/shared/f") + text("/work/shared/g")).isEqualTo("v1g");
+  }
+
+  @Test
+  void diffAndMergeShowOnlyTheClonesChangesAndCombineEditsOfOneFile() throws IOException {
+    create("lines/f", "1\n2\n3\n4\n5\n");
+    call("clone", arguments("source", "lines", "target", "edited"));
+    apply("edit", "path", "edited/f", "old_text", "1", "new_text", "one");
+    apply("edit", "path", "lines/f", "old_text", "5", "new_text", "five");
+    create("lines/theirs", "");
+    JsonNode diff = call("diff", arguments("path", "edited"));
+    assertThat(diff.findValuesAsText("path")).containsExactly("f");
+    ObjectNode merge = arguments("path", "edited").put("merge", true);
+    assertThat(call("promote", merge).get("changes")).isEqualTo(diff);
+
+    ObjectNode stale = plan("promote", merge.deepCopy());
+    create("edited/unreviewed", "");
+    assertThatThrownBy(() -> call("promote", stale)).hasMessageContaining("ESTALE");
+    call("promote", plan("promote", merge));
+    assertThat(text("/work/lines/f")).isEqualTo("one\n2\n3\n4\nfive\n");
+  }
+
+  @Test
+  void everyToolWorksWithItsDefaultsForAnAgentThatReachesOnlyItsWorkspace() throws IOException {
+    create("/project/src/a.py", "one\n");
+    create("/project/.gitignore", "build\n");
+    create("/project/.git/HEAD", "one\n");
+    client.mkdirs("/agents");
+    new Workspaces(client)
+        .create("/project", "/agents/task", Optional.of(new Workspaces.Owner(2001, 2001)));
+    new Quotas(client).setForDirectory("/agents/task", 1 << 20, 1000);
+    AccountBook accounts = new AccountBook(cluster.client());
+    Account.User.Builder user = Account.User.newBuilder().setRole("user").setUid(2001).setGid(2001);
+    accounts.addUser("agent", user.addTrees(accounts.tree("/agents/task", true)));
+    Duration hour = Duration.ofHours(1);
+    var options = new McpService.Options("1", "/agents/task", true, hour, hour);
+    Map<String, JsonNode> results = new TreeMap<>();
+    try (McpService agent = new McpService(options, () -> accounts.as("agent", 0), () -> {})) {
+      for (String line :
+          List.of(
+              "write path build/out content one",
+              "write path .git/index.lock content x",
+              "mkdir path docs",
+              "edit path src/a.py old_text one new_text one,two",
+              "clone source src target copy",
+              "move source copy/a.py target copy/b.py",
+              "promote path copy",
+              "clone source src target copy",
+              "discard path copy",
+              "snapshot action create name mine",
+              "delete path docs",
+              "snapshot action restore name mine",
+              "list",
+              "stat path .",
+              "read path src/b.py",
+              "search text one",
+              "snapshots",
+              "status",
+              "diff")) {
+        String[] words = line.split(" ", -1);
+        ObjectNode given = arguments(Arrays.copyOfRange(words, 1, words.length));
+        JsonNode result = call(agent, words[0], given);
+        results.put(
+            words[0],
+            result.has("token")
+                ? call(agent, words[0], given.set("token", result.get("token")))
+                : result);
+      }
+      assertThatThrownBy(() -> call(agent, "list", arguments("path", "/project")))
+          .hasMessageContaining("EACCES");
+      assertThatThrownBy(() -> call(agent, "promote", arguments("path", ".")))
+          .hasMessageContaining("ask its owner");
+
+      ByteArrayOutputStream tools = new ByteArrayOutputStream();
+      var request = Map.of("jsonrpc", "2.0", "id", 1, "method", "tools/list");
+      StdioTransport.serve(agent, new ByteArrayInputStream(JSON.writeValueAsBytes(request)), tools);
+      assertThat(JSON.readTree(tools.toByteArray()).at("/result/tools"))
+          .map(tool -> tool.get("name").asText())
+          .containsExactlyInAnyOrderElementsOf(results.keySet());
+    }
+    assertThat(results.get("diff").findValuesAsText("path"))
+        .containsExactly("docs", "src/a.py", "src/b.py");
+    assertThat(results.get("search").findValuesAsText("path")).containsExactly("src/b.py");
+    assertThat(results.get("read").get("content").asText()).isEqualTo("one,two\n");
+    assertThat(results.get("status").get("problems")).isEmpty();
+  }
+
+  @Test
+  void searchSkipsIgnoredFilesAndDotGitUnlessAsked() throws IOException {
+    create("git/.gitignore", "*.log\nmodules/\n");
+    create("git/src/.gitignore", "!kept.log\n");
+    for (String file : List.of(".git/x.log", "src/a.log", "src/kept.log", "src/modules/m/b.log")) {
+      create("git/" + file, "");
+    }
+    assertThat(search("git", "*.log")).containsExactly("src/kept.log");
+    assertThat(search("git/src", "*.log")).containsExactly("kept.log");
+    assertThat(search("git/src/modules", "*.log")).containsExactly("m/b.log");
+    assertThat(search("git/src/a.log", "*.log")).containsExactly("");
+    ObjectNode all = arguments("path", "git", "name", "*.log").put("include_ignored", true);
+    assertThat(call("search", all).get("entries")).hasSize(4);
+  }
+
+  private static JsonNode readLines(String path, int line, int lines) throws IOException {
+    return call("read", arguments("path", path).put("line", line).put("lines", lines));
+  }
+
+  @Test
+  void readReturnsTheLinesThatSearchNumbers() throws IOException {
+    create("numbered", "a\r\nb\rc\n" + "é".repeat(9000) + "\nlast");
+    JsonNode hit = call("search", arguments("path", "numbered", "text", "c"));
+    JsonNode third = readLines("numbered", hit.at("/entries/0/line").asInt(), 1);
+    assertThat(third.get("content").asText() + third.get("next_line")).isEqualTo("c\n4");
+    assertThat(readLines("numbered", 1, 2).get("content").asText()).isEqualTo("a\r\nb\r");
+    assertThat(readLines("numbered", 5, 9).get("content").asText()).isEqualTo("last");
+    assertThatThrownBy(() -> readLines("numbered", 6, 1)).hasMessageContaining("the file has 5");
+
+    StringBuilder fourth = new StringBuilder();
+    ObjectNode next = arguments("path", "numbered", "cursor", "").put("line", 4).put("lines", 1);
+    do {
+      JsonNode part = call("read", next);
+      fourth.append(part.get("content").asText());
+      next.put("cursor", part.path("next_cursor").asText());
+    } while (!next.get("cursor").asText().isEmpty());
+    assertThat(fourth.toString()).isEqualTo("é".repeat(9000) + "\n");
+  }
+
+  @Test
+  void linesAreCountedOnlyInTheFirst64MiB() throws IOException {
+    create("sparse", "");
+    client.truncate("/work/sparse", 64 << 20);
+    assertThatThrownBy(() -> readLines("sparse", 2, 1)).hasMessageContaining("the file has 1");
+    client.truncate("/work/sparse", (64 << 20) + 1);
+    assertThatThrownBy(() -> readLines("sparse", 2, 1)).hasMessageContaining("use offset");
   }
 
   @Tag("long")
