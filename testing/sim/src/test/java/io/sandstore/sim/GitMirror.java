@@ -28,12 +28,10 @@ public record GitMirror(SandstoreClient client, Path root) {
 
   /** Runs a script, in which {@code commit FILE [TEXT]} is defined, and returns its output. */
   public String sh(String directory, String script) throws Exception {
-    Path output = root.resolve("output");
     ProcessBuilder shell =
         new ProcessBuilder("sh", "-ec", PRELUDE + script)
             .directory(Files.createDirectories(root.resolve(directory)).toFile())
-            .redirectErrorStream(true)
-            .redirectOutput(output.toFile());
+            .redirectErrorStream(true);
     Path config =
         Files.writeString(
             root.resolve("gitconfig"),
@@ -59,11 +57,11 @@ public record GitMirror(SandstoreClient client, Path root) {
     environment.put("GIT_CEILING_DIRECTORIES", root.toString());
     Process process = shell.start();
     process.getOutputStream().close();
+    String text = new String(process.getInputStream().readAllBytes(), UTF_8).strip();
     // A simulated thread must not park, as waitFor would.
     while (process.isAlive()) {
       Thread.onSpinWait();
     }
-    String text = new String(Files.readAllBytes(output), UTF_8).strip();
     assertThat(process.exitValue()).as("%s%n%s", script, text).isZero();
     return text;
   }
