@@ -96,7 +96,7 @@ tools/cli/target/lib/.built: $(SOURCES) | jdk tools
 	@echo "building (the first time takes a minute)"
 	@tools/remove-stale-outputs.sh
 	@$(MVN) --threads 2 -Dmaven.test.skip=true package > target/build.log 2>&1 || { grep -E 'ERROR|^.WARNING. .*java' target/build.log | head -40; echo "the build failed; all of it: target/build.log"; exit 1; }
-	@$(JAVA_HOME)/bin/java -XX:TieredStopAtLevel=1 -cp tools/generators/target/classes io.sandstore.cli.ClassFiles $(@D)/picocli-*.jar $(@D)/bc*-jdk18on-*.jar
+	@$(JAVA_HOME)/bin/java -XX:TieredStopAtLevel=1 -cp tools/generators/target/classes io.sandstore.cli.ClassFiles $(@D)/picocli-*.jar $(@D)/bc*-jdk18on-*.jar $(@D)/org.eclipse.jgit-*.jar
 	@tools/create-aot-caches.sh 0
 	@touch $@
 
