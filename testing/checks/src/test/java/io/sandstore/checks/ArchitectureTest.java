@@ -146,6 +146,24 @@ class ArchitectureTest {
     }
   }
 
+  /** With the rule above, this also keeps JGit off the class path of every server module. */
+  @Test
+  void jgitStaysOutOfCoreAndServerModules() throws IOException {
+    assertThat(ROOT.resolve("clients/client/pom.xml")).content().contains("org.eclipse.jgit");
+    for (String group : List.of("core", "server")) {
+      for (Path module : modules(group)) {
+        assertThat(module.resolve("pom.xml")).content().doesNotContain("org.eclipse.jgit");
+      }
+    }
+    noClasses()
+        .that()
+        .resideOutsideOfPackage("io.sandstore.client.internal.merge..")
+        .should()
+        .dependOnClassesThat()
+        .resideInAPackage("org.eclipse.jgit..")
+        .check(all);
+  }
+
   @Test
   void dependenciesGoOneWay() {
     layeredArchitecture()

@@ -1,17 +1,26 @@
 package io.sandstore.chaos.mixed;
 
+import com.google.protobuf.ByteString;
+import io.sandstore.client.MergeOptions;
 import io.sandstore.client.Workspaces;
 import io.sandstore.wire.Errno;
+import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Clones a directory, changes the clone and sometimes the source, and promotes or merges the clone.
+ * In some merges, both sides have edited one text file.
  */
 final class ClonesFeature implements Feature {
 
   private static final String CLONE = Tree.ROOT + "/clone";
+  private static final String TEXT_FILE = "/text";
+  private static final ByteString TEXT = ByteString.copyFromUtf8("one\ntwo\nthree\n");
+  private static final ByteString SOURCE_LINE = ByteString.copyFromUtf8("from the source\n");
+  private static final ByteString CLONE_LINE = ByteString.copyFromUtf8("from the clone\n");
 
   @Override
   public int period() {
@@ -26,14 +35,20 @@ final class ClonesFeature implements Feature {
   @Override
   public void run(World world) throws Exception {
     String source = world.subtree();
+    boolean withText = world.random.nextBoolean() && write(world, source + TEXT_FILE, TEXT);
     Tree saved = world.model;
     Predicate<Actor> may = actor -> saved.mayReadAll(actor, source);
-    Client.Copies creator = world.clients.draw(Client.Copies.class, may);
+    Client.Copies creator =
+        withText ? world.clients.admin : world.clients.draw(Client.Copies.class, may);
+    Action create =
+        withText
+            ? () -> new Workspaces(world.admin()).create(source, CLONE, Optional.empty())
+            : () -> creator.cloneTree(source, CLONE);
     Actor owner = creator.actor();
     world
         .change(creator, "clone", source, CLONE)
         .requires(may.test(owner))
-        .run(() -> creator.cloneTree(source, CLONE), tree -> predict(tree, source, owner));
+        .run(create, tree -> predict(tree, source, owner));
     if (!world.model.has(CLONE)) {
       return;
     }
@@ -42,7 +57,11 @@ final class ClonesFeature implements Feature {
     if (world.random.nextInt(4) == 0) {
       world.workIn(source, 3);
     }
-    promote(world, source, saved, owner);
+    if (withText && canMergeText(world, source)) {
+      mergeText(world, source, saved);
+    } else {
+      promote(world, source, saved, owner);
+    }
     while (world.model.has(CLONE)) {
       world
           .change(world.clients.admin, "discard", CLONE)
@@ -92,15 +111,62 @@ final class ClonesFeature implements Feature {
             () -> new Workspaces(world.admin()).merge(CLONE, source, Optional.empty()));
   }
 
-  private static void promote(World world, String source, Tree saved, Actor owner)
-      throws Exception {
+  private static boolean write(World world, String path, ByteString contents) throws Exception {
+    return new FileOperations(world).put(world.clients.admin, path, contents);
+  }
+
+  /** Returns false if the random operations have changed the source, or the clone's text. */
+  private static boolean canMergeText(World world, String source) throws IOException {
     Tree model = world.model;
+    return !isStale(world, source)
+        && Stream.of(source + TEXT_FILE, CLONE + TEXT_FILE)
+            .allMatch(
+                path ->
+                    model.has(path)
+                        && model.get(path).contents().equals(TEXT)
+                        && model.links(path).size() == 1);
+  }
+
+  /** Adds a line to the text on each side, and merges it with the clone's other changes. */
+  private static void mergeText(World world, String source, Tree saved) throws Exception {
+    if (!write(world, source + TEXT_FILE, SOURCE_LINE.concat(TEXT))
+        || !write(world, CLONE + TEXT_FILE, TEXT.concat(CLONE_LINE))) {
+      return;
+    }
+    Tree wanted = promoted(world.model, source);
+    wanted.update(
+        source + TEXT_FILE, entry -> entry.written(SOURCE_LINE.concat(TEXT).concat(CLONE_LINE)));
+    Workspaces workspaces = new Workspaces(world.admin());
+    if (new Replacement(world, source, wanted, CLONE, true)
+        .run(
+            world
+                .change(world.clients.admin, "merge text", CLONE, source)
+                .mayFailIf(saved.hasControlsBelow(source), Errno.EPERM),
+            Actor.ADMIN,
+            () -> workspaces.merge(workspaces.plan(CLONE, MergeOptions.DEFAULT)))) {
+      world.journal.count("text merge");
+      world.audit(source);
+    }
+  }
+
+  /** Returns the source with the clone's entries. */
+  private static Tree promoted(Tree model, String source) {
     Tree wanted = new Tree();
     wanted.graft(model, CLONE, source, entry -> entry);
     wanted.put(source, model.get(source));
+    return wanted;
+  }
+
+  private static boolean isStale(World world, String source) throws IOException {
     Workspaces workspaces = new Workspaces(world.admin());
-    boolean stale =
-        !workspaces.version(source).equals(workspaces.origin(CLONE).orElseThrow().sourceVersion());
+    return !workspaces.version(source).equals(workspaces.origin(CLONE).orElseThrow().sourceVersion());
+  }
+
+  private static void promote(World world, String source, Tree saved, Actor owner)
+      throws Exception {
+    Tree model = world.model;
+    Tree wanted = promoted(model, source);
+    boolean stale = isStale(world, source);
     boolean changed =
         !saved.paths(source).equals(model.paths(source))
             || saved.files(source).stream()

@@ -106,13 +106,20 @@ record FileOperations(World world) {
   }
 
   private void put(String path) throws Exception {
+    put(world.clients.draw(Client.class, mayPut(path)), path, contents());
+  }
+
+  private Predicate<Actor> mayPut(String path) {
+    Tree tree = model();
+    return actor -> tree.has(path) ? tree.may(actor, path, Tree.WRITE) : tree.mayName(actor, path);
+  }
+
+  /** Creates or replaces a file, and returns true if that succeeded. */
+  boolean put(Client client, String path, ByteString contents) throws Exception {
     Tree before = model();
     boolean exists = before.has(path);
-    Predicate<Actor> writes =
-        actor -> exists ? before.may(actor, path, Tree.WRITE) : before.mayName(actor, path);
-    Client client = world.clients.draw(Client.class, writes);
+    Predicate<Actor> writes = mayPut(path);
     Actor actor = client.actor();
-    ByteString contents = contents();
     Change change = world.change(client, "put " + contents.size() + " bytes", path);
     boolean inPlace = client instanceof Client.InPlace;
     if (inPlace) {
@@ -127,7 +134,7 @@ record FileOperations(World world) {
           .requires(before.mayName(actor, path))
           .deniableIf(!writes.test(actor) || (exists && needsSnapshot(client, path)));
     }
-    change.run(
+    return change.run(
         () -> client.put(path, contents),
         tree -> {
           if (!exists) {
