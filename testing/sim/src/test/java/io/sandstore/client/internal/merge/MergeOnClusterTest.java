@@ -13,7 +13,7 @@ import io.sandstore.client.Resolution;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Workspaces;
-import io.sandstore.sim.CalmCluster;
+import io.sandstore.sim.Simulated;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -48,11 +48,9 @@ class MergeOnClusterTest {
               .mapToObj(RandomTrees::new)
               .toList();
       List<GitMerges.Result> expected = GitMerges.of(seeds, scratch);
-      CalmCluster cluster = new CalmCluster(Map.of());
-      cluster.run(
-          host -> {
-            cluster.awaitAll(host);
-            client = CalmCluster.client(host);
+      Simulated.cluster(
+          (_, admin) -> {
+            client = admin;
             for (int i = 0; i < seeds.size(); i++) {
               try {
                 merge(seeds.get(i), expected.get(i));
@@ -155,7 +153,7 @@ class MergeOnClusterTest {
         try (SandFile file = client.open(path, flags, node.mode())) {
           file.write(ByteBuffer.wrap(node.text().getBytes(ISO_8859_1)));
         }
-        client.setattr(path, AttributeChange.none().withMode(node.mode()));
+        client.setattr(path, AttributeChange.NONE.withMode(node.mode()));
       }
     }
   }
