@@ -3,6 +3,7 @@ package io.sandstore.client;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -98,4 +99,10 @@ public interface MergePlan {
    * @throws PosixException EFBIG if there are more than {@code bytesMax} bytes
    */
   Optional<byte[]> read(Change change, Side side, int bytesMax) throws IOException;
+
+  /**
+   * Like {@link #read} for many changes, by path. Leaves out what is absent, unreadable or above
+   * the bound.
+   */
+  Map<String, byte[]> readAll(List<Change> changes, Side side, int bytesMax) throws IOException;
 }

@@ -3,17 +3,18 @@ package io.sandstore.client;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.tree.Differences;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.DiffTrees;
+import io.sandstore.wire.ListCloneChanges;
 import io.sandstore.wire.PathDifference;
 import io.sandstore.wire.Query;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 
 /**
  * Lists the differences between two directories in pages, depth first and in name order. Symbolic
@@ -25,7 +26,6 @@ import java.util.Set;
  * and timestamps.
  */
 public final class TreeDiff {
-  private static final int CHUNK_BYTES = 1 << 20;
 
   /** How a path differs. */
   public enum Kind {
@@ -46,7 +46,7 @@ public final class TreeDiff {
   public record Entry(String path, Kind kind, FileStat stat) {}
 
   private final SandstoreClient client;
-  private final DiffTrees.Builder query;
+  private final Query.Builder query;
   private final Map<String, List<String>> attributes = new HashMap<>();
   private boolean more = true;
 
@@ -56,9 +56,41 @@ public final class TreeDiff {
    * @param after the path of the last entry already seen, or "" to start at the beginning
    */
   public TreeDiff(SandstoreClient client, String before, String now, String after) {
+    this(
+        client,
+        Query.newBuilder()
+            .setDiffTrees(
+                DiffTrees.newBuilder()
+                    .setBefore(location(before))
+                    .setNow(location(now))
+                    .setAfter(after)));
+  }
+
+  private TreeDiff(SandstoreClient client, Query.Builder query) {
     this.client = client;
-    this.query =
-        DiffTrees.newBuilder().setBefore(location(before)).setNow(location(now)).setAfter(after);
+    this.query = query;
+  }
+
+  /**
+   * Prepares to list what a clone has changed since it was created. That needs no access to its
+   * source. A file that was written again may count as changed although it has its old bytes.
+   * {@link #nextPage} fails with EINVAL for any other directory, and with EPROTO below feature
+   * level 12.
+   */
+  public static TreeDiff sinceCloned(SandstoreClient client, String clone, String after) {
+    var op = ListCloneChanges.newBuilder().setWorkspace(location(clone)).setAfter(after);
+    return new TreeDiff(client, Query.newBuilder().setListCloneChanges(op));
+  }
+
+  /**
+   * Like {@link #sinceCloned(SandstoreClient, String, String)}, but compares with the source's
+   * files where those are unchanged. It then names the attributes that a promotion changes.
+   */
+  public static TreeDiff sinceCloned(
+      SandstoreClient client, String clone, String source, String after) {
+    TreeDiff diff = sinceCloned(client, clone, after);
+    diff.query.getListCloneChangesBuilder().setSource(location(source));
+    return diff;
   }
 
   public boolean hasMore() {
@@ -67,20 +99,27 @@ public final class TreeDiff {
 
   /** Returns the next differences. A page may be empty even if more follow. */
   public List<Entry> nextPage() throws IOException {
-    Answer page = client.metadata().query(Query.newBuilder().setDiffTrees(query));
+    Answer page = client.metadata().query(query.clone());
+    List<PathDifference> differences = new ArrayList<>(page.getDifferencesList());
+    for (CloneChange change : page.getCloneChangesList()) {
+      differences.add(Differences.sinceCloned(change, query.getListCloneChanges().hasSource()));
+    }
     List<Entry> entries = new ArrayList<>();
     attributes.clear();
-    for (PathDifference found : page.getDifferencesList()) {
+    for (PathDifference found : differences) {
       attributes.put(found.getPath(), List.copyOf(found.getAttributesList()));
-      FileStat stat = FromWire.stat(found.hasNow() ? found.getNow() : found.getBefore());
-      if (found.getCompareBytes() && !hasEqualBytes(found)) {
-        entries.add(new Entry(found.getPath(), Kind.CHANGED, stat));
-      } else if (found.getKind() != PathDifference.Kind.SAME) {
-        entries.add(new Entry(found.getPath(), Kind.valueOf(found.getKind().name()), stat));
+      PathDifference.Kind kind = Differences.kind(client, found);
+      if (kind != PathDifference.Kind.SAME) {
+        FileStat stat = FromWire.stat(found.hasNow() ? found.getNow() : found.getBefore());
+        entries.add(new Entry(found.getPath(), Kind.valueOf(kind.name()), stat));
       }
     }
     more = page.getMore();
-    query.setAfter(page.getTarget());
+    if (query.hasDiffTrees()) {
+      query.getDiffTreesBuilder().setAfter(page.getTarget());
+    } else {
+      query.getListCloneChangesBuilder().setAfter(page.getTarget());
+    }
     return entries;
   }
 
@@ -91,22 +130,5 @@ public final class TreeDiff {
    */
   public List<String> attributes(Entry entry) {
     return attributes.getOrDefault(entry.path(), List.of());
-  }
-
-  private boolean hasEqualBytes(PathDifference found) throws IOException {
-    long size = found.getNow().getSize();
-    ByteBuffer one = ByteBuffer.allocate((int) Math.min(size, CHUNK_BYTES));
-    ByteBuffer other = ByteBuffer.allocate(one.capacity());
-    try (SandFile before = client.open(found.getBefore().getInode(), Set.of(OpenFlag.O_RDONLY));
-        SandFile now = client.open(found.getNow().getInode(), Set.of(OpenFlag.O_RDONLY))) {
-      for (long offset = 0; offset < size; offset += CHUNK_BYTES) {
-        before.read(one.clear(), offset);
-        now.read(other.clear(), offset);
-        if (!one.flip().equals(other.flip())) {
-          return false;
-        }
-      }
-      return true;
-    }
   }
 }

@@ -4,13 +4,13 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.client.internal.tree.SteppedCopy;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.Command;
@@ -18,10 +18,7 @@ import io.sandstore.wire.ContinueClone;
 import io.sandstore.wire.DescribeTree;
 import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Outcome;
-import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.Query;
-import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Instant;
@@ -52,6 +49,17 @@ public final class Workspaces {
   public record Origin(
       String source, String sourceVersion, Instant created, long bytes, long files) {}
 
+  /** A user and its group. */
+  public record Owner(int uid, int gid) {}
+
+  /**
+   * The result of a merge.
+   *
+   * @param snapshot the name of the source's snapshot from just before, which undoes the merge;
+   *     empty if a limit or a lack of space prevented it
+   */
+  public record Merged(Optional<String> snapshot, List<MergePlan.Branch> branches) {}
+
   private final SandstoreClient client;
   private final MetadataClient metadata;
 
@@ -79,36 +87,26 @@ public final class Workspaces {
     create(cloneOf(source, target).setUid(uid).setGid(gid));
   }
 
+  /**
+   * Creates a clone that keeps the old contents of the files that it changes, so that a merge can
+   * combine two edits of one file. That base counts toward no quota. Below feature level 12 this is
+   * an ordinary {@link #clone(String, String) clone}.
+   *
+   * @param owner of all copies; for root
+   */
+  public void create(String source, String target, Optional<Owner> owner) throws IOException {
+    CloneTree.Builder op = cloneOf(source, target);
+    owner.ifPresent(ids -> op.setUid(ids.uid()).setGid(ids.gid()));
+    create(op.setKeepBase(client.level.includesNow(ClusterLevel.RELEASE_0_5)));
+  }
+
   private void create(CloneTree.Builder op) throws IOException {
     long root =
         metadata.copyTree(Command.newBuilder().setCloneTree(op.setInSteps(true))).getValue();
     if (root != 0) {
       var last = ContinueClone.newBuilder().setRoot(root).setTarget(op.getTarget());
-      var _ = copyInSteps(root, () -> proceed(last));
+      var _ = SteppedCopy.complete(metadata, root, () -> SteppedCopy.proceed(metadata, last));
     }
-  }
-
-  /** Completes a copy that has been started, and then runs the command that uses it. */
-  private <T> T copyInSteps(long root, Uninterrupted.Action<T> last) throws IOException {
-    ContinueClone step = ContinueClone.newBuilder().setRoot(root).build();
-    try {
-      boolean more = true;
-      while (more) {
-        more = proceed(step.toBuilder());
-      }
-      return last.run();
-    } catch (PosixException e) {
-      try {
-        proceed(step.toBuilder().setAbandon(true));
-      } catch (IOException _) {
-        // The cluster has abandoned it already, or does so after the orphan grace period.
-      }
-      throw e;
-    }
-  }
-
-  private boolean proceed(ContinueClone.Builder step) throws IOException {
-    return metadata.mutate(Command.newBuilder().setContinueClone(step)).getValue() != 0;
   }
 
   private static CloneTree.Builder cloneOf(String source, String target) {
@@ -182,7 +180,8 @@ public final class Workspaces {
   /**
    * Atomically applies a clone's changes to its source, and removes the clone with its snapshots.
    * Unchanged files and directories of the source keep their inodes, owners, quotas and grants. The
-   * caller needs the permissions for each change.
+   * caller needs the permissions for each change. From feature level 12 the source gets a snapshot
+   * {@code before-promote-NUMBER} in the same step, as in every merge, unless a limit prevents it.
    *
    * @throws PosixException ESTALE if the source has changed since the clone was created; EPERM if a
    *     directory with a grant or quota would be moved or removed
@@ -196,23 +195,52 @@ public final class Workspaces {
    *
    * @param source the current path of the source; EINVAL if that is another directory
    * @param force overwrite the changes made to the source, as {@link #forcePromote} does
-   * @param version fail with ESTALE unless the clone has this {@link #version}, such as a reviewed
-   *     one
+   * @param version fail with ESTALE unless the clone has this {@link #version}, or the one that
+   *     {@code sandstore diff} has printed
    */
   public void promote(String workspace, String source, boolean force, Optional<String> version)
       throws IOException {
-    var _ = sendPromotion(promotion(workspace, source).setForce(force), version);
+    var _ = new Promoter(client).promote(workspace, source, force, version);
   }
 
   /**
    * Atomically applies only the clone's own changes to its source, and removes the clone. Changes
-   * that others made to other paths of the source stay. Needs feature level 11.
+   * that others made to the source stay. Needs feature level 11. From level 12 this applies a
+   * {@link #plan} in which ignored files land, and plans again if another merge lands first.
    *
-   * @throws PosixException ESTALE, listing the paths, if both sides have changed one; nothing is
-   *     changed then
+   * @param version fail with ESTALE unless the clone has this {@link #version}, or its plan has
+   * @throws PosixException ESTALE, listing the paths, if there are conflicts; nothing is changed
+   *     then
    */
   public void merge(String workspace, String source, Optional<String> version) throws IOException {
-    var _ = sendPromotion(promotion(workspace, source).setMerge(true), version);
+    var _ = new Promoter(client).merge(workspace, source, version);
+  }
+
+  /**
+   * Computes what merging a clone into its source would change, as git would merge them. Changes
+   * nothing. See docs/reference/merging.md.
+   *
+   * @throws PosixException EINVAL for a resolution of a path without a conflict; E2BIG above
+   *     300,000 changed paths, or 100,000 in one new directory that lands; EPROTO below feature
+   *     level 12
+   */
+  public MergePlan plan(String workspace, MergeOptions options) throws IOException {
+    return plan(workspace, source(workspace), options);
+  }
+
+  /** Like {@link #plan(String, MergeOptions)}, given the current path of the source. */
+  public MergePlan plan(String workspace, String source, MergeOptions options) throws IOException {
+    return new Promoter(client).plan(workspace, source, options);
+  }
+
+  /**
+   * Atomically applies a result of {@link #plan}, and removes the clone.
+   *
+   * @throws PosixException ESTALE if the plan has conflicts, or a new plan would have another
+   *     version; no file is changed then
+   */
+  public Merged merge(MergePlan plan) throws IOException {
+    return new Promoter(client).merge(plan);
   }
 
   /**
@@ -223,37 +251,7 @@ public final class Workspaces {
    */
   public Optional<String> forcePromote(String workspace, String source, Optional<String> version)
       throws IOException {
-    long number = sendPromotion(promotion(workspace, source).setForce(true), version).getValue();
-    return number == 0
-        ? Optional.empty()
-        : Optional.of(SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_PROMOTION) + number);
-  }
-
-  private static PromoteClone.Builder promotion(String workspace, String source) {
-    return PromoteClone.newBuilder().setWorkspace(location(workspace)).setSource(location(source));
-  }
-
-  private Outcome sendPromotion(PromoteClone.Builder op, Optional<String> version)
-      throws IOException {
-    if (version.isPresent()) {
-      if (!version.get().matches("[0-9a-f]{32}")) {
-        throw new PosixException(Errno.EINVAL, "invalid version: expected 32 hexadecimal digits");
-      }
-      op.setVersion(ByteString.fromHex(version.get()));
-    }
-    try {
-      return send(op);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.E2BIG || !client.level.includes(ClusterLevel.RELEASE_0_4)) {
-        throw e;
-      }
-      long root = send(op.setPrepare(true)).getValue();
-      return copyInSteps(root, () -> send(op.setPrepared(root)));
-    }
-  }
-
-  private Outcome send(PromoteClone.Builder op) throws IOException {
-    return metadata.copyTree(Command.newBuilder().setPromoteClone(op));
+    return new Promoter(client).promote(workspace, source, true, version);
   }
 
   /**

@@ -105,6 +105,11 @@ public final class AutomaticSnapshots {
         .toList();
   }
 
+  /** Returns true if removing a directory deletes all its snapshots. */
+  public boolean allYield(String directory) throws IOException {
+    return all(location(directory)).stream().allMatch(SnapshotPurposes::yields);
+  }
+
   /** Ends the schedules in a tree, and deletes its automatic snapshots. */
   void deleteInside(String path, FileStat top) throws IOException {
     Set<Long> purged = new HashSet<>();

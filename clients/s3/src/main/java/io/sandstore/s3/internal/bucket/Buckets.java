@@ -182,7 +182,7 @@ public record Buckets(ObjectStore store) {
   }
 
   private void walk(String path, FileStat directory, boolean removes) throws IOException {
-    if (!removes && SnapshotKeys.existIn(store, path)) {
+    if (!removes && SnapshotKeys.preventRemovalOf(store, path)) {
       throw S3Error.BUCKET_NOT_EMPTY.with(
           "cannot delete the bucket: %s has snapshots; delete them first"
               .formatted(path.substring(store.path("").length())));

@@ -6,6 +6,8 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -78,7 +80,10 @@ final class CloneRequests {
   }
 
   private void copy(String source, String target, Optional<Account.User> owner) throws IOException {
-    if (owner.isPresent()) {
+    if (new Promoter(store.client()).isRepository(source)) {
+      workspaces.create(
+          source, target, owner.map(user -> new Workspaces.Owner(user.getUid(), user.getGid())));
+    } else if (owner.isPresent()) {
       workspaces.clone(source, target, owner.get().getUid(), owner.get().getGid());
     } else {
       workspaces.clone(source, target);
@@ -114,19 +119,23 @@ final class CloneRequests {
       throw S3Error.INVALID_ARGUMENT.with("max-entries must be at least 1");
     }
     String path = request.path();
-    TreeDiff diff =
-        new TreeDiff(
-            store.client(),
-            source(path, "base"),
-            path,
-            Uris.fromToken(exchange.parameter("continuation-token")));
-    List<TreeDiff.Entry> found = List.of();
+    String base = source(path, "base");
+    String after = Uris.fromToken(exchange.parameter("continuation-token"));
+    TreeDiff diff = TreeDiff.sinceCloned(store.client(), path, base, after);
+    Optional<List<TreeDiff.Entry>> own =
+        exchange.has("base") ? Optional.empty() : Attempts.get(diff::nextPage, Errno.EPROTO);
+    if (own.isEmpty()) {
+      diff = new TreeDiff(store.client(), base, path, after);
+    }
+    List<TreeDiff.Entry> found = own.orElse(List.of());
     while (found.isEmpty() && diff.hasMore()) {
       found = diff.nextPage();
     }
     List<TreeDiff.Entry> page = found.subList(0, Math.min(most, found.size()));
     ArrayNode changes = result.putArray("changes");
-    page.forEach(entry -> describe(entry, diff.attributes(entry), changes));
+    for (TreeDiff.Entry entry : page) {
+      describe(entry, diff.attributes(entry), changes);
+    }
     result.put(
         "next",
         diff.hasMore() || page.size() < found.size() ? Uris.toToken(page.getLast().path()) : null);
@@ -158,15 +167,12 @@ final class CloneRequests {
     if (request.flag("merge") && request.flag("force")) {
       throw new PosixException(Errno.EINVAL, "merge and force exclude each other");
     }
-    if (request.flag("merge")) {
-      workspaces.merge(path, source, version);
-    } else if (request.flag("force")) {
-      workspaces
-          .forcePromote(path, source, version)
-          .ifPresent(name -> result.put("snapshot", name));
-    } else {
-      workspaces.promote(path, source, false, version);
-    }
+    Promoter promoter = new Promoter(store.client());
+    Optional<String> snapshot =
+        request.flag("merge")
+            ? promoter.merge(path, source, version).snapshot()
+            : promoter.promote(path, source, request.flag("force"), version);
+    snapshot.ifPresent(name -> result.put("snapshot", name));
     pruneParents();
   }
 

@@ -388,7 +388,7 @@ public record ObjectStore(
         if (!Errnos.MISSING.or(Errno.EEXIST, Errno.ENOTEMPTY).has(e)) {
           throw e;
         }
-        if (e.errno() == Errno.ENOTEMPTY && SnapshotKeys.existIn(this, object.path())) {
+        if (e.errno() == Errno.ENOTEMPTY && SnapshotKeys.preventRemovalOf(this, object.path())) {
           throw S3Error.ACCESS_DENIED.with(
               "cannot delete " + key + ": it has snapshots; delete them first");
         }

@@ -3,6 +3,7 @@ package io.sandstore.s3.internal.store;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import java.io.IOException;
@@ -36,8 +37,14 @@ public final class SnapshotKeys {
     }
   }
 
+  /** Returns true if a directory has snapshots that are not deleted with it. */
+  public static boolean preventRemovalOf(ObjectStore store, String directory) throws IOException {
+    return existIn(store, directory)
+        && !new AutomaticSnapshots(store.client()).allYield(directory);
+  }
+
   /** Returns true if a directory has snapshots, which its listing omits. */
-  public static boolean existIn(ObjectStore store, String directory) throws IOException {
+  private static boolean existIn(ObjectStore store, String directory) throws IOException {
     String path = directory + "/" + Snapshots.DIRECTORY;
     Optional<FileStat> found = store.directories().lstat(path);
     return found.isPresent() && isHidden(store.client(), directory, found.get());

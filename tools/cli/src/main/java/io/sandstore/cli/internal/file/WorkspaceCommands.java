@@ -2,12 +2,14 @@ package io.sandstore.cli.internal.file;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.client.MergePlan;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
@@ -17,7 +19,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -54,11 +55,15 @@ public final class WorkspaceCommands {
       long filesMax = limits.filesOr(Quotas.UNLIMITED);
       Workspaces workspaces = new Workspaces(client);
       String clone = absolute(destination);
-      if (owner == null) {
-        workspaces.clone(absolute(source), clone);
+      Optional<UserIds> ids =
+          owner == null ? Optional.empty() : Optional.of(UserIds.parse(client, owner));
+      if (new Promoter(client).isRepository(absolute(source))) {
+        workspaces.create(
+            absolute(source), clone, ids.map(id -> new Workspaces.Owner(id.uid(), id.gid())));
+      } else if (ids.isPresent()) {
+        workspaces.clone(absolute(source), clone, ids.get().uid(), ids.get().gid());
       } else {
-        UserIds ids = UserIds.parse(client, owner);
-        workspaces.clone(absolute(source), clone, ids.uid(), ids.gid());
+        workspaces.clone(absolute(source), clone);
       }
       if (limits.isGiven()) {
         try {
@@ -74,8 +79,8 @@ public final class WorkspaceCommands {
   @Command(
       description = {
         "Prints A (added), D (deleted), M (modified) or P (only attributes) and the path.",
-        "With one argument, shows what promoting a clone changes, and prints the clone's",
-        "version on standard error. See docs/guides/snapshots.md."
+        "With one argument, shows what a clone has changed since it was created, and prints",
+        "a version for 'promote' on standard error. See docs/guides/snapshots.md."
       })
   public static final class Diff extends FileCommand {
     @Parameters(
@@ -103,31 +108,71 @@ public final class WorkspaceCommands {
         throw new IllegalArgumentException("--patch and --json cannot be combined");
       }
       String now = absolute(directories.getLast());
-      String before =
-          directories.size() == 2
-              ? absolute(directories.getFirst())
-              : new Workspaces(client).source(now);
-      if (directories.size() == 1) {
+      if (directories.size() == 2) {
+        String before = absolute(directories.getFirst());
+        print(client, before, now, new TreeDiff(client, before, now, ""));
+        return;
+      }
+      String source = new Workspaces(client).source(now);
+      try {
+        print(new Promoter(client).ownChanges(now, source));
+      } catch (PosixException e) {
+        if (e.errno() != Errno.E2BIG && e.errno() != Errno.EPROTO) {
+          throw e;
+        }
         System.err.println(
             Attempts.get(() -> "version " + new Workspaces(client).version(now), Errno.E2BIG)
                 .orElse("the clone is too large to have a version"));
+        // A patch of these needs both files by their paths.
+        boolean own = e.errno() == Errno.E2BIG && !patch;
+        print(
+            client,
+            source,
+            now,
+            own
+                ? TreeDiff.sinceCloned(client, now, source, "")
+                : new TreeDiff(client, source, now, ""));
       }
-      TreeDiff diff = new TreeDiff(client, before, now, "");
-      if (json) {
-        printJson(diff);
+    }
+
+    private void print(MergePlan own) throws IOException {
+      System.err.println("version " + own.version());
+      for (MergePlan.Branch branch : own.branches()) {
+        System.err.println(Escapes.value("a merge creates the branch " + branch.name()));
+      }
+      own.notes().forEach(note -> System.err.println(Escapes.value("in a merge, " + note)));
+      if (patch) {
+        Patches.toStandardOutput()
+            .print(own, own.changes(), each -> line(entry(each)) + details(each.attributes()));
         return;
       }
+      Lines lines = new Lines();
+      for (MergePlan.Change change : own.changes()) {
+        lines.add(entry(change), change.attributes());
+      }
+      lines.finish();
+    }
+
+    private static TreeDiff.Entry entry(MergePlan.Change change) {
+      return new TreeDiff.Entry(
+          change.path(), change.kind(), change.after().or(change::before).orElseThrow());
+    }
+
+    private void print(SandstoreClient client, String before, String now, TreeDiff diff)
+        throws IOException {
       if (patch) {
         Patches.toStandardOutput()
             .print(client, before, now, diff, e -> line(e) + details(diff.attributes(e)));
         return;
       }
+      Lines lines = new Lines();
       while (diff.hasMore()) {
-        System.out.print(
-            diff.nextPage().stream()
-                .map(entry -> line(entry) + details(diff.attributes(entry)))
-                .collect(Collectors.joining()));
+        for (TreeDiff.Entry entry : diff.nextPage()) {
+          lines.add(entry, diff.attributes(entry));
+        }
+        lines.flush();
       }
+      lines.finish();
     }
 
     private String details(List<String> attributes) {
@@ -147,23 +192,34 @@ public final class WorkspaceCommands {
       return letter + Escapes.value(entry.path()) + (entry.stat().isDirectory() ? "/\n" : "\n");
     }
 
-    /** After an error the array stays open, so that it cannot pass for the whole diff. */
-    private static void printJson(TreeDiff diff) throws IOException {
-      ObjectMapper mapper = new ObjectMapper();
-      StringBuilder text = new StringBuilder("[");
-      String separator = "";
-      while (diff.hasMore()) {
-        for (TreeDiff.Entry entry : diff.nextPage()) {
-          Map<String, Object> fields = json(entry.path(), entry.stat());
-          fields.put("change", entry.kind().name().toLowerCase(Locale.ROOT));
-          fields.put("attributes", diff.attributes(entry));
-          text.append(separator).append(mapper.writeValueAsString(fields));
-          separator = ",";
+    /** After an error a JSON array stays open, so that it cannot pass for the whole diff. */
+    private final class Lines {
+      private @Nullable ObjectMapper mapper;
+      private final StringBuilder text = new StringBuilder(json ? "[" : "");
+      private String separator = "";
+
+      void add(TreeDiff.Entry entry, List<String> attributes) throws IOException {
+        if (!json) {
+          text.append(line(entry)).append(details(attributes));
+          return;
         }
+        Map<String, Object> fields = json(entry.path(), entry.stat());
+        fields.put("change", entry.kind().name().toLowerCase(Locale.ROOT));
+        fields.put("attributes", attributes);
+        mapper = mapper == null ? new ObjectMapper() : mapper; // It is slow to load.
+        text.append(separator).append(mapper.writeValueAsString(fields));
+        separator = ",";
+      }
+
+      void flush() {
         System.out.print(text);
         text.setLength(0);
       }
-      System.out.println("]");
+
+      void finish() {
+        text.append(json ? "]\n" : "");
+        flush();
+      }
     }
   }
 
@@ -194,13 +250,13 @@ public final class WorkspaceCommands {
     @Option(
         names = "--merge",
         description =
-            "keep the changes made to other paths of the source; a conflict changes nothing")
+            "keep the changes made to the source, as git merges them; a conflict changes nothing")
     boolean merge;
 
     @Option(
         names = "--if-version",
         paramLabel = "VERSION",
-        description = "fail if the clone has changed since 'sandstore diff CLONE' printed this")
+        description = "fail if the changes differ from those for which 'sandstore diff' printed this")
     @Nullable String version;
 
     @Override
@@ -215,16 +271,20 @@ public final class WorkspaceCommands {
       if (force && merge) {
         throw new PosixException(Errno.EINVAL, "--merge and --force exclude each other");
       }
-      if (merge) {
-        workspaces.merge(absolute(clone), onto, Optional.ofNullable(version));
-      } else if (force) {
-        workspaces
-            .forcePromote(absolute(clone), onto, Optional.ofNullable(version))
-            .map(name -> "the previous state is in " + Snapshots.path(onto, name))
-            .ifPresent(note -> System.err.println(Escapes.value(note)));
-      } else {
-        workspaces.promote(absolute(clone), onto, false, Optional.ofNullable(version));
+      Promoter promoter = new Promoter(client);
+      Optional<String> reviewed = Optional.ofNullable(version);
+      Workspaces.Merged result =
+          merge
+              ? promoter.merge(absolute(clone), onto, reviewed)
+              : new Workspaces.Merged(
+                  promoter.promote(absolute(clone), onto, force, reviewed), List.of());
+      for (MergePlan.Branch branch : result.branches()) {
+        System.err.println(Escapes.value("the clone's commits are in the branch " + branch.name()));
       }
+      result
+          .snapshot()
+          .map(name -> "the previous state is in " + Snapshots.path(onto, name))
+          .ifPresent(note -> System.err.println(Escapes.value(note)));
       System.out.println(Escapes.value("promoted " + absolute(clone) + " to " + onto));
     }
   }
