@@ -32,14 +32,14 @@ final class LineDiff extends DiffAlgorithm {
   EditList diff(int[] a, int[] b) {
     Marked before = new Marked(a);
     Marked after = new Marked(b);
-    if (a.length == 0 || b.length == 0) {
-      before.mark(0, a.length);
-      after.mark(0, b.length);
-    } else {
-      for (Edit edit : new HistogramDiff().diffNonCommon(new ById(), before, after)) {
-        before.mark(edit.getBeginA(), edit.getEndA());
-        after.mark(edit.getBeginB(), edit.getEndB());
-      }
+    HistogramDiff histogram = new HistogramDiff();
+    for (Edit edit : histogram.diffNonCommon(new ById(), new Padded(a, -1), new Padded(b, -2))) {
+      int beginA = Math.clamp(edit.getBeginA() - 1L, 0, a.length);
+      int beginB = Math.clamp(edit.getBeginB() - 1L, 0, b.length);
+      int endA = Math.clamp(edit.getEndA() - 1L, 0, a.length);
+      int endB = Math.clamp(edit.getEndB() - 1L, 0, b.length);
+      Arrays.fill(before.changed, beginA, endA, true);
+      Arrays.fill(after.changed, beginB, endB, true);
     }
     placeHunks(new Hunk(before), new Hunk(after));
     placeHunks(new Hunk(after), new Hunk(before));
@@ -87,7 +87,7 @@ final class LineDiff extends DiffAlgorithm {
   }
 
   /** A text with a mark on each line that the other text lacks. */
-  private static final class Marked extends Sequence {
+  private static final class Marked {
     final int[] ids;
     final boolean[] changed;
 
@@ -95,14 +95,21 @@ final class LineDiff extends DiffAlgorithm {
       this.ids = ids;
       this.changed = new boolean[ids.length];
     }
+  }
+
+  /** A text with an extra line at each end, because JGit requires texts whose ends differ. */
+  private static final class Padded extends Sequence {
+    final int[] ids;
+
+    Padded(int[] text, int padding) {
+      this.ids = new int[text.length + 2];
+      Arrays.fill(ids, padding);
+      System.arraycopy(text, 0, ids, 1, text.length);
+    }
 
     @Override
     public int size() {
       return ids.length;
-    }
-
-    void mark(int begin, int end) {
-      Arrays.fill(changed, begin, end, true);
     }
   }
 
@@ -167,16 +174,16 @@ final class LineDiff extends DiffAlgorithm {
     }
   }
 
-  private final class ById extends SequenceComparator<Marked> {
+  private final class ById extends SequenceComparator<Padded> {
     @Override
-    public boolean equals(Marked a, int ai, Marked b, int bi) {
+    public boolean equals(Padded a, int ai, Padded b, int bi) {
       limit.spend(1);
       return a.ids[ai] == b.ids[bi];
     }
 
     /** JGit calls {@link #equals} only for equal hashes, so the limit counts only matches. */
     @Override
-    public int hash(Marked text, int line) {
+    public int hash(Padded text, int line) {
       return text.ids[line];
     }
   }

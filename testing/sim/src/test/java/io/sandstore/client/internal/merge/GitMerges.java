@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -19,12 +20,13 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
 
 /** Lets the real git merge the trees of many seeds, with five processes for all of them. */
 final class GitMerges {
 
   /** The merged files, in which git has marked any conflicts. */
-  record Result(boolean clean, SortedMap<String, Node> files, Set<String> conflicts) {}
+  record Result(RandomTrees trees, boolean clean, SortedMap<String, Node> files, Set<String> conflicts) {}
 
   private final Path directory;
   private final Map<String, String> objects = new HashMap<>();
@@ -34,7 +36,8 @@ final class GitMerges {
   }
 
   /** Merges each workspace into its source. Skips the test if git is older than 2.39. */
-  static List<Result> of(List<RandomTrees> seeds, Path scratch) throws Exception {
+  static List<Result> of(long firstSeed, long endSeed, Path scratch) throws Exception {
+    List<RandomTrees> seeds = LongStream.range(firstSeed, endSeed).mapToObj(RandomTrees::new).toList();
     return new GitMerges(Files.createTempDirectory(scratch, "git")).merge(seeds);
   }
 
@@ -48,28 +51,43 @@ final class GitMerges {
         Files.createDirectory(directory.resolve("info")).resolve("attributes"),
         RandomTrees.ATTRIBUTES);
     StringBuilder commits = new StringBuilder();
-    StringBuilder pairs = new StringBuilder();
     for (RandomTrees trees : seeds) {
       commit(commits, "base", "mark :1\n", "", trees.base);
       commit(commits, "source" + trees.seed, "", "from :1\n", trees.theirs);
       commit(commits, "workspace" + trees.seed, "", "from :1\n", trees.ours);
-      pairs.append("source" + trees.seed + " workspace" + trees.seed + "\n");
     }
     git(commits.toString(), "fast-import", "--quiet");
-    String merged = git(pairs.toString(), "merge-tree", "--stdin", "--name-only", "--no-messages");
+    Map<RandomTrees, Iterator<String>> outputs = new LinkedHashMap<>();
+    mergeAll(seeds, outputs);
     readObjects();
-
-    Iterator<String> fields = List.of(merged.split("\0", -1)).iterator();
     List<Result> results = new ArrayList<>();
-    while (results.size() < seeds.size()) {
-      Result result = new Result(fields.next().equals("1"), new TreeMap<>(), new TreeSet<>());
-      readTree(fields.next(), "", result.files);
-      for (String path = fields.next(); !path.isEmpty(); path = fields.next()) {
-        result.conflicts.add(path);
-      }
-      results.add(result);
-    }
+    outputs.forEach(
+        (trees, fields) -> {
+          Result result =
+              new Result(trees, fields.next().equals("1"), new TreeMap<>(), new TreeSet<>());
+          readTree(fields.next(), "", result.files);
+          fields.forEachRemaining(result.conflicts::add);
+          results.add(result);
+        });
     return results;
+  }
+
+  /** Some combinations of directory renames fail an assertion in git. Bisection skips them. */
+  private void mergeAll(List<RandomTrees> seeds, Map<RandomTrees, Iterator<String>> outputs)
+      throws Exception {
+    StringBuilder pairs = new StringBuilder();
+    seeds.forEach(trees -> pairs.append("source" + trees.seed + " workspace" + trees.seed + "\n"));
+    if (run(pairs.toString(), "merge-tree", "--stdin", "--name-only", "--no-messages") == 0) {
+      String[] merges = output().split("\0\0", -1);
+      for (int i = 0; i < seeds.size(); i++) {
+        outputs.put(seeds.get(i), List.of(merges[i].split("\0", -1)).iterator());
+      }
+    } else if (seeds.size() > 1) {
+      mergeAll(seeds.subList(0, seeds.size() / 2), outputs);
+      mergeAll(seeds.subList(seeds.size() / 2, seeds.size()), outputs);
+    } else {
+      assertThat(directory.resolve("stderr")).content().containsAnyOf("Assertion", "BUG:");
+    }
   }
 
   private static void commit(
@@ -115,7 +133,16 @@ final class GitMerges {
     }
   }
 
-  private String git(String input, String... arguments) throws IOException, InterruptedException {
+  private String git(String input, String... arguments) throws Exception {
+    assertThat(run(input, arguments)).as(Files.readString(directory.resolve("stderr"))).isZero();
+    return output();
+  }
+
+  private String output() throws IOException {
+    return Files.readString(directory.resolve("stdout"), ISO_8859_1);
+  }
+
+  private int run(String input, String... arguments) throws Exception {
     Path in = Files.writeString(directory.resolve("stdin"), input, ISO_8859_1);
     Path out = directory.resolve("stdout");
     Path errors = directory.resolve("stderr");
@@ -136,7 +163,6 @@ final class GitMerges {
     } finally {
       process.destroyForcibly();
     }
-    assertThat(process.exitValue()).as(Files.readString(errors)).isZero();
-    return Files.readString(out, ISO_8859_1);
+    return process.exitValue();
   }
 }

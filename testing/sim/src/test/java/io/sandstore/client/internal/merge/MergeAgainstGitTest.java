@@ -14,7 +14,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,16 +35,10 @@ class MergeAgainstGitTest {
     List<String> problems = new ArrayList<>();
     int clean = 0;
     for (long first = FIRST; first < FIRST + SEEDS; first += BATCH) {
-      List<RandomTrees> seeds =
-          LongStream.range(first, Math.min(first + BATCH, FIRST + SEEDS))
-              .mapToObj(RandomTrees::new)
-              .toList();
-      List<GitMerges.Result> expected = GitMerges.of(seeds, scratch);
-      for (int i = 0; i < seeds.size(); i++) {
-        RandomTrees trees = seeds.get(i);
-        clean += expected.get(i).clean() ? 1 : 0;
-        compare(trees, expected.get(i))
-            .ifPresent(problem -> problems.add("seed " + trees.seed + ": " + problem));
+      for (GitMerges.Result git : GitMerges.of(first, Math.min(first + BATCH, FIRST + SEEDS), scratch)) {
+        clean += git.clean() ? 1 : 0;
+        compare(git.trees(), git)
+            .ifPresent(problem -> problems.add("seed " + git.trees().seed + ": " + problem));
       }
     }
     assertThat(String.join("\n", problems)).isEmpty();

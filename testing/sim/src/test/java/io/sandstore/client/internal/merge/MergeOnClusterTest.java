@@ -25,7 +25,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -43,19 +42,15 @@ class MergeOnClusterTest {
   @Test
   void sourceEqualsTheResultOfGitOrOfTheResolutions() throws Exception {
     for (long first = FIRST; first < FIRST + SEEDS; first += BATCH) {
-      List<RandomTrees> seeds =
-          LongStream.range(first, Math.min(first + BATCH, FIRST + SEEDS))
-              .mapToObj(RandomTrees::new)
-              .toList();
-      List<GitMerges.Result> expected = GitMerges.of(seeds, scratch);
+      List<GitMerges.Result> expected = GitMerges.of(first, Math.min(first + BATCH, FIRST + SEEDS), scratch);
       Simulated.cluster(
           (_, admin) -> {
             client = admin;
-            for (int i = 0; i < seeds.size(); i++) {
+            for (GitMerges.Result git : expected) {
               try {
-                merge(seeds.get(i), expected.get(i));
+                merge(git.trees(), git);
               } catch (IOException | AssertionError e) {
-                throw new AssertionError("seed " + seeds.get(i).seed + ": " + e.getMessage(), e);
+                throw new AssertionError("seed " + git.trees().seed + ": " + e.getMessage(), e);
               }
             }
           });
