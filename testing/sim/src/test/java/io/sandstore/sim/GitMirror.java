@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 
 /** Runs real git in a local directory, and mirrors its subdirectories to and from a cluster. */
@@ -28,6 +29,13 @@ public record GitMirror(SandstoreClient client, Path root) {
 
   /** Runs a script, in which {@code commit FILE [TEXT]} is defined, and returns its output. */
   public String sh(String directory, String script) throws Exception {
+    // A simulated thread may wait for the outside only at a monitor, as join does.
+    FutureTask<String> task = new FutureTask<>(() -> run(directory, script));
+    Thread.ofPlatform().start(task).join();
+    return task.get();
+  }
+
+  private String run(String directory, String script) throws Exception {
     ProcessBuilder shell =
         new ProcessBuilder("sh", "-ec", PRELUDE + script)
             .directory(Files.createDirectories(root.resolve(directory)).toFile())
@@ -58,11 +66,7 @@ public record GitMirror(SandstoreClient client, Path root) {
     Process process = shell.start();
     process.getOutputStream().close();
     String text = new String(process.getInputStream().readAllBytes(), UTF_8).strip();
-    // A simulated thread must not park, as waitFor would.
-    while (process.isAlive()) {
-      Thread.onSpinWait();
-    }
-    assertThat(process.exitValue()).as("%s%n%s", script, text).isZero();
+    assertThat(process.waitFor()).as("%s%n%s", script, text).isZero();
     return text;
   }
 

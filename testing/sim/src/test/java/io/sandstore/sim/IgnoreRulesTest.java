@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 class IgnoreRulesTest {
   private static final List<String> NAMES = List.of("a", "b", "ab", "a.o", "b.o", "c d", "#e");
   private static final List<String> GLOBS =
-      List.of("a", "b", "ab", "*", "**", "*.o", "a*", "?", "[ab]", "[!a]*", "c\\ d", "\\#e", "[a");
+      List.of("a", "b", "ab", "*", "**", "*.o", "a*", "?", "[ab]", "[!a]*", "c\\ d", "\\#e");
 
   @TempDir Path root;
   private final BatchCluster cluster = new BatchCluster(new CalmCluster(Map.of()));
@@ -89,10 +89,21 @@ class IgnoreRulesTest {
 
   @Test
   void randomPatternsIgnoreWhatGitIgnores() throws Exception {
+    compareWithGit(6);
+  }
+
+  @Tag("long")
+  @Tag("seeds")
+  @Test
+  void manyRandomPatternsIgnoreWhatGitIgnores() throws Exception {
+    compareWithGit(400);
+  }
+
+  private void compareWithGit(int seeds) throws Exception {
     run(
         () -> {
           int ignored = 0;
-          for (int seed = 0; seed < Integer.getInteger("ignore.seeds", 20); seed++) {
+          for (int seed = 0; seed < seeds; seed++) {
             Random random = new Random(seed * 7919L);
             String name = "r" + seed;
             fill(random, root.resolve(name), 0);
@@ -145,6 +156,8 @@ class IgnoreRulesTest {
           assertThat(ignoredAfter("head -c 70 ../index >.git/index")).isEmpty();
           assertThat(ignoredAfter("cp ../index .git; echo '*a*a*a*b' >>.gitignore")).hasSize(1);
           assertThat(ignoredAfter("echo '*a*a*a*a*b' >>.gitignore")).isEmpty();
+          assertThat(ignoredAfter("printf 'junk\n![j/]unk' >.gitignore")).isEmpty();
+          assertThat(ignoredAfter("printf 'junk\n![junk' >.gitignore")).hasSize(1);
           assertThat(ignoredAfter("(echo junk; seq 19999) >.gitignore")).hasSize(1);
           assertThat(ignoredAfter("echo more >>.gitignore")).isEmpty();
           assertThat(ignoredAfter("echo junk >rules; ln -sf rules .gitignore")).isEmpty();

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import org.eclipse.jgit.errors.InvalidPatternException;
 import org.eclipse.jgit.ignore.FastIgnoreRule;
 import org.eclipse.jgit.ignore.IMatcher;
@@ -22,6 +23,9 @@ final class IgnoreFile {
   private static final int STARS_PER_NAME_MAX = 4;
   private static final int STARS_MAX = 8;
 
+  /** JGit splits a pattern at every slash, and git does not. */
+  private static final Pattern SLASH_IN_BRACKETS = Pattern.compile("\\[[^\\[\\]/]*+/[^\\]]*+]");
+
   private final IgnoreNode node;
   private final boolean readable;
 
@@ -37,6 +41,7 @@ final class IgnoreFile {
         continue;
       }
       if (stars(line) > STARS_MAX
+          || SLASH_IN_BRACKETS.matcher(line).find()
           || Arrays.stream(line.split("/", -1)).anyMatch(name -> stars(name) > STARS_PER_NAME_MAX)) {
         return UNREADABLE;
       }
