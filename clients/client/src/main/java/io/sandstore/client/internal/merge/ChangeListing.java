@@ -1,0 +1,188 @@
+package io.sandstore.client.internal.merge;
+
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.merge.PathVersions.Attributes;
+import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ChangeDigest;
+import io.sandstore.wire.Answer;
+import io.sandstore.wire.CloneChange;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileType;
+import io.sandstore.wire.ListCloneChanges;
+import io.sandstore.wire.Query;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The paths that a clone and its source have changed, in the cluster's order. Immutable. */
+final class ChangeListing {
+
+  /**
+   * The bounds of a listing.
+   *
+   * @param paths of the clone; more fail the listing
+   * @param newDirectory the entries below one new directory; more are not listed. Must be at least
+   *     what one promotion may visit, or that could not tell that they are missing
+   * @param sourcePaths that only the source has changed; with more, none is listed
+   */
+  record Limits(int paths, int newDirectory, int sourcePaths) {
+    static final Limits DEFAULT = new Limits(300_000, 100_000, 100_000);
+  }
+
+  private final SequencedMap<String, CloneChange> changes = new LinkedHashMap<>();
+  private final Set<String> unlisted = new HashSet<>();
+  private final ListCloneChanges.Builder query;
+  private final Limits limits;
+
+  private int sourcePaths;
+
+  /** The topmost new directory around the last path, if there is one. */
+  private String newDirectory = "";
+
+  private int newEntries;
+
+  private ChangeListing(ListCloneChanges.Builder query, Limits limits) {
+    this.query = query;
+    this.limits = limits;
+  }
+
+  /**
+   * @param sourceChanges also list the paths that only the source has changed
+   * @throws PosixException E2BIG above the limit; EPROTO if the cluster or the clone is too old
+   */
+  static ChangeListing read(
+      SandstoreClient client, String workspace, String source, boolean sourceChanges, Limits limits)
+      throws IOException {
+    ListCloneChanges.Builder query =
+        ListCloneChanges.newBuilder()
+            .setWorkspace(location(workspace))
+            .setSource(location(source))
+            .setSourceChanges(sourceChanges);
+    ChangeListing listing = new ChangeListing(query, limits);
+    boolean more = true;
+    while (more) {
+      Query.Builder next = Query.newBuilder().setListCloneChanges(query);
+      more = listing.addPage(client.parts().metadata().query(next));
+    }
+    return listing;
+  }
+
+  /** Returns true if more follow, and moves the query there. */
+  private boolean addPage(Answer page) throws PosixException {
+    for (CloneChange change : page.getCloneChangesList()) {
+      if (!change.getInNewDirectory()) {
+        newDirectory = change.getPath();
+        newEntries = 0;
+      } else if (++newEntries > limits.newDirectory) {
+        while (changes.lastEntry().getValue().getInNewDirectory()) {
+          changes.pollLastEntry();
+        }
+        unlisted.add(newDirectory);
+        query.setAfter(newDirectory).setPastEntries(true);
+        return true;
+      }
+      add(change);
+    }
+    query.setAfter(page.getTarget()).setPastEntries(false);
+    if (query.getSourceChanges() && sourcePaths > limits.sourcePaths) {
+      query.setSourceChanges(false);
+      changes.values().removeIf(ChangeListing::isOnlyOfSource);
+      sourcePaths = 0;
+    }
+    return page.getMore();
+  }
+
+  private void add(CloneChange change) throws PosixException {
+    changes.put(change.getPath(), change);
+    sourcePaths += isOnlyOfSource(change) ? 1 : 0;
+    if (changes.size() - sourcePaths > limits.paths) {
+      throw new PosixException(
+          Errno.E2BIG,
+          "cannot list the changes of %s: there are more than %d; remove generated files from it"
+              .formatted(query.getWorkspace().getPath(), limits.paths));
+    }
+  }
+
+  /** A directory of the clone may be above one of its changes. */
+  private static boolean isOnlyOfSource(CloneChange change) {
+    return !change.getLanding() && !isDirectory(change.getOurs());
+  }
+
+  Collection<CloneChange> all() {
+    return changes.values();
+  }
+
+  @Nullable CloneChange find(String path) {
+    return changes.get(path);
+  }
+
+  CloneChange get(String path) {
+    return Objects.requireNonNull(changes.get(path), path);
+  }
+
+  /** Returns the new directories whose entries are too many to list. */
+  Set<String> unlisted() {
+    return unlisted;
+  }
+
+  /** Returns false if the changes that only the source has made are missing. */
+  boolean hasSourceChanges() {
+    return query.getSourceChanges();
+  }
+
+  /** Returns {@code PromoteClone.changes_digest}. */
+  ByteString digest(Set<String> skipped, boolean withNewDirectories) {
+    ChangeDigest digest = new ChangeDigest();
+    String prefix = null;
+    for (CloneChange change : changes.values()) {
+      if (prefix != null && change.getPath().startsWith(prefix)) {
+        continue;
+      }
+      if (skipped.contains(change.getPath())) {
+        prefix = change.getPath() + "/";
+      } else if (change.getLanding() && (withNewDirectories || !change.getInNewDirectory())) {
+        digest.add(
+            change.getPath(), change.getOurs().getIdentity(), change.getTheirs().getIdentity());
+      }
+    }
+    return digest.finish();
+  }
+
+  /** Is false for an absent file. */
+  static boolean isDirectory(CloneChange.File file) {
+    return file.getAttributes().getType() == FileType.DIRECTORY;
+  }
+
+  static @Nullable FileStat stat(CloneChange.File file) {
+    return file.hasAttributes() ? FromWire.stat(file.getAttributes()) : null;
+  }
+
+  static PathVersions versions(CloneChange change) {
+    boolean ours = change.getOursReattributed();
+    Attributes attributes = ours ? Attributes.OURS : Attributes.UNCHANGED;
+    if (change.getTheirsReattributed()) {
+      Attributes both =
+          change.getSameAttributes() ? Attributes.BOTH_ALIKE : Attributes.BOTH_DIFFERENTLY;
+      attributes = ours ? both : Attributes.THEIRS;
+    }
+    return new PathVersions(
+        change.getPath(),
+        stat(change.getBase()),
+        stat(change.getOurs()),
+        stat(change.getTheirs()),
+        change.getOursChanged(),
+        change.getTheirsChanged(),
+        change.getSameContents(),
+        attributes);
+  }
+}

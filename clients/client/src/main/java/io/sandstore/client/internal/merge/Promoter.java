@@ -1,0 +1,207 @@
+package io.sandstore.client.internal.merge;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.MergeOptions;
+import io.sandstore.client.MergePlan;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Workspaces;
+import io.sandstore.client.Workspaces.Merged;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/** Plans, merges and promotes clones. {@link Workspaces} documents the operations. Thread-safe. */
+public final class Promoter {
+  /** Each lost race means that another merge has landed, or that the workspace is in use. */
+  private static final int ATTEMPTS_MAX = 32;
+
+  private static final int CONFLICT_CHARS_MAX = 8192;
+
+  /** As in releases that knew no ignored files. */
+  private static final MergeOptions LAND_ALL = MergeOptions.DEFAULT.withLandIgnored(true);
+
+  private final SandstoreClient client;
+  private final ChangeListing.Limits limits;
+
+  public Promoter(SandstoreClient client) {
+    this(client, ChangeListing.Limits.DEFAULT);
+  }
+
+  Promoter(SandstoreClient client, ChangeListing.Limits limits) {
+    this.client = client;
+    this.limits = limits;
+  }
+
+  /** Returns true if a directory has {@code .git} at its top, so its clones should keep a base. */
+  public boolean isRepository(String directory) throws IOException {
+    Optional<FileStat> git =
+        Attempts.get(
+            () -> client.lstat(directory + "/.git"), Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES);
+    return git.isPresent();
+  }
+
+  public MergePlan plan(String workspace, String source, MergeOptions options) throws IOException {
+    return PlanView.ofMerge(planned(workspace, source, options).resolve());
+  }
+
+  /**
+   * Lists every path that a clone has changed since it was created, as {@code sandstore diff} does.
+   * Each change is from the base to the clone. The version covers them all, so it is valid for
+   * {@link #promote} and for {@link #merge(String, String, Optional)}.
+   *
+   * @throws PosixException E2BIG if there are too many; EPROTO if the cluster or the clone is old
+   */
+  public MergePlan ownChanges(String workspace, String source) throws IOException {
+    return PlanView.ofOwnChanges(planned(workspace, source, LAND_ALL));
+  }
+
+  private PlannedMerge planned(String workspace, String source, MergeOptions options)
+      throws IOException {
+    if (!client.parts().level().includesNow(ClusterLevel.RELEASE_0_5)) {
+      throw new PosixException(
+          Errno.EPROTO,
+          "cannot plan the merge of %s: that needs feature level %d; finalize the upgrade"
+              .formatted(workspace, ClusterLevel.RELEASE_0_5));
+    }
+    return new PlannedMerge(new PlannedMerge.Request(client, workspace, source, options, limits));
+  }
+
+  public Merged merge(MergePlan plan) throws IOException {
+    if (!(plan instanceof PlanView view) || view.ofAll) {
+      throw new PosixException(Errno.EINVAL, "cannot merge a plan that is not from Workspaces.plan");
+    }
+    return merge(view.planned, next -> next.version.equals(plan.version()), Optional.empty());
+  }
+
+  public Merged merge(String workspace, String source, Optional<String> version)
+      throws IOException {
+    Optional<String> ofTree = treeVersion(workspace, version);
+    Optional<PlannedMerge> planned = plannedIfSupported(workspace, source);
+    if (planned.isEmpty()) {
+      PromotionSender sender = new PromotionSender(client, workspace, source);
+      return new Merged(sender.merge().ifTreeVersion(version).send(), List.of());
+    }
+    if (version.isEmpty() || ofTree.isPresent()) {
+      return merge(planned.get(), _ -> true, ofTree);
+    }
+    Predicate<PlannedMerge> reviewed =
+        plan -> List.of(plan.version, plan.versionOfAll).contains(version.get());
+    requireReviewed(planned.get(), reviewed);
+    planned.get().requireListed(false);
+    return merge(planned.get(), reviewed, Optional.empty());
+  }
+
+  /** Plans again if the cluster finds other changes than the plan has listed. */
+  private Merged merge(
+      PlannedMerge first, Predicate<PlannedMerge> reviewed, Optional<String> treeVersion)
+      throws IOException {
+    PlannedMerge plan = first;
+    PlannedMerge.Request request = first.request;
+    for (int attempt = 1; ; attempt++) {
+      requireNoConflicts(plan);
+      Directives directives = new Directives(plan.listing, plan.result());
+      try {
+        Optional<String> snapshot =
+            new PromotionSender(client, request.workspace(), request.source())
+                .ifTreeVersion(treeVersion)
+                .send(plan, directives);
+        return new Merged(snapshot, plan.transfer.branches());
+      } catch (PosixException e) {
+        if (e.errno() != Errno.ESTALE || attempt == ATTEMPTS_MAX) {
+          throw e;
+        }
+        PlannedMerge next = new PlannedMerge(request);
+        requireReviewed(next, reviewed);
+        if (isSameRequest(plan, directives, next.resolve())) {
+          throw e;
+        }
+        plan = next;
+      }
+    }
+  }
+
+  private static boolean isSameRequest(PlannedMerge plan, Directives directives, PlannedMerge next) {
+    return next.version.equals(plan.version)
+        && digest(next).equals(digest(plan))
+        && new Directives(next.listing, next.result()).all.equals(directives.all);
+  }
+
+  private static ByteString digest(PlannedMerge plan) {
+    return plan.listing.digest(plan.result().skipped, true);
+  }
+
+  /** Makes the source equal to the clone. Returns the name of the source's snapshot. */
+  public Optional<String> promote(
+      String workspace, String source, boolean force, Optional<String> version) throws IOException {
+    PromotionSender sender = new PromotionSender(client, workspace, source).force(force);
+    Optional<PlannedMerge> planned =
+        version.isEmpty() || treeVersion(workspace, version).isPresent()
+            ? Optional.empty()
+            : plannedIfSupported(workspace, source);
+    if (planned.isEmpty()) {
+      return sender.ifTreeVersion(version).send();
+    }
+    requireReviewed(planned.get(), plan -> version.equals(Optional.of(plan.versionOfAll)));
+    planned.get().requireListed(true);
+    return sender.ifChanges(planned.get()).send();
+  }
+
+  /** Returns the version if it is the present {@link Workspaces#version}, and not a plan's. */
+  private Optional<String> treeVersion(String workspace, Optional<String> version)
+      throws IOException {
+    if (version.isEmpty()) {
+      return version;
+    }
+    if (!version.get().matches("[0-9a-f]{32}")) {
+      throw new PosixException(Errno.EINVAL, "invalid version: expected 32 hexadecimal digits");
+    }
+    return Attempts.get(() -> new Workspaces(client).version(workspace), Errno.E2BIG, Errno.EACCES)
+        .filter(version.get()::equals);
+  }
+
+  /** Returns empty below feature level 12, and for a clone from below level 11. */
+  private Optional<PlannedMerge> plannedIfSupported(String workspace, String source)
+      throws IOException {
+    return Attempts.get(() -> planned(workspace, source, LAND_ALL), Errno.EPROTO);
+  }
+
+  private static void requireReviewed(PlannedMerge plan, Predicate<PlannedMerge> reviewed)
+      throws PosixException {
+    if (!reviewed.test(plan)) {
+      throw new PosixException(
+          Errno.ESTALE,
+          "cannot promote: the clone has changed since the given version, or its source has where"
+              + " the changes land; review it again");
+    }
+  }
+
+  private static void requireNoConflicts(PlannedMerge plan) throws PosixException {
+    List<String> paths =
+        plan.result().outcomes.values().stream()
+            .filter(outcome -> outcome.action() instanceof PathOutcome.Conflict)
+            .map(PathOutcome::path)
+            .toList();
+    if (paths.isEmpty()) {
+      return;
+    }
+    StringBuilder listed = new StringBuilder();
+    for (String path : paths) {
+      listed.append(listed.isEmpty() ? "" : ", ");
+      if (listed.length() + path.length() > CONFLICT_CHARS_MAX) {
+        listed.append("...");
+        break;
+      }
+      listed.append(path);
+    }
+    throw new PosixException(
+        Errno.ESTALE,
+        "cannot merge: the clone and its source have both changed %d of the paths: %s"
+            .formatted(paths.size(), listed));
+  }
+}

@@ -1,0 +1,197 @@
+package io.sandstore.client.internal.merge;
+
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.client.internal.tree.QueryWindow;
+import io.sandstore.client.internal.tree.SteppedCopy;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.SnapshotPurposes;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.Errno;
+import io.sandstore.wire.MergeDirective;
+import io.sandstore.wire.Outcome;
+import io.sandstore.wire.PromoteClone;
+import io.sandstore.wire.SnapshotPurpose;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
+
+/** Sends one promotion, with whatever it needs first: staged files and a prepared copy. */
+final class PromotionSender {
+
+  /** The rest of the 256 KiB of a command is for its two paths and the branches. */
+  static final int DIRECTIVE_BYTES_MAX = 200 << 10;
+
+  /** The most that a directive takes in a command beyond its own size, with a staged file. */
+  private static final int DIRECTIVE_OVERHEAD_BYTES = 16;
+
+  private final SandstoreClient client;
+  private final PromoteClone.Builder op;
+  private @Nullable PlannedMerge planned;
+  private Set<String> skipped = Set.of();
+
+  PromotionSender(SandstoreClient client, String workspace, String source) {
+    this.client = client;
+    this.op =
+        PromoteClone.newBuilder().setWorkspace(location(workspace)).setSource(location(source));
+  }
+
+  PromotionSender force(boolean force) {
+    op.setForce(force);
+    return this;
+  }
+
+  PromotionSender merge() {
+    op.setMerge(true);
+    return this;
+  }
+
+  /** Makes the promotion fail unless the whole clone has this {@code Workspaces.version}. */
+  PromotionSender ifTreeVersion(Optional<String> version) {
+    version.map(ByteString::fromHex).ifPresent(op::setVersion);
+    return this;
+  }
+
+  /** Makes the promotion fail unless the clone's changes are those that a plan has listed. */
+  PromotionSender ifChanges(PlannedMerge plan) {
+    planned = plan;
+    return this;
+  }
+
+  /** Merges as a plan without conflicts says. Returns the name of the source's snapshot. */
+  Optional<String> send(PlannedMerge plan, Directives directives) throws IOException {
+    int bytes =
+        directives.all.stream()
+            .mapToInt(each -> each.getSerializedSize() + DIRECTIVE_OVERHEAD_BYTES)
+            .sum();
+    if (bytes > DIRECTIVE_BYTES_MAX) {
+      throw new PosixException(
+          Errno.E2BIG,
+          ("cannot merge %s: the %d paths that are ignored, or changed on both sides, take %d"
+                  + " bytes, and at most %d are allowed; remove ignored files from it")
+              .formatted(
+                  plan.request.workspace(), directives.all.size(), bytes, DIRECTIVE_BYTES_MAX));
+    }
+    planned = plan;
+    skipped = plan.result().skipped;
+    op.setMerge(true).addAllDirectives(directives.all);
+    Map<String, byte[]> contents = new HashMap<>(directives.contents);
+    for (CommitTransfer.RefFile ref : plan.transfer.stage()) {
+      contents.put(ref.path(), ref.contents().getBytes(StandardCharsets.UTF_8));
+      op.addDirectivesBuilder()
+          .setPath(ref.path())
+          .setAction(MergeDirective.Action.WRITE)
+          .setMode(ref.mode())
+          .setSourceIdentity(ByteString.EMPTY);
+    }
+    Queue<SandFile> staged = new ConcurrentLinkedQueue<>();
+    try {
+      stage(contents, staged);
+      return send();
+    } finally {
+      staged.forEach(PromotionSender::release);
+    }
+  }
+
+  /** The files have no names, so the cluster deletes them even if this process is killed. */
+  private void stage(Map<String, byte[]> contents, Queue<SandFile> opened) throws IOException {
+    QueryWindow<Map.Entry<MergeDirective.Builder, Long>> window =
+        new QueryWindow<>(client.parts().host(), file -> file.getKey().setStaged(file.getValue()));
+    String directory = op.getSource().getPath();
+    for (MergeDirective.Builder directive : op.getDirectivesBuilderList()) {
+      byte[] bytes = contents.get(directive.getPath());
+      if (bytes != null) {
+        window.add(
+            () -> {
+              SandFile file = client.createUnnamed(directory, AtomicFile.PRIVATE);
+              opened.add(file);
+              file.write(ByteBuffer.wrap(bytes));
+              file.fsync();
+              return Map.entry(directive, file.inode());
+            });
+      }
+    }
+    window.finish();
+  }
+
+  private static void release(SandFile file) {
+    try {
+      file.close();
+    } catch (IOException _) {
+      // It has no name, and the outcome of the promotion is what counts.
+    }
+  }
+
+  /** Returns the name of the source's snapshot. */
+  Optional<String> send() throws IOException {
+    ClusterLevel level = client.parts().level();
+    op.setUndoable(!op.getForce() && level.includes(ClusterLevel.RELEASE_0_5));
+    if (planned != null) {
+      op.setChangesDigest(planned.listing.digest(skipped, true));
+    }
+    Outcome outcome;
+    try {
+      outcome = sendSavingIfPossible(Errno.ENOSPC);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.E2BIG || !level.includes(ClusterLevel.RELEASE_0_4)) {
+        throw e;
+      }
+      outcome = sendPrepared();
+    }
+    return outcome.getValue() == 0
+        ? Optional.empty()
+        : Optional.of(
+            SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_PROMOTION) + outcome.getValue());
+  }
+
+  private Outcome sendPrepared() throws IOException {
+    PlannedMerge plan = planned;
+    ByteString listed = op.getChangesDigest();
+    if (plan != null) {
+      op.setChangesDigest(plan.listing.digest(skipped, false));
+    }
+    op.setPrepare(true);
+    long root = sendOnce().getValue();
+    op.setPrepared(root);
+    return SteppedCopy.complete(
+        client.parts().metadata(),
+        root,
+        () -> {
+          // The command fails if the clone has changed since the copy began, so this is exact.
+          if (plan != null && !plan.request.list(false).digest(skipped, true).equals(listed)) {
+            throw new PosixException(
+                Errno.ESTALE, "cannot promote: the clone has changed since it was compared");
+          }
+          return sendSavingIfPossible(Errno.ENOSPC, Errno.E2BIG);
+        });
+  }
+
+  /** The snapshot takes heap, which must not fail a promotion that fits without it. */
+  private Outcome sendSavingIfPossible(Errno... noRoom) throws IOException {
+    if (op.getUndoable()) {
+      Optional<Outcome> outcome = Attempts.get(this::sendOnce, noRoom);
+      if (outcome.isPresent()) {
+        return outcome.get();
+      }
+      op.setUndoable(false);
+    }
+    return sendOnce();
+  }
+
+  private Outcome sendOnce() throws IOException {
+    return client.parts().metadata().copyTree(Command.newBuilder().setPromoteClone(op));
+  }
+}
