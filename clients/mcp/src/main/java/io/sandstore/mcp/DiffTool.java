@@ -48,7 +48,8 @@ final class DiffTool {
           arguments.text("base").isEmpty()
               ? cluster.workspaces().source(path)
               : cluster.resolve(arguments.text("base"));
-      return fill(page, new TreeDiff(cluster.client(), base, path, after), IgnoredPaths.none(), after);
+      return fill(
+          page, new TreeDiff(cluster.client(), base, path, after), IgnoredPaths.none(), after);
     }
     cluster.client().access(path, SandstoreClient.READ);
     if (cluster.origin(path).isEmpty()) {

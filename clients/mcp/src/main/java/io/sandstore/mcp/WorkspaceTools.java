@@ -55,7 +55,8 @@ final class WorkspaceTools {
             this::promote,
             clone,
             Parameter.flag(
-                "merge", "Merge with the source's changes, as git does; a conflict changes nothing")),
+                "merge",
+                "Merge with the source's changes, as git does; a conflict changes nothing")),
         planner.tool(
             "discard",
             "Remove a clone with its changes and snapshots. Returns a plan first.",
@@ -171,13 +172,16 @@ final class WorkspaceTools {
     MergePlan plan = cluster.workspaces().plan(clone, source, PlanPages.OPTIONS);
     String summary =
         plan.conflicts().isEmpty()
-            ? "Merge the changes into %s, and remove %s with its snapshots.".formatted(source, clone)
+            ? "Merge the changes into %s, and remove %s with its snapshots."
+                .formatted(source, clone)
             : "The merge into %s will fail: %d path(s) conflict. Change them in %s first."
                 .formatted(source, plan.conflicts().size(), clone);
     Attempts.Task merge = () -> cluster.workspaces().merge(plan);
     return new Change.Destructive(
         plan.version() + snapshotsOf(clone),
-        () -> Change.summary(summary).set("changes", PlanPages.page(plan, DiffTool.PREVIEW_ENTRIES, "")),
+        () ->
+            Change.summary(summary)
+                .set("changes", PlanPages.page(plan, DiffTool.PREVIEW_ENTRIES, "")),
         AutoSnapshots.Scope.exactly(source, ""),
         () -> replaceTree(source, clone, merge, merge));
   }

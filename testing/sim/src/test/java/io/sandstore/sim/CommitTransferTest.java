@@ -48,7 +48,8 @@ class CommitTransferTest {
   /** Creates a workspace, and runs a script in it. */
   private String work(String name, String script) throws Exception {
     workspaces.create("/repo", "/" + name, Optional.empty());
-    String output = git.sh("", "rm -rf %1$s; cp -a repo %1$s; cd %1$s\n%2$s".formatted(name, script));
+    String output =
+        git.sh("", "rm -rf %1$s; cp -a repo %1$s; cd %1$s\n%2$s".formatted(name, script));
     git.upload(name);
     return output;
   }
@@ -118,7 +119,9 @@ class CommitTransferTest {
         "git init -q; commit shared \"$(seq 30)\"",
         () -> {
           for (int i = 1; i <= 4; i++) {
-            work("a" + i, "commit shared \"$(sed %1$d5s/$/x/ shared)\"; commit own%1$d".formatted(i - 1));
+            work(
+                "a" + i,
+                "commit shared \"$(sed %1$d5s/$/x/ shared)\"; commit own%1$d".formatted(i - 1));
           }
           for (List<String> round : List.of(List.of("a1"), List.of("a2", "a3", "a4"))) {
             for (String agent : round) {
@@ -301,7 +304,8 @@ class CommitTransferTest {
         () -> {
           work("idle", "");
           work("status", "touch -t 200101010000 start; git status");
-          work("busy", "for i in $(seq 20); do commit d$i/f; done; git rm -rq d*; git commit -m rm");
+          work(
+              "busy", "for i in $(seq 20); do commit d$i/f; done; git rm -rq d*; git commit -m rm");
           assertThat(requests(() -> plan("status"))).isEqualTo(requests(() -> plan("idle")));
           assertThat(requests(() -> workspaces.merge(plan("busy")))).isLessThanOrEqualTo(60);
         });

@@ -93,8 +93,7 @@ class McpToolsTest {
             "params",
             Map.of("name", tool, "arguments", arguments));
     ByteArrayOutputStream output = new ByteArrayOutputStream();
-    StdioTransport.serve(
-        server, new ByteArrayInputStream(JSON.writeValueAsBytes(request)), output);
+    StdioTransport.serve(server, new ByteArrayInputStream(JSON.writeValueAsBytes(request)), output);
     assertThat(output.size()).isLessThan(10_000);
     JsonNode response = JSON.readTree(output.toByteArray());
     if (response.at("/result/isError").asBoolean(true)) {

@@ -41,7 +41,8 @@ final class BranchNames {
 
   /** Keeps only characters that are safe in a reference and in a shell. */
   private static String clean(String name) {
-    int end = name.offsetByCodePoints(0, Math.min(CHARS_MAX, name.codePointCount(0, name.length())));
+    int end =
+        name.offsetByCodePoints(0, Math.min(CHARS_MAX, name.codePointCount(0, name.length())));
     String cleaned =
         name.substring(0, end).replaceAll("[^\\p{L}\\p{N}._-]|^\\.|\\.(?=\\.|lock$|$)", "-");
     return cleaned.isEmpty() ? "-" : cleaned;

@@ -34,7 +34,8 @@ record GitDirectory(
   private static final int TEXT_BYTES_MAX = 32 << 20;
   private static final Set<String> SETTINGS = Set.of("config", "shallow");
   private static final Pattern LISTED =
-      Pattern.compile("|objects(/(pack|[0-9a-f]{2}))?|refs(/.*)?|worktrees(/[^/]+)?", Pattern.DOTALL);
+      Pattern.compile(
+          "|objects(/(pack|[0-9a-f]{2}))?|refs(/.*)?|worktrees(/[^/]+)?", Pattern.DOTALL);
 
   /** Returns empty unless the path is a directory. */
   static Optional<GitDirectory> read(SandstoreClient client, String path, TransferLimits limits)
@@ -64,7 +65,8 @@ record GitDirectory(
     Map<String, String> texts = new HashMap<>();
     for (var file : GitFiles.read(client, wanted, TEXT_BYTES_MAX).entrySet()) {
       if (!file.getValue().isRead()) {
-        throw new TransferException("cannot read " + file.getKey() + ": " + file.getValue().error());
+        throw new TransferException(
+            "cannot read " + file.getKey() + ": " + file.getValue().error());
       }
       texts.put(GitFiles.below(path, file.getKey()), file.getValue().text());
     }

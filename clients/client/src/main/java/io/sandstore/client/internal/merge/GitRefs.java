@@ -17,7 +17,8 @@ final class GitRefs {
   private static final String ID = "([0-9a-f]{40}(?:[0-9a-f]{24})?)";
   private static final Pattern DIRECT = Pattern.compile(ID);
   private static final Pattern PACKED_REF =
-      Pattern.compile("^" + ID + " (.+)(?:\n\\^" + ID + ")?", Pattern.MULTILINE | Pattern.UNIX_LINES);
+      Pattern.compile(
+          "^" + ID + " (.+)(?:\n\\^" + ID + ")?", Pattern.MULTILINE | Pattern.UNIX_LINES);
   private static final Pattern FILE =
       Pattern.compile("HEAD|packed-refs|worktrees/[^/]+/HEAD|refs/.+(?<!\\.lock)", Pattern.DOTALL);
 

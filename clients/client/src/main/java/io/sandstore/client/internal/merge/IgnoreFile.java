@@ -42,7 +42,8 @@ final class IgnoreFile {
       }
       if (stars(line) > STARS_MAX
           || SLASH_IN_BRACKETS.matcher(line).find()
-          || Arrays.stream(line.split("/", -1)).anyMatch(name -> stars(name) > STARS_PER_NAME_MAX)) {
+          || Arrays.stream(line.split("/", -1))
+              .anyMatch(name -> stars(name) > STARS_PER_NAME_MAX)) {
         return UNREADABLE;
       }
       if (isValid(line)) {

@@ -176,7 +176,8 @@ public final class IgnoreRules {
     if (!indexes.containsKey(path)) {
       Contents file =
           requireNonNull(GitFiles.read(client, List.of(path), GitIndex.BYTES_MAX).get(path));
-      indexes.put(path, file.isAbsent() ? Optional.of(GitIndex.EMPTY) : GitIndex.parse(file.bytes()));
+      indexes.put(
+          path, file.isAbsent() ? Optional.of(GitIndex.EMPTY) : GitIndex.parse(file.bytes()));
     }
     return requireNonNull(indexes.get(path));
   }

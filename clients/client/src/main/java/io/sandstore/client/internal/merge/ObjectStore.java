@@ -50,7 +50,8 @@ final class ObjectStore {
       Matcher pack = PACK.matcher(entry.getKey());
       if (stat.isFile() && object.matches()) {
         loose.put(
-            ObjectId.fromString(object.group(1) + object.group(2)), new Loose(file, stat.mtimeMs()));
+            ObjectId.fromString(object.group(1) + object.group(2)),
+            new Loose(file, stat.mtimeMs()));
       } else if (stat.isFile() && pack.matches()) {
         addPack(git, pack.group(1) + ".idx", file);
       }
