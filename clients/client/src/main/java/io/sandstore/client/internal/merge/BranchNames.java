@@ -35,7 +35,7 @@ final class BranchNames {
     String ref = GitRefs.BRANCHES + branch;
     String below = taken.ceiling(ref + "/");
     return !taken.contains(ref)
-        && !taken.contains(GitFiles.parent(ref))
+        && !taken.contains(PathParts.parent(ref))
         && (below == null || !below.startsWith(ref + "/"));
   }
 

@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.merge;
 
 import static io.sandstore.client.internal.merge.GitFiles.join;
-import static io.sandstore.client.internal.merge.GitFiles.parent;
+import static io.sandstore.client.internal.merge.PathParts.parent;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan.Branch;
@@ -46,8 +46,8 @@ final class CommitTransfer {
           "(?s)(hooks|config|config\\.worktree|info/(?:attributes|exclude)|lfs"
               + "|refs/(?:tags|stash|notes|replace))(?:/.*)?");
 
-  /** A branch's file, relative to the source. Its directory exists, and it must not. */
-  record RefFile(String path, String contents, int uid, int gid, int mode) {}
+  /** A branch's new file, relative to the source. Its directory exists and has the right owner. */
+  record RefFile(String path, String contents, int mode) {}
 
   private final SandstoreClient client;
   private final String source;

@@ -72,11 +72,6 @@ final class GitFiles {
         : directory + "/" + path;
   }
 
-  /** Returns the directory of a relative path, which is "" at the top. */
-  static String parent(String path) {
-    return path.substring(0, Math.max(0, path.lastIndexOf('/')));
-  }
-
   /** Returns the rest of a relative path below one of its directories. */
   static String below(String directory, String path) {
     return directory.isEmpty() ? path : path.substring(directory.length() + 1);

@@ -67,7 +67,7 @@ final class GitWriter {
   /** Creates a directory of the listed part of the git directory, and its parents. */
   void createDirectory(String name) throws IOException {
     if (!git.hasDirectory(name) && created.add(name)) {
-      createDirectory(GitFiles.parent(name));
+      createDirectory(PathParts.parent(name));
       String path = join(git.path(), name);
       if (Attempts.run(() -> client.mkdir(path, top.mode() & 0777), Errno.EEXIST)) {
         adopt(change -> client.lsetattr(path, change), top.mode() & 02777);

@@ -3,7 +3,7 @@ package io.sandstore.client.internal.merge;
 import static io.sandstore.client.internal.merge.GitFiles.DOT_GIT;
 import static io.sandstore.client.internal.merge.GitFiles.below;
 import static io.sandstore.client.internal.merge.GitFiles.join;
-import static io.sandstore.client.internal.merge.GitFiles.parent;
+import static io.sandstore.client.internal.merge.PathParts.parent;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;

@@ -114,18 +114,16 @@ final class RepositoryTransfer {
     if (!all.isEmpty()) {
       writer.writePack(all, objects);
     }
-    FileStat owner = requireNonNull(theirs.entries().get(""));
+    int mode = requireNonNull(theirs.entries().get("")).mode() & 0666;
     List<CommitTransfer.RefFile> files = new ArrayList<>();
     for (Branch branch : branches) {
       String ref = GitRefs.BRANCHES + branch.name();
-      writer.createDirectory(GitFiles.parent(ref));
+      writer.createDirectory(PathParts.parent(ref));
       files.add(
           new CommitTransfer.RefFile(
               join(gitDirectory, ref),
               branch.commit() + "\n",
-              owner.uid(),
-              owner.gid(),
-              owner.mode() & 0666));
+              mode));
     }
     return files;
   }
@@ -183,7 +181,7 @@ final class RepositoryTransfer {
   private static boolean isChanged(String path, Map<String, PathVersions> changes) {
     String at = path;
     do {
-      at = GitFiles.parent(at);
+      at = PathParts.parent(at);
       PathVersions directory = changes.get(at);
       if (directory != null && CommitTransfer.isNewDirectory(directory)) {
         return true;
@@ -195,7 +193,7 @@ final class RepositoryTransfer {
   /** The git directory of a submodule records where its files are. */
   private String workingTree(GitDirectory git) {
     return ("/" + gitDirectory).endsWith("/" + GitFiles.DOT_GIT)
-        ? GitFiles.parent(gitDirectory)
+        ? PathParts.parent(gitDirectory)
         : GitFiles.resolve(gitDirectory, git.setting("worktree")).orElse(gitDirectory);
   }
 
