@@ -35,13 +35,14 @@ final class BranchNames {
     String ref = GitRefs.BRANCHES + branch;
     String below = taken.ceiling(ref + "/");
     return !taken.contains(ref)
-        && !taken.contains(GitFiles.parent(ref))
+        && !taken.contains(PathParts.parent(ref))
         && (below == null || !below.startsWith(ref + "/"));
   }
 
   /** Keeps only characters that are safe in a reference and in a shell. */
   private static String clean(String name) {
-    int end = name.offsetByCodePoints(0, Math.min(CHARS_MAX, name.codePointCount(0, name.length())));
+    int end =
+        name.offsetByCodePoints(0, Math.min(CHARS_MAX, name.codePointCount(0, name.length())));
     String cleaned =
         name.substring(0, end).replaceAll("[^\\p{L}\\p{N}._-]|^\\.|\\.(?=\\.|lock$|$)", "-");
     return cleaned.isEmpty() ? "-" : cleaned;

@@ -3,7 +3,7 @@ package io.sandstore.client.internal.merge;
 import static io.sandstore.client.internal.merge.GitFiles.DOT_GIT;
 import static io.sandstore.client.internal.merge.GitFiles.below;
 import static io.sandstore.client.internal.merge.GitFiles.join;
-import static io.sandstore.client.internal.merge.GitFiles.parent;
+import static io.sandstore.client.internal.merge.PathParts.parent;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
@@ -176,7 +176,8 @@ public final class IgnoreRules {
     if (!indexes.containsKey(path)) {
       Contents file =
           requireNonNull(GitFiles.read(client, List.of(path), GitIndex.BYTES_MAX).get(path));
-      indexes.put(path, file.isAbsent() ? Optional.of(GitIndex.EMPTY) : GitIndex.parse(file.bytes()));
+      indexes.put(
+          path, file.isAbsent() ? Optional.of(GitIndex.EMPTY) : GitIndex.parse(file.bytes()));
     }
     return requireNonNull(indexes.get(path));
   }
