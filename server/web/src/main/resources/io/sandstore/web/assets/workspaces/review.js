@@ -126,6 +126,7 @@ function result({ workspace, source }, merged) {
   return div(
     pageHeader(`Merged ${visible(workspace)}`),
     notice("ok", "The changes are in ", browse(source), ", and the workspace is removed."),
+    !merged.snapshot && notice("warning", "No snapshot of the earlier state could be taken."),
     merged.snapshot &&
       p(
         "The state before the merge is in ",
