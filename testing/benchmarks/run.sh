@@ -16,7 +16,8 @@ s3-remote 5 wrk weed
 metadata 6 etcd
 profiles 6 etcd
 training 5 root pytorch
-workspaces 2'
+workspaces 2
+agents 9 root weed git gcc'
 FREE_GIB=25
 PORTS='^(9000|907[1-3]|908[1-3]|92[7-9][0-9]|1?93[6-8][0-9])$'
 PATH=$PATH:$PWD/target/peers/bin
@@ -41,6 +42,7 @@ measure() {
       -W "warm-up=$(size 3 0.2)" -W "checkpoint-mib=$(size 256 8)" -W "model-mib=$(size 512 8)" -W formats=safetensors
     ;;
   workspaces) TMPDIR=$scratch PROFILE=raft FILES=$(size 50000 200) testing/suites/workspace-speed.sh ;;
+  agents) bin/compare agents --scale "$(size 1 0.01)" ;;
   esac
 }
 
@@ -142,7 +144,7 @@ for step in "${steps[@]}"; do
   fi
 done
 
-if [[ ${1:-} =~ ^(slow-link|device|profiles|workspaces)$ ]] && [ $status = 0 ] && [ -n "$(pending)" ]; then
+if [[ ${1:-} =~ ^(slow-link|device|profiles|workspaces|agents)$ ]] && [ $status = 0 ] && [ -n "$(pending)" ]; then
   bin/experiment page --run "$results" --step "$1" ${quick:+--preview "$results/preview"}
   exit
 fi

@@ -36,7 +36,8 @@ import picocli.CommandLine.Option;
       CompareMounts.class,
       CompareS3.class,
       CompareSlowLink.class,
-      CompareDevice.class
+      CompareDevice.class,
+      CompareAgents.class
     },
     mixinStandardHelpOptions = true)
 public final class Compare implements Callable<Integer> {

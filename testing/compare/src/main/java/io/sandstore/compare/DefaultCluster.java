@@ -40,11 +40,10 @@ final class DefaultCluster {
 
   /** Runs a subcommand as the admin. The arguments have the format of {@link Rig#run}. */
   String run(String arguments, Object... values) throws IOException {
-    List<Object> all = new ArrayList<>(List.of(values));
-    all.addFirst(SANDSTORE);
-    all.add(LocalCluster.SEEDS);
-    all.add(LocalCluster.clientCertificates(directory).orElseThrow());
-    return rig.run("%s " + arguments + " --target %s --certs %s", all.toArray());
+    Path certificates = LocalCluster.clientCertificates(directory).orElseThrow();
+    List<Object> all = new ArrayList<>(List.of(SANDSTORE, LocalCluster.SEEDS, certificates));
+    all.addAll(List.of(values));
+    return rig.run("%s --target %s --certs %s " + arguments, all.toArray());
   }
 
   /** Starts the S3 gateway, which stops with the nodes. */
