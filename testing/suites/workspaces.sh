@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the guides on agents, snapshots and quotas as printed, and the long tests of the workspace commands.
-# Needs: root git jq fusermount3
+# Needs: root git jq fusermount3 setpriv
 . testing/suites/lib.sh
 
 run_tagged workspaces

@@ -48,9 +48,17 @@ final class ConsoleSamples {
       GET /api/workspaces/review?path=/console/w
       GET /api/workspaces/diff?path=/console/w
       GET /api/workspaces/patch?path=/console/w&entry=new&kind=ADDED
+      GET /api/workspaces/plan?path=/console/w&ignored=false
+      GET /api/workspaces/changes?plan=1&offset=0
+      GET /api/workspaces/contents?plan=1&entry=new
+      GET /api/workspaces/editable?plan=1&entry=new
+      POST /api/workspaces/resolve?plan=1&entry=new&choice=none
       POST /api/workspaces/promote?path=/console/w&source=/console/d&merge=true
       POST /api/workspaces/create?path=/console/d&to=/console/w
       POST /api/workspaces/discard?path=/console/w
+      POST /api/workspaces/create?path=/console/d&to=/console/w&bytes=1GiB&files=100
+      GET /api/workspaces/plan?path=/console/w
+      POST /api/workspaces/merge?plan=3
       POST /api/quotas/set?path=/console/d&bytes=1GiB&files=100
       POST /api/quotas/set?uid=4321&files=100
       GET /api/quotas/list?path=/console/d

@@ -60,11 +60,13 @@ public final class MountJournals {
     return false;
   }
 
-  /** Deletes the pending and rescued changes of a mount point that is not in use. */
-  public static void drop(Path mountPoint) throws IOException {
-    for (JournalDirectory journal : of(mountPoint)) {
+  /** Deletes the journals of a mount point that is not in use. Returns whether it had any. */
+  public static boolean drop(Path mountPoint) throws IOException {
+    List<JournalDirectory> journals = of(mountPoint);
+    for (JournalDirectory journal : journals) {
       LocalCluster.wipe(journal.path);
     }
+    return !journals.isEmpty();
   }
 
   static List<JournalDirectory> of(Path mountPoint) {

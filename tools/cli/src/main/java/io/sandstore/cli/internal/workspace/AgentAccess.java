@@ -70,14 +70,15 @@ public record AgentAccess(String seeds, Path certificates, String workspace) {
     public AgentAccess issue(Workspace workspace) throws IOException {
       LocalWorkspace local = LocalWorkspace.of(client, workspace.path());
       local.create();
-      GuestCertificate.copy(guest, local.certificates());
-      Path file = local.certificates().resolve("token");
+      Path certificates = local.certificates(workspace.uid());
+      GuestCertificate.copy(guest, certificates);
+      Path file = certificates.resolve("token");
       if (!isCurrent(file, workspace.user())) {
         Token token =
             new AccountBook(client).addToken(workspace.user(), Instant.now().plus(TOKEN_LIFETIME));
         GuestCertificate.replace(file, (token.text() + "\n").getBytes(US_ASCII));
       }
-      return new AgentAccess(seeds, local.certificates(), workspace.path());
+      return new AgentAccess(seeds, certificates, workspace.path());
     }
 
     private boolean isCurrent(Path file, String user) throws IOException {

@@ -50,8 +50,9 @@ final class LocalWorkspace implements Closeable {
     return StateDirectory.resolve("workspaces").toFile().getCanonicalFile().toPath().resolve(cluster);
   }
 
-  Path certificates() {
-    return directory.resolve("certs");
+  /** Differs for a later workspace of this name, because an old agent would reload its token. */
+  Path certificates(int uid) {
+    return directory.resolve("certs-" + Integer.toUnsignedString(uid));
   }
 
   Path mountPoint() {
@@ -116,8 +117,9 @@ final class LocalWorkspace implements Closeable {
     }
   }
 
-  void dropPending() throws IOException {
-    MountJournals.drop(mountPoint());
+  /** Returns whether there was a journal. */
+  boolean dropPending() throws IOException {
+    return MountJournals.drop(mountPoint());
   }
 
   /** Deletes the local files, if this has their lock. Returns whether it did. */

@@ -2,6 +2,7 @@ package io.sandstore.cli.internal.workspace;
 
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
+import java.nio.file.Path;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.output.ExitCode;
@@ -46,10 +47,11 @@ final class MergeCommands {
     boolean withIgnored;
 
     /** Commits what a killed command has left in its journal, as the agent. */
-    void recover(LocalWorkspace local)
+    void recover(SandstoreClient client, LocalWorkspace local)
         throws IOException, InterruptedException {
       if (local.hasPending()) {
-        AgentAccess agent = new AgentAccess(target.seeds(), local.certificates(), path());
+        Path certificates = local.certificates(client.stat(path()).uid());
+        AgentAccess agent = new AgentAccess(target.seeds(), certificates, path());
         MountJournals.recover(local.mountPoint(), agent::connect);
       }
       MountJournals.warnAbout(local.mountPoint());
@@ -103,7 +105,7 @@ final class MergeCommands {
       }
       try (LocalWorkspace local = LocalWorkspace.of(client, path())) {
         if (!local.exists() || local.tryLock()) {
-          recover(local);
+          recover(client, local);
         } else {
           Output.warn("a command is still running in the workspace");
         }
@@ -146,10 +148,9 @@ final class MergeCommands {
       byte[] bytes =
           plan.read(change, MergePlan.Side.RESULT, FILE_BYTES_MAX).orElseThrow(() -> absent);
       if (StandardOutput.mayBeTerminal()) {
-        System.out.print(Escapes.text(new String(bytes, StandardCharsets.UTF_8)));
-      } else {
-        System.out.write(bytes, 0, bytes.length);
+        bytes = VisibleText.text(bytes).getBytes(StandardCharsets.UTF_8);
       }
+      System.out.write(bytes, 0, bytes.length);
     }
   }
 
@@ -198,12 +199,13 @@ final class MergeCommands {
         throw new IllegalArgumentException(
             "--if-version must be the 32 hexadecimal digits that a review prints");
       }
-      if (finishRemoval(client)) {
+      if (ClusterFiles.find(client, path(), false).isEmpty()) {
+        finishRemoval(client);
         return;
       }
       try (LocalWorkspace local = LocalWorkspace.of(client, path())) {
         local.lockIfPresent();
-        recover(local);
+        recover(client, local);
       }
       String reviewed = version.isPresent() ? version.get() : lastReview(client);
       MergePlan plan = plan(client, resolutions);
@@ -215,6 +217,15 @@ final class MergeCommands {
       } else {
         reportConflicts(plan);
       }
+    }
+
+    /** Completes a merge that was interrupted after it had landed. */
+    private void finishRemoval(SandstoreClient client) throws IOException {
+      if (!new WorkspaceLifecycle(client).cleanUp(path())) {
+        throw WorkspaceLifecycle.missing(workspace);
+      }
+      System.out.println(
+          VisibleText.name(path()) + " was already merged or discarded; removed what it had left");
     }
 
     private String lastReview(SandstoreClient client) throws IOException {
@@ -272,7 +283,7 @@ final class MergeCommands {
       for (MergePlan.Change change : plan.conflicts()) {
         System.err.printf(
             "  %s: %s%n",
-            VisibleText.name(change.path()), VisibleText.name(change.conflict().orElse("")));
+            VisibleText.name(change.path()), VisibleText.line(change.conflict().orElse("")));
       }
       explainConflicts();
     }
@@ -293,7 +304,7 @@ final class MergeCommands {
               snapshot ->
                   System.out.printf(
                       "to undo this and all later changes: sandstore snapshot restore %s %s%n",
-                      Text.shellWord(plan.source()), snapshot));
+                      VisibleText.line(Text.shellWord(plan.source())), snapshot));
     }
   }
 }

@@ -42,6 +42,7 @@ final class ReviewRecord {
     if (client.effectiveIdentity().uid() != 0) {
       return false;
     }
+    delete(); // A replacement would keep the old file's owner.
     AtomicFile record = new AtomicFile(client, file).mode(AtomicFile.PRIVATE);
     if (!Attempts.run(() -> record.write(text), Errno.ENOENT)) {
       client.mkdirs(WorkspaceNames.HOME);
@@ -52,6 +53,12 @@ final class ReviewRecord {
   }
 
   Optional<Review> read() throws IOException {
+    // Whoever owns /workspaces could replace the directory, but cannot create a file of root's.
+    if (Attempts.get(() -> client.lstat(file), Errno.ENOENT, Errno.EACCES)
+        .filter(stat -> stat.isFile() && stat.uid() == 0 && stat.mode() == AtomicFile.PRIVATE)
+        .isEmpty()) {
+      return Optional.empty();
+    }
     return Attempts.get(() -> client.readAll(file), Errno.ENOENT, Errno.EACCES)
         .map(bytes -> new String(bytes, UTF_8).split("\n", 3))
         .filter(lines -> lines.length == 3)

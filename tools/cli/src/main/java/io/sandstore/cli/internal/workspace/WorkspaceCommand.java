@@ -42,24 +42,12 @@ public final class WorkspaceCommand {
     String path() {
       return WorkspaceNames.resolve(workspace);
     }
-
-    /** Returns true if the clone is gone, after completing an interrupted merge or discard. */
-    boolean finishRemoval(SandstoreClient client) throws IOException {
-      if (ClusterFiles.find(client, path(), false).isPresent()) {
-        return false;
-      }
-      if (!new WorkspaceLifecycle(client).cleanUp(path())) {
-        throw WorkspaceLifecycle.missing(workspace);
-      }
-      System.out.println(
-          VisibleText.name(path()) + " was already merged or discarded; removed what it had left");
-      return true;
-    }
   }
 
   /** Returns a command line to suggest, in which the workspace is quoted for a shell. */
   static String suggestion(String verb, String path) {
-    return "sandstore workspace " + verb + " " + Text.shellWord(WorkspaceNames.argument(path));
+    String word = VisibleText.line(Text.shellWord(WorkspaceNames.argument(path)));
+    return "sandstore workspace " + verb + " " + word;
   }
 
   @Command(
@@ -125,9 +113,7 @@ public final class WorkspaceCommand {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      if (!finishRemoval(client)) {
-        new WorkspaceLifecycle(client).discard(path());
-      }
+      new WorkspaceLifecycle(client).discard(path());
     }
   }
 }

@@ -45,8 +45,12 @@ public final class WorkspaceLifecycle {
     public static final Limits DEFAULT = new Limits(OptionalLong.empty(), OptionalLong.empty());
   }
 
-  /** An agent's workspace. */
-  public record Workspace(String name, String source, Instant created) {
+  /**
+   * An agent's workspace.
+   *
+   * @param uid of its owner; a later workspace of the same name has another
+   */
+  public record Workspace(String name, String source, Instant created, int uid) {
     public String path() {
       return WorkspaceNames.path(name);
     }
@@ -161,7 +165,7 @@ public final class WorkspaceLifecycle {
     } else if (!limits.equals(Limits.DEFAULT)) {
       changeLimits(owner, limits);
     }
-    return new Workspace(name, origin.source(), origin.created());
+    return new Workspace(name, origin.source(), origin.created(), owner);
   }
 
   /** The origin of a snapshot's clone is the directory that the snapshot was taken of. */
@@ -177,6 +181,12 @@ public final class WorkspaceLifecycle {
     if (!client.stat(source).isDirectory()) {
       throw new PosixException(Errno.ENOTDIR, source + " is not a directory");
     }
+    if (LocalWorkspace.of(client, WorkspaceNames.path(name)).hasPending()) {
+      throw new PosixException(
+          Errno.EEXIST,
+          "an earlier workspace %s has left changes on this machine (see 'sandstore status'): discard it, or choose another --name"
+              .formatted(name));
+    }
     // A user who never had a grant has no credentials, and may be that of a concurrent call.
     if (former.filter(found -> hasOnlyGrant(found, NO_DIRECTORY)).isEmpty()) {
       if (former.isPresent()) {
@@ -189,7 +199,7 @@ public final class WorkspaceLifecycle {
       client.mkdirs(WorkspaceNames.HOME);
       clones.create(source, WorkspaceNames.path(name), Optional.of(ids(account)));
     } catch (PosixException e) {
-      // After a timeout, the clone may still appear.
+      // A concurrent call may have created it.
       if (ClusterFiles.find(client, WorkspaceNames.path(name), false).isEmpty()) {
         revoke(account);
         throw e;
@@ -250,17 +260,17 @@ public final class WorkspaceLifecycle {
     for (DirectoryPage.Entry entry :
         Attempts.get(() -> client.readdir(WorkspaceNames.HOME), Errno.ENOENT).orElse(List.of())) {
       if (entry.stat().isDirectory() && WorkspaceNames.isName(entry.name())) {
-        origins.add(() -> describe(entry.name()));
+        origins.add(() -> describe(entry.name(), entry.stat().uid()));
       }
     }
     origins.finish();
     return all;
   }
 
-  private Optional<Workspace> describe(String name) throws IOException {
+  private Optional<Workspace> describe(String name, int uid) throws IOException {
     return Attempts.get(() -> clones.origin(WorkspaceNames.path(name)), Errno.ENOENT, Errno.EACCES)
         .flatMap(origin -> origin)
-        .map(origin -> new Workspace(name, origin.source(), origin.created()));
+        .map(origin -> new Workspace(name, origin.source(), origin.created(), uid));
   }
 
   /** Returns the names that have a user, with or without a clone. Empty unless for an admin. */
@@ -294,16 +304,18 @@ public final class WorkspaceLifecycle {
   }
 
   /**
-   * Removes any clone, and then calls {@link #cleanUp}.
+   * Removes any clone unless it is gone, drops its uncommitted changes, and calls {@link #cleanUp}.
    *
    * @throws PosixException EAGAIN while a command runs in the workspace on this machine
    */
   public void discard(String path) throws IOException {
     try (LocalWorkspace local = LocalWorkspace.of(client, path)) {
       local.lockIfPresent();
-      clones.discard(path);
-      local.dropPending();
-      cleanUp(path, local);
+      boolean found = Attempts.run(() -> clones.discard(path), Errno.ENOENT);
+      found |= local.dropPending();
+      if (!cleanUp(path, local) && !found) {
+        throw missing(WorkspaceNames.argument(path));
+      }
     }
   }
 
@@ -321,12 +333,16 @@ public final class WorkspaceLifecycle {
   }
 
   private boolean cleanUp(String path, LocalWorkspace local) throws IOException {
-    boolean found = new ReviewRecord(client, path).delete() | local.delete();
     Optional<String> name = WorkspaceNames.nameAt(path);
     Optional<Account> account =
         name.isEmpty()
             ? Optional.empty()
             : Attempts.get(() -> account(name.get()), Errno.EACCES).flatMap(user -> user);
+    if (ClusterFiles.find(client, path, false).isPresent()) {
+      return false; // A new workspace has taken the name.
+    }
+    boolean found = new ReviewRecord(client, path).delete();
+    found |= local.delete();
     if (account.isPresent()) {
       revoke(account.get());
     }
