@@ -110,6 +110,11 @@ final class JsonFields {
     add("snapshot schedule", cluster.run("snapshot", "schedule", "--json", "/synced"));
     add("history", cluster.run("history", "--json", "/synced/file"));
     add("diff", cluster.run("diff", "--json", "/clone"));
+    cluster.run("mkdir", "/workspaces");
+    cluster.run("clone", "/synced", "/workspaces/fix");
+    cluster.run("touch", "/workspaces/fix/new");
+    add("workspace list", cluster.run("workspace", "list", "--json"));
+    add("workspace review", cluster.run("workspace", "review", "--json", "fix"));
     add("quota show", cluster.run("quota", "show", "--json", "/clone"));
     add("quota list", cluster.run("quota", "list", "--json"));
   }
