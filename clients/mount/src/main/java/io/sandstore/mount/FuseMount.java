@@ -1,15 +1,15 @@
 package io.sandstore.mount;
 
-import java.nio.file.Path;
-import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Disk;
+import io.sandstore.mount.internal.files.Owners;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -318,7 +318,14 @@ public final class FuseMount implements Closeable {
             client,
             kept.generation(),
             kept::setGeneration,
-            factory(kernel, Kept.DEVICE, options, hidePrivileges, Owners.UNMAPPED, kept.places(), writeBack));
+            factory(
+                kernel,
+                Kept.DEVICE,
+                options,
+                hidePrivileges,
+                Owners.UNMAPPED,
+                kept.places(),
+                writeBack));
     FuseSession session =
         new FuseSession(kernel, Kept.DEVICE, initFlags(writeBack != null), operations);
     Optional<List<byte[]>> unanswered = kept.unanswered();

@@ -1,10 +1,10 @@
 package io.sandstore.mount;
 
-import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Clock;
+import io.sandstore.mount.internal.files.Owners;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -64,7 +64,12 @@ final class KernelCache implements InodeCache.Listener {
 
   private long namesPausedUntil;
 
-  KernelCache(SandstoreClient client, NodeIds ids, KernelNotifier notifier, Privileges privileges, Owners owners) {
+  KernelCache(
+      SandstoreClient client,
+      NodeIds ids,
+      KernelNotifier notifier,
+      Privileges privileges,
+      Owners owners) {
     this.owners = owners;
     this.privileges = privileges;
     this.ids = ids;

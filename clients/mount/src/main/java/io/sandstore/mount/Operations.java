@@ -1,6 +1,5 @@
 package io.sandstore.mount;
 
-import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
@@ -13,6 +12,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.mount.DirectoryEntries.Entry;
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.files.UnflushedWrites;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;

@@ -86,7 +86,8 @@ final class AgentProject {
 
   /** Runs {@link #script} in a new worktree of this project's copy in a directory. */
   String startInWorktree(Path root, String agent) throws IOException {
-    return rig.run("sh %s %s %s %s", worktreeScript, root.resolve(name), root.resolve(agent), script);
+    return rig.run(
+        "sh %s %s %s %s", worktreeScript, root.resolve(name), root.resolve(agent), script);
   }
 
   /** Returns the two times in the output of {@link #script}, in milliseconds since 1970. */

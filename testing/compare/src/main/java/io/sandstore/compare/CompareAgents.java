@@ -98,7 +98,8 @@ final class CompareAgents implements Callable<Integer> {
 
     Peer workspace =
         (project, agent) ->
-            cluster.run("workspace run /%s --name %s -- sh %s", project.name, agent, project.script);
+            cluster.run(
+                "workspace run /%s --name %s -- sh %s", project.name, agent, project.script);
     Map<String, List<Peer>> peers = new LinkedHashMap<>();
     peers.put("sandstore", List.of(workspace, workspace));
     peers.put("local", List.of(worktree(rig.path("")), worktree(rig.path(""))));

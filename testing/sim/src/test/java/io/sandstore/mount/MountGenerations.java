@@ -1,8 +1,8 @@
 package io.sandstore.mount;
 
-import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
+import io.sandstore.mount.internal.files.Owners;
 import java.nio.ByteBuffer;
 
 /** Takes a mount without a kernel through the steps of a cluster replacement. */

@@ -16,7 +16,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Runs shell scripts as an admin with a home directory of its own and {@code sandstore} on PATH. */
+/**
+ * Runs shell scripts as an admin with a home directory of its own and {@code sandstore} on PATH.
+ */
 final class AgentMachine {
 
   /** A script that is running. */

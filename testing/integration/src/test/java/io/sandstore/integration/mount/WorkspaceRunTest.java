@@ -126,7 +126,8 @@ class WorkspaceRunTest {
   }
 
   private static String certificates(String configuration) throws Exception {
-    JsonNode arguments = new ObjectMapper().readTree(configuration).at("/mcpServers/sandstore/args");
+    JsonNode arguments =
+        new ObjectMapper().readTree(configuration).at("/mcpServers/sandstore/args");
     assertThat(arguments.get(3).asText()).isEqualTo("--certs");
     return arguments.get(4).asText();
   }

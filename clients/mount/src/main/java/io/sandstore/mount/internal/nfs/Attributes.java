@@ -1,7 +1,7 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.FileStat;
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.rpc.XdrWriter;
 import java.time.Instant;
 import java.util.List;

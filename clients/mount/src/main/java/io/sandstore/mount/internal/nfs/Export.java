@@ -1,12 +1,12 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.files.RedundantChanges;
 import io.sandstore.mount.internal.rpc.XdrReader;
 import io.sandstore.mount.internal.rpc.XdrWriter;

@@ -1,10 +1,10 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

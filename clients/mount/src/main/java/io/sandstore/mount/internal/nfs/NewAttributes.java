@@ -1,8 +1,8 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.host.Clock;
+import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.rpc.XdrReader;
 import java.io.IOException;
 import java.time.Instant;

@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -13,8 +13,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Finds and replaces the grants whose directory has been removed. Such a grant stays in its account,
- * because a user without any is not confined, and because undelete can bring the directory back.
+ * Finds and replaces the grants whose directory has been removed. Such a grant stays in its
+ * account, because a user without any is not confined, and because undelete can bring the directory
+ * back.
  */
 public final class Grants {
 

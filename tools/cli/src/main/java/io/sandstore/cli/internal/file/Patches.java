@@ -148,8 +148,8 @@ public final class Patches {
     }
   }
 
-  private static FilePatch read(SandstoreClient client, String before, String now, TreeDiff.Entry entry)
-      throws IOException {
+  private static FilePatch read(
+      SandstoreClient client, String before, String now, TreeDiff.Entry entry) throws IOException {
     Optional<FilePatch.Side> old = Optional.empty();
     Optional<FilePatch.Side> current = Optional.empty();
     TreeDiff.Kind kind = entry.kind();

@@ -43,7 +43,9 @@ public final class PlanPatches {
     List<Change> batch = new ArrayList<>();
     long bytes = 0;
     for (Change change : changes) {
-      long size = patches.size(change, Side.SOURCE).orElse(0L) + patches.size(change, Side.RESULT).orElse(0L);
+      long size =
+          patches.size(change, Side.SOURCE).orElse(0L)
+              + patches.size(change, Side.RESULT).orElse(0L);
       if (batch.size() == BATCH_CHANGES_MAX || bytes + size > BATCH_BYTES_MAX) {
         patches.deliver(batch, receiver);
         batch.clear();

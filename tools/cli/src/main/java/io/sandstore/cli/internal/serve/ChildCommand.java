@@ -1,7 +1,5 @@
 package io.sandstore.cli.internal.serve;
 
-import picocli.CommandLine.Model.CommandSpec;
-import java.time.Duration;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.host.Failures;
 import java.io.IOException;
@@ -11,8 +9,10 @@ import java.lang.invoke.MethodType;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import picocli.CommandLine.Model.CommandSpec;
 
 /** Runs a user's command in the foreground, and forwards signals to it. */
 public final class ChildCommand {

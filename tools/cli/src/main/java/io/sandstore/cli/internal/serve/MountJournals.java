@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.serve;
 
-import io.sandstore.testkit.LocalCluster;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.InodeCache;
@@ -9,6 +8,7 @@ import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.writeback.JournalContents;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.ErrorText;
+import io.sandstore.testkit.LocalCluster;
 import io.sandstore.wire.JournalEntry;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -134,7 +134,8 @@ public final class MountJournals {
   }
 
   /** Commits what earlier mounts on a directory have left, whatever the new mount's options are. */
-  public static void recover(Path mountPoint, Connector cluster) throws IOException, InterruptedException {
+  public static void recover(Path mountPoint, Connector cluster)
+      throws IOException, InterruptedException {
     for (JournalDirectory journal : of(mountPoint)) {
       try (journal) {
         if (takeOver(journal)) {

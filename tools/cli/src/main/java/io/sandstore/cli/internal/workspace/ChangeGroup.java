@@ -34,7 +34,8 @@ enum ChangeGroup {
       return CONFLICT;
     }
     boolean generated =
-        isGenerated(change.path()) && change.renamedFrom().map(ChangeGroup::isGenerated).orElse(true);
+        isGenerated(change.path())
+            && change.renamedFrom().map(ChangeGroup::isGenerated).orElse(true);
     return generated ? GENERATED : SOURCE;
   }
 

@@ -4,8 +4,8 @@ import io.sandstore.cli.internal.serve.EmbeddedMount;
 import io.sandstore.cli.internal.serve.MountJournals;
 import io.sandstore.cli.internal.serve.StateDirectory;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.host.internal.Digests;
+import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.wire.Errno;
@@ -47,7 +47,11 @@ final class LocalWorkspace implements Closeable {
     }
     String cluster = HexFormat.of().formatHex(Digests.sha256(client.clusterId()), 0, 4);
     // The mount table and the journals have real paths.
-    return StateDirectory.resolve("workspaces").toFile().getCanonicalFile().toPath().resolve(cluster);
+    return StateDirectory.resolve("workspaces")
+        .toFile()
+        .getCanonicalFile()
+        .toPath()
+        .resolve(cluster);
   }
 
   /** Differs for a later workspace of this name, because an old agent would reload its token. */

@@ -2,7 +2,6 @@ package io.sandstore.cli.internal.workspace;
 
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
-import java.nio.file.Path;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.output.ExitCode;
@@ -17,12 +16,12 @@ import io.sandstore.client.Resolution;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

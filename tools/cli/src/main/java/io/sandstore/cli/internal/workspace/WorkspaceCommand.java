@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;

@@ -90,8 +90,7 @@ class UnifiedDiffTest {
       Files.writeString(directory.resolve(name), before);
       expected.put(directory.resolve(name), after);
       patch.append("M name\n");
-      patch.append(
-          diff(Optional.of("a/" + name), before, Optional.of("b/" + name), after));
+      patch.append(diff(Optional.of("a/" + name), before, Optional.of("b/" + name), after));
     }
     Files.writeString(directory.resolve("patch"), patch);
 
