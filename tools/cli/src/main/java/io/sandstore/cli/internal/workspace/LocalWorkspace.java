@@ -4,8 +4,8 @@ import io.sandstore.cli.internal.serve.EmbeddedMount;
 import io.sandstore.cli.internal.serve.MountJournals;
 import io.sandstore.cli.internal.serve.StateDirectory;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.host.internal.Digests;
+import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.wire.Errno;
@@ -47,11 +47,16 @@ final class LocalWorkspace implements Closeable {
     }
     String cluster = HexFormat.of().formatHex(Digests.sha256(client.clusterId()), 0, 4);
     // The mount table and the journals have real paths.
-    return StateDirectory.resolve("workspaces").toFile().getCanonicalFile().toPath().resolve(cluster);
+    return StateDirectory.resolve("workspaces")
+        .toFile()
+        .getCanonicalFile()
+        .toPath()
+        .resolve(cluster);
   }
 
-  Path certificates() {
-    return directory.resolve("certs");
+  /** Differs for a later workspace of this name, because an old agent would reload its token. */
+  Path certificates(int uid) {
+    return directory.resolve("certs-" + Integer.toUnsignedString(uid));
   }
 
   Path mountPoint() {
@@ -116,8 +121,9 @@ final class LocalWorkspace implements Closeable {
     }
   }
 
-  void dropPending() throws IOException {
-    MountJournals.drop(mountPoint());
+  /** Returns whether there was a journal. */
+  boolean dropPending() throws IOException {
+    return MountJournals.drop(mountPoint());
   }
 
   /** Deletes the local files, if this has their lock. Returns whether it did. */
