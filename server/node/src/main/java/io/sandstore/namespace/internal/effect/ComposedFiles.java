@@ -14,15 +14,15 @@ import org.jspecify.annotations.Nullable;
  * Plans the files that a merge writes, such as merged text. Their contents are copied from files
  * without a name, which the cluster deletes like any other orphan.
  *
- * @param clone the top directory of the clone
+ * @param workspace the top directory of the clone
  */
-record ComposedFiles(NamespaceState state, TreeSync sync, Inode clone, Inode source) {
+record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode source) {
 
   void plan(MergeDirective directive, String name, Inode directory, TreeWalk.@Nullable Entry present) {
     Inode staged = directive.getStaged() == 0 ? null : staged(directive);
     Inode model =
         switch (directive.getModelCase()) {
-          case IN_CLONE -> find(clone, directive.getInClone());
+          case IN_CLONE -> find(workspace, directive.getInClone());
           case IN_SOURCE -> find(source, directive.getInSource());
           case MODEL_NOT_SET -> staged;
         };
@@ -52,7 +52,7 @@ record ComposedFiles(NamespaceState state, TreeSync sync, Inode clone, Inode sou
   }
 
   private Inode directoryOf(String path) {
-    return path.contains("/") ? find(clone, path.substring(0, path.lastIndexOf('/'))) : clone;
+    return path.contains("/") ? find(workspace, path.substring(0, path.lastIndexOf('/'))) : workspace;
   }
 
   /** Follows no symbolic links. */
