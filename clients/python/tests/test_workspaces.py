@@ -58,7 +58,8 @@ def test_changed_source_needs_force(client, s3, bucket):
     client.snapshots.create(source, "s")
     client.workspaces.clone(f"{source}/.snapshots/s", clone)
     client.put_many(bucket, {f"src/{i}": b"" for i in range(1001)})
-    page = client.workspaces._call("GET", "diff", directory=clone, max_entries=1001)
+    assert list(client.workspaces.diff(clone)) == []
+    page = client.workspaces._call("GET", "diff", directory=clone, base=source, max_entries=1001)
     assert len(page["changes"]) <= 1000
     assert len(list(client.workspaces.diff(source, base=clone))) == 1001
     with pytest.raises(PreconditionFailed):

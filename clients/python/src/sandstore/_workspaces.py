@@ -112,7 +112,7 @@ class Workspaces(_Routes):
         return str(self._call("GET", "version", directory=directory)["version"])
 
     def diff(self, directory: str, *, base: str | None = None, page_size: int = 1000) -> Iterator[Change]:
-        """Yields how a directory differs from `base`, which for a clone defaults to its source."""
+        """Yields how a directory differs from `base`, or else what a clone has changed since its start."""
         for change, _ in self.diff_with_attributes(directory, base=base, page_size=page_size):
             yield change
 
@@ -145,8 +145,8 @@ class Workspaces(_Routes):
             version: Raise `PreconditionFailed` unless the clone still has this version.
             force: Overwrite changes to the source, which otherwise raise `PreconditionFailed`.
                 A snapshot of the source, ``before-promote-NUMBER``, keeps them for seven days.
-            merge: Keep the changes to other paths of the source. If both sides have changed a
-                path, `PreconditionFailed` lists it and nothing changes.
+            merge: Keep the changes to the source, as git would merge them. If there are
+                conflicts, `PreconditionFailed` lists their paths and nothing changes.
             source: The source's current name, if it was renamed.
         """
         self._call(

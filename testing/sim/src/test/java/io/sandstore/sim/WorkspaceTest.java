@@ -144,7 +144,8 @@ class WorkspaceTest {
 
           snapshots.restore("/src", "s");
           assertThat(mount.read("d/f")).isEqualTo("old");
-          assertThat(mount.list(".snapshots")).containsExactly("s");
+          assertThat(mount.list(".snapshots")).hasSize(2).endsWith("s");
+          snapshots.delete("/src", mount.list(".snapshots").getFirst());
           snapshots.create("/src", "t");
           snapshots.delete("/src", "s");
           assertThat(mount.list(".snapshots")).containsExactly("t");

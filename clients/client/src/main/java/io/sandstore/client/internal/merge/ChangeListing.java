@@ -31,8 +31,7 @@ final class ChangeListing {
    * The bounds of a listing.
    *
    * @param paths of the clone; more fail the listing
-   * @param newDirectory the entries below one new directory; more are not listed. Must be at least
-   *     what one promotion may visit, or that could not tell that they are missing
+   * @param newDirectory the entries below one new directory; more are not listed
    * @param sourcePaths that only the source has changed; with more, none is listed
    */
   record Limits(int paths, int newDirectory, int sourcePaths) {

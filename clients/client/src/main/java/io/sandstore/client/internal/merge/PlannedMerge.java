@@ -115,14 +115,18 @@ final class PlannedMerge {
    * @param ofAll for {@link #versionOfAll}
    */
   void requireListed(boolean ofAll) throws PosixException {
-    Optional<String> unlisted =
-        listing.unlisted().stream().filter(path -> ofAll || !result.keeps(path)).sorted().findFirst();
+    Optional<String> unlisted = unlisted(ofAll);
     if (unlisted.isPresent()) {
       throw new PosixException(
           Errno.E2BIG,
           "cannot review %s: %s; remove it, or use 'sandstore promote --merge' without a version"
               .formatted(request.workspace, tooLarge(unlisted.get())));
     }
+  }
+
+  /** Returns a directory that lands with more entries than are listed. */
+  Optional<String> unlisted(boolean ofAll) {
+    return listing.unlisted().stream().sorted().filter(path -> ofAll || !result.keeps(path)).findFirst();
   }
 
   private String tooLarge(String directory) {

@@ -142,19 +142,23 @@ final class PromotionSender {
     if (planned != null) {
       op.setChangesDigest(planned.listing.digest(skipped, true));
     }
-    Outcome outcome;
-    try {
-      outcome = sendSavingIfPossible(Errno.ENOSPC);
-    } catch (PosixException e) {
-      if (e.errno() != Errno.E2BIG || !level.includes(ClusterLevel.RELEASE_0_4)) {
-        throw e;
-      }
-      outcome = sendPrepared();
-    }
+    Outcome outcome =
+        planned != null && planned.unlisted(false).isPresent() ? sendPrepared() : sendInOneOrSteps();
     return outcome.getValue() == 0
         ? Optional.empty()
         : Optional.of(
             SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_PROMOTION) + outcome.getValue());
+  }
+
+  private Outcome sendInOneOrSteps() throws IOException {
+    try {
+      return sendSavingIfPossible(Errno.ENOSPC);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.E2BIG || !client.parts().level().includes(ClusterLevel.RELEASE_0_4)) {
+        throw e;
+      }
+      return sendPrepared();
+    }
   }
 
   private Outcome sendPrepared() throws IOException {
