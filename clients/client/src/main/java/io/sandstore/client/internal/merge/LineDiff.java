@@ -33,13 +33,18 @@ final class LineDiff extends DiffAlgorithm {
     Marked before = new Marked(a);
     Marked after = new Marked(b);
     HistogramDiff histogram = new HistogramDiff();
+    histogram.setFallbackAlgorithm(null); // One edit then covers each range that is too repetitive.
     for (Edit edit : histogram.diffNonCommon(new ById(), new Padded(a, -1), new Padded(b, -2))) {
       int beginA = Math.clamp(edit.getBeginA() - 1L, 0, a.length);
       int beginB = Math.clamp(edit.getBeginB() - 1L, 0, b.length);
       int endA = Math.clamp(edit.getEndA() - 1L, 0, a.length);
       int endB = Math.clamp(edit.getEndB() - 1L, 0, b.length);
-      Arrays.fill(before.changed, beginA, endA, true);
-      Arrays.fill(after.changed, beginB, endB, true);
+      RepetitiveDiff.diff(
+          Arrays.copyOfRange(a, beginA, endA),
+          Arrays.copyOfRange(b, beginB, endB),
+          line -> before.changed[beginA + line] = true,
+          line -> after.changed[beginB + line] = true,
+          limit);
     }
     placeHunks(new Hunk(before), new Hunk(after));
     placeHunks(new Hunk(after), new Hunk(before));

@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.merge;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.stream.Collectors.toSet;
 
 import io.sandstore.client.FileStat;
 import java.io.IOException;
@@ -13,7 +14,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 
 /**
  * Finds both sides' renames of files and directories. Like git, it searches only for those that can
@@ -38,20 +38,33 @@ final class Renames {
     this.files = files;
     Map<MergeSide, RenameSearch> searches = new EnumMap<>(MergeSide.class);
     Map<MergeSide, Set<String>> extended = new EnumMap<>(MergeSide.class);
+    Set<String> allExtended = new HashSet<>();
     for (MergeSide side : MergeSide.values()) {
-      Set<String> removed = removedDirectories(side, paths);
       Set<String> withNewFiles = new HashSet<>();
       addedBy(side.other()).forEach(path -> withNewFiles.add(PathParts.parent(path)));
-      withNewFiles.retainAll(removed);
-      Predicate<PathVersions> isNeeded =
-          file ->
-              FileMerge.differs(side.other(), file, contents)
-                  || PathParts.ancestors(file.path()).stream().anyMatch(withNewFiles::contains);
-      RenameSearch search = new RenameSearch(side, files, isNeeded, removed, contents);
-      contents.request(search.inputs());
-      searches.put(side, search);
+      withNewFiles.retainAll(removedDirectories(side, paths));
       extended.put(side, withNewFiles);
+      allExtended.addAll(withNewFiles);
     }
+    extended.forEach(
+        (side, directories) -> {
+          Set<String> changedByOther =
+              files.stream()
+                  .filter(file -> FileMerge.differs(side.other(), file, contents))
+                  .map(PathVersions::path)
+                  .collect(toSet());
+          RenameSearch search =
+              new RenameSearch(
+                  side,
+                  RenameOrder.sort(files, changedByOther, allExtended),
+                  file ->
+                      changedByOther.contains(file.path())
+                          || PathParts.ancestors(file.path()).stream().anyMatch(directories::contains),
+                  removedDirectories(side, paths),
+                  contents);
+          contents.request(search.inputs());
+          searches.put(side, search);
+        });
     contents.request(namingSearch(files, contents).inputs(), NAMING_FILES_MAX, NAMING_BYTES_MAX);
     contents.fetch();
     searches.forEach((side, search) -> found.put(side, search.find()));
