@@ -11,11 +11,14 @@ import java.util.stream.IntStream;
 /**
  * Compares two texts whose common lines are all too frequent for a histogram diff, with Myers'
  * algorithm in linear space. Such texts have many equally short diffs. This class chooses the one
- * that git does, which JGit's implementation does not, unless they differ in over 500 lines.
+ * that git does, which JGit's implementation does not, up to 65,000 lines in both together.
  */
 final class RepetitiveDiff {
   private static final int FREQUENT_MAX = 1024;
   private static final int NEIGHBORS_MAX = 100;
+
+  /** After this many edits from each end, the search settles for a longer diff. */
+  private static final int EDITS_MAX = 256;
 
   /** How often the other text has a line. */
   private enum Frequency {
@@ -134,18 +137,18 @@ final class RepetitiveDiff {
     compare(middle.x, right, middle.y, bottom);
   }
 
-  /** Searches from both corners, one edit at a time, and returns the point where they meet. */
+  /** Searches from both corners, and returns where the searches meet or one has got furthest. */
   private Point middle(int left, int right, int top, int bottom) {
     int lowest = left - bottom;
     int highest = right - top;
-    Arrays.fill(forward, origin + lowest - 1, origin + highest + 2, Integer.MIN_VALUE);
-    Arrays.fill(backward, origin + lowest - 1, origin + highest + 2, Integer.MAX_VALUE);
     int start = left - top;
     int finish = right - bottom;
+    clearAround(forward, start, Integer.MIN_VALUE);
+    clearAround(backward, finish, Integer.MAX_VALUE);
     boolean odd = ((finish - start) & 1) != 0;
     forward[origin + start] = left;
     backward[origin + finish] = right;
-    for (int edits = 1; ; edits++) {
+    for (int edits = 1; edits <= EDITS_MAX; edits++) {
       for (int k = firstDiagonal(start + edits, highest); k >= Math.max(start - edits, lowest); k -= 2) {
         int from = Math.max(forward[origin + k - 1] + 1, forward[origin + k + 1]);
         int x = from;
@@ -154,7 +157,7 @@ final class RepetitiveDiff {
         }
         limit.spend(1 + x - from);
         forward[origin + k] = x;
-        if (odd && backward[origin + k] <= x) {
+        if (odd && Math.abs(k - finish) < edits && backward[origin + k] <= x) {
           return new Point(x, x - k);
         }
       }
@@ -166,11 +169,27 @@ final class RepetitiveDiff {
         }
         limit.spend(1 + from - x);
         backward[origin + k] = x;
-        if (!odd && x <= forward[origin + k]) {
+        if (!odd && Math.abs(k - start) <= edits && x <= forward[origin + k]) {
           return new Point(x, x - k);
         }
       }
     }
+    Point ahead = new Point(left, top);
+    for (int k = firstDiagonal(start + EDITS_MAX, highest); k >= Math.max(start - EDITS_MAX, lowest); k -= 2) {
+      int x = Math.min(forward[origin + k], Math.min(right, bottom + k));
+      ahead = 2 * x - k > ahead.x + ahead.y ? new Point(x, x - k) : ahead;
+    }
+    Point behind = new Point(right, bottom);
+    for (int k = firstDiagonal(finish + EDITS_MAX, highest); k >= Math.max(finish - EDITS_MAX, lowest); k -= 2) {
+      int x = Math.max(backward[origin + k], Math.max(left, top + k));
+      behind = 2 * x - k < behind.x + behind.y ? new Point(x, x - k) : behind;
+    }
+    return ahead.x + ahead.y - left - top > right + bottom - behind.x - behind.y ? ahead : behind;
+  }
+
+  private void clearAround(int[] reached, int diagonal, int unreached) {
+    int center = origin + diagonal;
+    Arrays.fill(reached, Math.max(0, center - EDITS_MAX - 1), Math.min(reached.length, center + EDITS_MAX + 2), unreached);
   }
 
   /** Returns the highest diagonal within both bounds that has the parity of the first. */

@@ -168,25 +168,47 @@ final class ThreeWayMerge {
       to.action = conflict(renamed + " renamed that to " + otherTarget);
     } else if (edited == null) {
       to.action = conflict(renamed + " removed that");
-    } else if (FileMerge.differs(other, from.file, contents)
-        && edited.type() == requireNonNull(side.file(to.file)).type()
-        && contents.get(edited) != null) {
-      PathVersions versions = renamed(side, from, to, edited, attributes(side, from, to));
-      Action action = files.merge(versions, to.file);
-      if (occupant == null) {
-        to.merged = versions;
-        to.action = action;
-      } else if (produces(action, to.file, occupant)) {
-        to.action = files.take(occupant, to.file);
-      } else {
-        if (action instanceof Write || action instanceof Conflict) {
-          to.action = conflict(renamed + " added a different file");
-        }
-        return;
+    } else if (edited.type() != requireNonNull(side.file(to.file)).type()) {
+      if (occupant != null && occupant.type() != edited.type()) {
+        // Both sides have moved the file, and one has put something else in its place.
+        to.merged = renamed(side, from, to, occupant, to.file.attributes());
+        to.action = files.merge(to.merged, to.file);
+        from.action = files.take(edited, from.file);
       }
-      from.action = new Remove();
-      moves.add(new Move(from, to));
+    } else if (FileMerge.differs(other, from.file, contents) && contents.get(edited) != null) {
+      move(side, from, to, edited, renamed + " changed that and added this path too");
     }
+  }
+
+  private void move(MergeSide side, Entry from, Entry to, FileStat edited, String collision)
+      throws IOException {
+    PathVersions versions = renamed(side, from, to, edited, attributes(side, from, to));
+    Action action = files.merge(versions, to.file);
+    FileStat occupant = side.other().file(to.file);
+    if (occupant != null && produces(action, to.file, occupant)) {
+      to.action = files.take(occupant, to.file);
+    } else if (occupant == null || (!(action instanceof Conflict) && givesWay(side, to, occupant))) {
+      to.merged = versions;
+      to.action = action;
+    } else {
+      if (action instanceof Write || action instanceof Conflict) {
+        to.action = conflict(collision);
+      }
+      return;
+    }
+    from.action = new Remove();
+    moves.add(new Move(from, to));
+  }
+
+  /**
+   * Git replaces an empty file, and the workspace's copy of a file that the source has renamed.
+   * With the source's copy of a file that the workspace has renamed, git drops the edit instead.
+   */
+  private boolean givesWay(MergeSide side, Entry to, FileStat occupant) {
+    return !(to.action instanceof Conflict)
+        && (occupant.size() == 0
+            || (side == MergeSide.THEIRS
+                && contents.areEqual(occupant, requireNonNull(to.file.theirs()))));
   }
 
   private static PathVersions renamed(

@@ -53,10 +53,10 @@ class MergeAgainstGitTest {
     SplittableRandom random = new SplittableRandom(-trees.seed);
     trees.base.keySet().stream().filter(_ -> random.nextInt(4) == 0).forEach(merge.touched::add);
     MemoryMerge.Result result = merge.run();
-    if (git.clean() != result.conflicts().isEmpty()) {
+    if (git.clean() != result.conflicts().isEmpty() && !gitDropsAChange(git, result)) {
       return Optional.of("git has the conflicts " + git.conflicts() + ", and we have " + result.conflicts());
     }
-    if (git.clean()) {
+    if (result.conflicts().isEmpty()) {
       Set<String> differing = new TreeSet<>(git.files().keySet());
       differing.addAll(result.files().keySet());
       differing.removeIf(
@@ -75,6 +75,21 @@ class MergeAgainstGitTest {
     }
     Optional<String> lost = lostLines(merge, result, Resolution.ours(), trees.ours);
     return lost.isPresent() ? lost : lostLines(merge, result, Resolution.theirs(), trees.theirs);
+  }
+
+  /** Recognizes the two cases in docs/reference/merging.md that conflict only here. */
+  private static boolean gitDropsAChange(GitMerges.Result git, MemoryMerge.Result result) {
+    RandomTrees trees = git.trees();
+    return result.conflicts().entrySet().stream()
+        .anyMatch(
+            conflict -> {
+              String path = conflict.getKey();
+              String reason = conflict.getValue().reason();
+              return reason.endsWith("added this path too")
+                  ? trees.ours.get(path).equals(trees.theirs.get(path))
+                      && trees.ours.get(path).equals(git.files().get(path))
+                  : reason.contains(" moved to ") && !git.files().containsKey(path);
+            });
   }
 
   /** If one side wins every conflict, the result must have all lines that it has written. */

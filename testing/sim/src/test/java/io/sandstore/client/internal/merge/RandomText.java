@@ -14,7 +14,10 @@ final class RandomText {
   /** The share of lines that are drawn from {@link #COMMON}. */
   private final double repetition;
 
-  RandomText(RandomGenerator random, double repetition) {
+  private final boolean alwaysTerminated;
+
+  RandomText(RandomGenerator random, double repetition, boolean alwaysTerminated) {
+    this.alwaysTerminated = alwaysTerminated;
     this.random = random;
     this.repetition = repetition;
   }
@@ -23,8 +26,7 @@ final class RandomText {
     String end = random.nextInt(8) == 0 ? "\r\n" : "\n";
     StringBuilder text = new StringBuilder(random.nextInt(25) == 0 ? "\0" + end : "");
     lines(random.nextInt(linesMax), end).forEach(text::append);
-    // Before 2.44, git ignores an unterminated last line when it looks for renames. Keep it short.
-    return text + (random.nextInt(6) == 0 ? "}" : "");
+    return text + (random.nextInt(6) == 0 && !alwaysTerminated ? "}" : "");
   }
 
   private List<String> lines(int count, String end) {
@@ -72,7 +74,7 @@ final class RandomText {
         if (unterminated) {
           lines.add("}" + end);
         }
-        unterminated = !unterminated;
+        unterminated = !unterminated && !alwaysTerminated;
       }
     }
     return String.join("", lines) + (unterminated ? "}" : "");

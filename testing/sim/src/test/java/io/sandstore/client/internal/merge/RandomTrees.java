@@ -29,7 +29,8 @@ final class RandomTrees {
   RandomTrees(long seed) {
     this.seed = seed;
     this.random = new SplittableRandom(seed);
-    this.text = new RandomText(random, pick(List.of(0.2, 0.5, 0.8, 1.0)));
+    // Versions of git disagree on whether an unterminated last line counts for a rename.
+    this.text = new RandomText(random, pick(List.of(0.2, 0.5, 0.8, 1.0)), seed % 2 == 0);
     if (seed % 2 == 1) {
       editOneFile();
     } else {
