@@ -116,7 +116,7 @@ class CommitTransferTest {
     String page = Files.readString(Path.of("../../docs/reference/repositories.md"));
     String commands = page.split("```sh\n", -1)[1].split("```", -1)[0];
     run(
-        "git init -q; commit shared \"$(seq 30)\"",
+        "git init -q; commit shared \"$(seq 40)\"",
         () -> {
           for (int i = 1; i <= 4; i++) {
             work(
@@ -131,7 +131,7 @@ class CommitTransferTest {
             assertThat(git.sh("repo", "git status --short; git branch")).isEqualTo("* main");
           }
           assertThat(git.sh("repo", "git grep -h x HEAD shared; git rev-list --count HEAD").lines())
-              .containsExactly("5x", "15x", "25x", "10");
+              .containsExactly("5x", "15x", "25x", "35x", "11");
         });
   }
 
@@ -160,8 +160,8 @@ class CommitTransferTest {
         () -> {
           String script =
               """
-              for i in 1 2 3; do commit text "$(seq $i 3000)"; done
-              commit d/common; commit d/x 1; commit d/x 2; commit d/x 1
+              for i in 2 3 4; do commit text "$(seq $i 3000)"; done
+              mkdir d; echo common >d/common; git add d; commit d/x 1; commit d/x 2; commit d/x 1
               git checkout -qb side HEAD~3; ln -s text link; git add link; git commit -qm link
               head -c 600000 /dev/urandom >big; git add big; git commit -qm big
               git checkout -q main; git merge -q --no-edit side; git branch -qd side
@@ -169,8 +169,8 @@ class CommitTransferTest {
               """;
           work("ofs", script.formatted(true));
           work("ref", "commit other\n" + script.formatted(false).replace("big", "large"));
-          assertThat(merge("ofs")).containsExactly("workspace/ofs:10");
-          assertThat(merge("ref")).containsExactly("workspace/ref:11");
+          assertThat(merge("ofs")).containsExactly("workspace/ofs:9");
+          assertThat(merge("ref")).containsExactly("workspace/ref:10");
         });
   }
 
@@ -182,7 +182,7 @@ class CommitTransferTest {
           work("fix", "commit a");
           MergePlan plan = plan("fix");
           inSource("git branch workspace/fix-3; git pack-refs --all");
-          assertThatThrownBy(() -> workspaces.merge(plan)).hasMessageContaining("after the plan");
+          assertThatThrownBy(() -> workspaces.merge(plan)).hasMessageContaining("review it again");
           assertThat(merge("fix")).containsExactly("workspace/fix-4:1");
           inSource("git branch -qD $(git branch --list 'workspace/*'); git branch workspace");
           work(".a..b~.lock", "commit b");
