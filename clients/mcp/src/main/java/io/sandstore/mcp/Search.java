@@ -129,7 +129,7 @@ final class Search {
       }
       if (ignored.isKnownToContain(entry.path(), entry.stat())) {
         walk.skip();
-      } else if (nameMatches(entry)) {
+      } else if (nameMatches(entry) && (text.pattern().isEmpty() || entry.stat().isFile())) {
         batch.add(new Candidate(entry, skippedDirectories));
       }
       advanced = true;
