@@ -2,7 +2,7 @@
 // merging names that ID, so it cannot include a later change.
 
 import { h } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { get, post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useLoad } from "../console/load.js";
@@ -27,6 +27,8 @@ import { shown } from "./shown.js";
  * @property {(path: string, choice: Choice, text?: string) => Promise<void>} resolve
  * @property {Map<string, string>} drafts edited texts, which outlive their editors
  */
+
+const WORK_IS_LOST = "Your resolutions and edits of conflicts are dropped.";
 
 /** @param {PageProps} props */
 export function ReviewPage({ path }) {
@@ -66,7 +68,19 @@ function PlanReview({ first, ignored, setIgnored }) {
   const [plan, setPlan] = useState(first);
   const [merged, setMerged] = useState(/** @type {Merged | undefined} */ (undefined));
   const drafts = useMemo(() => new Map(), []);
+  const hasWork = () => !merged && (plan.resolved.length > 0 || drafts.size > 0);
+  useEffect(() => {
+    /** @param {Event} event */
+    const askFirst = (event) => hasWork() && event.preventDefault();
+    addEventListener("beforeunload", askFirst);
+    return () => removeEventListener("beforeunload", askFirst);
+  });
   if (merged) return result(plan, merged);
+
+  const switchIgnored = async () => {
+    const question = { title: "Start the review again?", body: WORK_IS_LOST, verb: "Start again" };
+    if (!hasWork() || (await ask({ ...question, destructive: true }))) setIgnored(!ignored);
+  };
 
   /** @type {Review} */
   const review = {
@@ -90,7 +104,7 @@ function PlanReview({ first, ignored, setIgnored }) {
     plan.ignored.length > 0 &&
       panel(
         "Ignored files",
-        action(ignored ? "Drop ignored files" : "Land ignored files", () => setIgnored(!ignored)),
+        action(ignored ? "Drop ignored files" : "Land ignored files", switchIgnored),
         lines(plan.ignored.map((directory) => directory.shown)),
       ),
     branches(plan.branches),

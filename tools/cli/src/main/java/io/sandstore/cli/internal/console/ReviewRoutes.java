@@ -63,7 +63,17 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
 
   private Map<String, Object> plan(Call call) throws IOException {
     MergeOptions options = new MergeOptions(call.flag("ignored"), Map.of());
-    return open(new Review(new Workspaces(client).plan(call.path(), options), options, Map.of()));
+    try {
+      return open(new Review(new Workspaces(client).plan(call.path(), options), options, Map.of()));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EPROTO && e.errno() != Errno.E2BIG) {
+        throw e;
+      }
+      throw new PosixException(
+          e.errno(),
+          "%s. To do without the console, run 'sandstore diff --patch' and 'sandstore promote --merge' on %s"
+              .formatted(e.getMessage(), VisibleText.name(call.path())));
+    }
   }
 
   private Map<String, Object> open(Review review) throws IOException {

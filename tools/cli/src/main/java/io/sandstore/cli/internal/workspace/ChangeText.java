@@ -146,7 +146,12 @@ public record ChangeText(MergePlan plan, MergePlan.Change change, FilePatch patc
   private String advice() {
     Optional<String> old =
         cat(change.before(), plan.source(), change.renamedFrom().orElse(change.path()));
-    Optional<String> now = cat(change.after(), plan.workspace(), change.path());
+    Optional<String> now =
+        change.combined()
+            ? Optional.of(
+                "sandstore workspace review %s --show=%s"
+                    .formatted(word(plan.workspace()), word(change.path())))
+            : cat(change.after(), plan.workspace(), change.path());
     String command =
         old.isPresent() && now.isPresent()
             ? "diff -au <(%s) <(%s)".formatted(old.get(), now.get())
@@ -154,10 +159,14 @@ public record ChangeText(MergePlan plan, MergePlan.Change change, FilePatch patc
     return "to see it: " + command + " | cat -v";
   }
 
-  /** Quotes after escaping, because a shell would take a bare escape for a redirection. */
   private static Optional<String> cat(Optional<FileStat> stat, String directory, String path) {
-    String shown = VisibleText.name(ClusterFiles.join(directory, path));
-    return stat.filter(FileStat::isFile).map(_ -> "sandstore cat " + Text.shellWord(shown));
+    return stat.filter(FileStat::isFile)
+        .map(_ -> "sandstore cat " + word(ClusterFiles.join(directory, path)));
+  }
+
+  /** Quotes after escaping, because a shell would take a bare escape for a redirection. */
+  private static String word(String path) {
+    return Text.shellWord(VisibleText.name(path));
   }
 
   /** Returns the hunks of a unified diff, without the two lines that name the files, or else "". */

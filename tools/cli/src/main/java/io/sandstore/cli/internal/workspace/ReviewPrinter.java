@@ -128,7 +128,13 @@ public final class ReviewPrinter {
   }
 
   private static List<String> notes(MergePlan plan) {
-    return plan.notes().stream().map(VisibleText::line).toList();
+    List<String> notes = new ArrayList<>(plan.notes());
+    if (!plan.branches().isEmpty()) {
+      notes.add(
+          "the commits may have other files than this review shows: run 'git log -p HEAD..BRANCH'"
+              + " before you merge or push a branch");
+    }
+    return notes.stream().map(VisibleText::line).toList();
   }
 
   private static String directory(String path) {

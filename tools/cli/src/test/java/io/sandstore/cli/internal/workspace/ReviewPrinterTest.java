@@ -95,6 +95,8 @@ class ReviewPrinterTest {
 
             Notes
               .git/hooks does not land
+              the commits may have other files than this review shows: \
+            run 'git log -p HEAD..BRANCH' before you merge or push a branch
 
             version 0123456789abcdef0123456789abcdef
             """);
@@ -183,7 +185,18 @@ class ReviewPrinterTest {
     String largest = "x".repeat(FilePatch.FILE_BYTES_MAX);
     plan.add("fits", NONE, plan.file(largest));
     plan.add("big $(x)", plan.file("a"), plan.file(largest + "x"));
+    plan.add(
+        new Change(
+            "both",
+            Kind.ADDED,
+            NONE,
+            plan.file(largest + "x"),
+            Optional.empty(),
+            List.of(),
+            true,
+            Optional.empty()));
     assertThat(review(true).replace(largest, "LARGEST"))
+        .contains("to see it: sandstore workspace review /work --show=both | cat -v")
         .contains("+LARGEST\n")
         .contains(
             "not shown: larger than 1 MiB, 1 -> 1,048,577 bytes; to see it: diff -au"
