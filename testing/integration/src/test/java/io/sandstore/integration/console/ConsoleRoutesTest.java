@@ -251,13 +251,13 @@ class ConsoleRoutesTest {
   void promotionCoversOnlyTheReviewedVersion() throws Exception {
     store.write("/team/main/code", "one\n");
     api.post("workspaces/create?path=/team/main&to=/team/agent");
-    store.write("/team/agent/code", "two\n");
+    store.write("/team/agent/code", "two\ncafé\n".getBytes(ISO_8859_1));
     assertThat(api.get("workspaces/list?path=/team").findValuesAsText("path"))
         .containsExactly("/team/agent");
     assertThat(api.get("workspaces/diff?path=/team/agent").findValuesAsText("kind"))
         .containsExactly("CHANGED");
     JsonNode patch = api.get("workspaces/patch?path=/team/agent&entry=code&kind=CHANGED");
-    assertThat(patch.get("text").asText()).contains("-one\n+two\n");
+    assertThat(patch.get("text").asText()).contains("-one\n+two\n+caf<0xE9>\n");
 
     String promote = "workspaces/promote?path=/team/agent&source=/team/main&version=";
     JsonNode early = api.get("workspaces/review?path=/team/agent");
@@ -383,7 +383,8 @@ class ConsoleRoutesTest {
 
     assertThat(api.post("workspaces/create?path=/pair/main&to=/workspaces/a").get("name").asText())
         .isEqualTo("a");
-    assertThat(api.post("users/create?name=cy&role=user&tree=/workspaces/a").get("warning").asText())
+    assertThat(
+            api.post("users/create?name=cy&role=user&tree=/workspaces/a").get("warning").asText())
         .isEmpty();
     writeAs("cy", "/workspaces/a/code");
     writeAs("workspace.a", "/workspaces/a/new");

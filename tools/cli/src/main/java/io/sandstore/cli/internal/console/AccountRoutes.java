@@ -20,9 +20,6 @@ import java.util.Set;
 /** Lists, creates and revokes users and their S3 access keys. The cluster allows only admins. */
 record AccountRoutes(SandstoreClient client, AccountBook book, GatewayKeys keys) {
   private static final int WRITABLE_BY_ALL = 02;
-  private static final String NOT_THE_OWNER =
-      "%1$s cannot change %2$s, which belongs to user ID %3$d. Create a workspace with %1$s as its"
-          + " owner, or run 'sandstore chown'.";
 
   void addTo(Routes routes) {
     routes.get("users/list", _ -> list(KindCase.USER));
@@ -59,7 +56,9 @@ record AccountRoutes(SandstoreClient client, AccountBook book, GatewayKeys keys)
       if (writes && top.uid() != 0 && isWorkspace(tree)) {
         user.setUid(top.uid()).setGid(top.gid());
       } else if (writes && (top.mode() & WRITABLE_BY_ALL) == 0) {
-        warning = NOT_THE_OWNER.formatted(name, tree, Integer.toUnsignedLong(top.uid()));
+        warning =
+            "%1$s cannot change %2$s, which belongs to another user: create a workspace with %1$s as its owner"
+                .formatted(name, tree);
       }
     }
     book.addUser(name, user);

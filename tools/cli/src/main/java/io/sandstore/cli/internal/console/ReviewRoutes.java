@@ -145,7 +145,8 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
     MergePlan plan = new Workspaces(client).plan(review.plan().workspace(), options);
     if (!plan.version().equals(review.plan().version())) {
       throw new PosixException(
-          Errno.ESTALE, "the workspace or its source has changed since this review: reload the page");
+          Errno.ESTALE,
+          "the workspace or its source has changed since this review: reload the page");
     }
     Map<String, Object> fields = open(new Review(plan, options, choices));
     reviews.remove(id);
@@ -175,7 +176,8 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
         }
       }
     } catch (CharacterCodingException e) {
-      throw new IllegalArgumentException("the edited text must be UTF-8; write a byte as <0xE9>", e);
+      throw new IllegalArgumentException(
+          "the edited text must be UTF-8; write a byte as <0xE9>", e);
     }
     throw new PosixException(
         Errno.EFBIG,

@@ -21,7 +21,9 @@ public record FilePatch(Optional<Side> before, Optional<Side> after) {
     EMPTY,
     BINARY,
     TOO_LARGE,
-    UNREADABLE
+    UNREADABLE,
+    /** The old file of a clone that does not keep its base. */
+    NOT_KEPT
   }
 
   /** A regular file or a symbolic link. */
@@ -62,7 +64,8 @@ public record FilePatch(Optional<Side> before, Optional<Side> after) {
 
   /** A text is compared as text even if the other side is not, so that padding hides nothing. */
   public Form form() {
-    return Stream.of(Form.UNREADABLE, Form.TOO_LARGE, Form.TEXT, Form.BINARY, Form.EMPTY)
+    return Stream.of(
+            Form.UNREADABLE, Form.NOT_KEPT, Form.TOO_LARGE, Form.TEXT, Form.BINARY, Form.EMPTY)
         .filter(form -> files().anyMatch(side -> side.form == form))
         .findFirst()
         .orElse(Form.NO_FILE);

@@ -123,6 +123,7 @@ public final class Patches {
       case BINARY -> omit("Binary file " + name + " differs");
       case TOO_LARGE -> omit("File " + name + " is not shown: larger than 1 MiB");
       case UNREADABLE -> omit("File " + name + " is not shown: permission denied");
+      case NOT_KEPT -> omit("File " + name + " is not shown: its old contents are not kept");
       case NO_FILE -> {}
     }
   }

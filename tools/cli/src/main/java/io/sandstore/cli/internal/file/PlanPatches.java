@@ -106,7 +106,7 @@ public final class PlanPatches {
     try {
       return (bytes == null ? plan.read(change, side, FILE_BYTES_MAX) : Optional.of(bytes))
           .map(contents -> FilePatch.Side.of(path, stat, contents))
-          .or(() -> Optional.of(FilePatch.Side.unread(path, stat, Form.UNREADABLE)));
+          .or(() -> Optional.of(FilePatch.Side.unread(path, stat, Form.NOT_KEPT)));
     } catch (PosixException e) {
       return switch (e.errno()) {
         case EFBIG -> Optional.of(FilePatch.Side.unread(path, stat, Form.TOO_LARGE));

@@ -125,7 +125,7 @@ public record ChangeText(MergePlan plan, MergePlan.Change change, FilePatch patc
       case EMPTY -> "empty file";
       case BINARY -> hasEqualContents() ? "" : "binary file, " + sizes() + "; " + advice();
       case TOO_LARGE -> "not shown: larger than 1 MiB, " + sizes() + "; " + advice();
-      case UNREADABLE -> "not shown: cannot be read, " + sizes() + "; " + advice();
+      case UNREADABLE, NOT_KEPT -> "not shown: cannot be read, " + sizes() + "; " + advice();
     };
   }
 

@@ -50,7 +50,9 @@ public final class FixedPlan implements MergePlan {
         before.isEmpty()
             ? TreeDiff.Kind.ADDED
             : after.isEmpty() ? TreeDiff.Kind.REMOVED : TreeDiff.Kind.CHANGED;
-    add(new Change(path, kind, before, after, Optional.empty(), List.of(), false, Optional.empty()));
+    add(
+        new Change(
+            path, kind, before, after, Optional.empty(), List.of(), false, Optional.empty()));
   }
 
   public void rename(String from, String to, Optional<FileStat> before, Optional<FileStat> after) {

@@ -9,7 +9,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.cli.internal.file.FilePatch;
 import io.sandstore.cli.internal.file.FixedPlan;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.FileStat.Type;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.MergePlan.Change;
 import io.sandstore.client.TreeDiff.Kind;
@@ -105,9 +104,9 @@ class ReviewPrinterTest {
   @Test
   void modesTypesTargetsAndAttributesAreShownEvenWithoutPatches() throws IOException {
     plan.add("run.sh", NONE, plan.file(0755, "id\n"));
-    plan.add("config", plan.file("a\n"), plan.entry(Type.SYMLINK, 0777, "/etc/shadow\n"));
-    plan.add("drop", NONE, plan.entry(Type.DIRECTORY, 0777, ""));
-    plan.add("pipe", NONE, plan.entry(Type.FIFO, 0600, ""));
+    plan.add("config", plan.file("a\n"), plan.entry(FileStat.Type.SYMLINK, 0777, "/etc/shadow\n"));
+    plan.add("drop", NONE, plan.entry(FileStat.Type.DIRECTORY, 0777, ""));
+    plan.add("pipe", NONE, plan.entry(FileStat.Type.FIFO, 0600, ""));
     plan.add(
         new Change(
             "tool",
