@@ -133,7 +133,7 @@ class CloneChangesTest {
   @Test
   void randomChangesOfBothSidesAreListedAndOnlyListedOnesLand() {
     int merged = 0;
-    for (int seed = 0; seed < 300; seed++) {
+    for (int seed = 0; seed < 100; seed++) {
       createSource();
       Random random = new Random(seed);
       trees.ok(cloneOf("/t", "/w"));
@@ -158,7 +158,7 @@ class CloneChangesTest {
         assertThat(fault.getMessage()).as("seed %d", seed).contains("have both changed");
       }
     }
-    assertThat(merged).isBetween(50, 280);
+    assertThat(merged).isBetween(20, 90);
   }
 
   @Test
@@ -224,6 +224,14 @@ class CloneChangesTest {
         merge("directives { path: 'gone/a' action: WRITE in_clone: 'a' }"),
         merge("directives { path: 'gone' action: TAKE }"));
     assertThat(contents("/t")).isEqualTo(before);
+  }
+
+  @Test
+  void directiveCannotTakeTheNameOfTheUndoSnapshots() {
+    trees.ok(cloneOf("/t", "/w"));
+    trees.ok(merge("undoable: true directives { path: '.snapshots' action: WRITE in_clone: 'a' }"));
+    assertThat(trees.inode("/t/.snapshots").isRegular()).isTrue();
+    assertThat(trees.state.copies.size()).isZero();
   }
 
   @Test

@@ -237,7 +237,7 @@ class MergePlanTest {
     run(
         () -> {
           checkOut();
-          create("/kept", "/first", "/second");
+          create("/kept", "/first", "/second", "/third");
           for (String workspace : List.of("/kept", "/first", "/second")) {
             write(workspace + "/build/out", workspace);
             write(workspace + workspace + "/a.c", "");
@@ -259,7 +259,33 @@ class MergePlanTest {
           workspaces.merge("/second", "/src", Optional.empty());
           assertThat(names("/src/build")).containsExactly("out");
           assertThat(read("/src/build/out") + read("/src/objects/a.o")).isEqualTo("/first/first");
+          write("/third/build/third", "");
+          workspaces.merge("/third", "/src", Optional.empty());
+          assertThat(names("/src/build")).containsExactly("out", "third");
           assertThat(names("/src/second")).containsExactly("a.c", "a.o");
+        });
+  }
+
+  @Test
+  void commitAfterThePlanFailsTheMergeButANewIndexDoesNot() throws Exception {
+    run(
+        () -> {
+          checkOut();
+          create("/w");
+          GitMirror git = new GitMirror(client, scratch);
+          git.sh(".", "cp -a src w; cd w; echo new >d/f; git add d/f");
+          git.upload("w");
+          MergePlan uncommitted = plan("/w");
+          git.sh("w", "git commit -qm work");
+          git.upload("w");
+          assertFails(Errno.ESTALE, () -> workspaces.merge(uncommitted));
+
+          MergePlan committed = plan("/w");
+          git.sh("w", "touch d/tracked; git status");
+          git.upload("w");
+          assertThat(workspaces.merge(committed).branches()).hasSize(1);
+          git.download("src");
+          assertThat(git.sh("src", "git fsck; git log -1 --format=%s workspace/w")).isEqualTo("work");
         });
   }
 

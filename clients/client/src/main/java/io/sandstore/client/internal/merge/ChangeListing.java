@@ -31,12 +31,15 @@ final class ChangeListing {
    * The bounds of a listing.
    *
    * @param paths of the clone; more fail the listing
-   * @param newDirectory the entries below one new directory; more are not listed
+   * @param newDirectory the entries below one new directory; more are not listed, and
+   *     neither are those that would leave fewer than this many paths for other changes
    * @param sourcePaths that only the source has changed; with more, none is listed
    */
   record Limits(int paths, int newDirectory, int sourcePaths) {
     static final Limits DEFAULT = new Limits(300_000, 100_000, 100_000);
   }
+
+  private static final int ATTEMPTS_MAX = 3;
 
   private final SequencedMap<String, CloneChange> changes = new LinkedHashMap<>();
   private final Set<String> unlisted = new HashSet<>();
@@ -62,18 +65,33 @@ final class ChangeListing {
   static ChangeListing read(
       SandstoreClient client, String workspace, String source, boolean sourceChanges, Limits limits)
       throws IOException {
-    ListCloneChanges.Builder query =
-        ListCloneChanges.newBuilder()
-            .setWorkspace(location(workspace))
-            .setSource(location(source))
-            .setSourceChanges(sourceChanges);
-    ChangeListing listing = new ChangeListing(query, limits);
-    boolean more = true;
-    while (more) {
-      Query.Builder next = Query.newBuilder().setListCloneChanges(query);
-      more = listing.addPage(client.parts().metadata().query(next));
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      ListCloneChanges.Builder query =
+          ListCloneChanges.newBuilder()
+              .setWorkspace(location(workspace))
+              .setSource(location(source))
+              .setSourceChanges(sourceChanges);
+      ChangeListing listing = new ChangeListing(query, limits);
+      boolean more = true;
+      while (more) {
+        Query.Builder next = Query.newBuilder().setListCloneChanges(query);
+        more = listing.addPage(client.parts().metadata().query(next));
+      }
+      if (listing.hasAllDirectories()) {
+        return listing;
+      }
     }
-    return listing;
+    throw new PosixException(
+        Errno.ESTALE,
+        "cannot list the changes of %s: it keeps changing; stop what writes to it"
+            .formatted(workspace));
+  }
+
+  /** A directory that got its first change between two pages is missing. */
+  private boolean hasAllDirectories() {
+    return changes.values().stream()
+        .filter(CloneChange::getLanding)
+        .allMatch(change -> changes.keySet().containsAll(PathParts.ancestors(change.getPath())));
   }
 
   /** Returns true if more follow, and moves the query there. */
@@ -82,8 +100,9 @@ final class ChangeListing {
       if (!change.getInNewDirectory()) {
         newDirectory = change.getPath();
         newEntries = 0;
-      } else if (++newEntries > limits.newDirectory) {
-        while (changes.lastEntry().getValue().getInNewDirectory()) {
+      } else if (++newEntries > limits.newDirectory
+          || changes.size() - sourcePaths > limits.paths - limits.newDirectory) {
+        while (!changes.isEmpty() && changes.lastEntry().getValue().getInNewDirectory()) {
           changes.pollLastEntry();
         }
         unlisted.add(newDirectory);

@@ -39,7 +39,7 @@ final class Directives {
   Directives(ChangeListing listing, MergeResult result) {
     this.listing = listing;
     this.result = result;
-    result.skipped.forEach(path -> add(directive(path, Action.SKIP)));
+    result.skipped.forEach(path -> add(directive(path, Action.SKIP).setChecked(result.checked.contains(path))));
     // Entries come before their directory.
     for (PathOutcome outcome : result.outcomes.descendingMap().values()) {
       CloneChange change = listing.get(outcome.path());

@@ -3,6 +3,7 @@ package io.sandstore.client.internal.merge;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import io.sandstore.client.MergePlan;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.merge.PathOutcome.Action;
 import io.sandstore.client.internal.merge.PathOutcome.Conflict;
 import io.sandstore.client.internal.merge.PathOutcome.KeepTheirs;
@@ -12,6 +13,7 @@ import io.sandstore.client.internal.merge.PathOutcome.Write;
 import io.sandstore.wire.CloneChange;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -30,10 +32,10 @@ import java.util.TreeSet;
 final class MergeResult {
   /** Why the changes in an ignored path land or not. */
   private enum Verdict {
-    REQUESTED(true, "ignored by git, and unchanged in the source"),
-    DISPLACED(true, "the workspace has replaced their directory"),
+    REQUESTED(true, "ignored by git"),
+    DISPLACED(true, "the source's are deleted, because the workspace has replaced their directory"),
     NOT_REQUESTED(false, "ignored by git"),
-    SOURCE_CHANGED(false, "ignored by git, and the source has changed them too"),
+    SOURCE_CHANGED(false, "ignored by git, and the source has changed the same files"),
     NO_DIRECTORY(false, "ignored by git, and their directory does not land");
 
     final boolean lands;
@@ -45,6 +47,11 @@ final class MergeResult {
     }
   }
 
+  private static final int NAMES_MAX = 5;
+
+  /** These change often, and a new commit also changes a reference. */
+  private static final List<String> UNCHECKED_IN_GIT = List.of("objects", "index");
+
   private record Line(String path, Verdict verdict) {}
 
   /** For every path that lands or is merged. */
@@ -52,6 +59,9 @@ final class MergeResult {
 
   /** The tops of what stays as it is in the source. */
   final NavigableSet<String> skipped = new TreeSet<>();
+
+  /** Those among them whose changes must still fail the command, so that no new commit is lost. */
+  final Set<String> checked = new HashSet<>();
 
   /** The paths among the outcomes that a review only counts. */
   final Set<String> counted = new HashSet<>();
@@ -62,15 +72,28 @@ final class MergeResult {
   private final Map<Line, Long> lines =
       new TreeMap<>(Comparator.comparing(Line::path).thenComparing(Line::verdict));
 
+  /** The names of the single files that a line counts. */
+  private final Map<Line, List<String>> names = new HashMap<>();
+
   MergeResult(
       ChangeListing listing, MergeScope scope, List<PathOutcome> merged, boolean landIgnored) {
     this.listing = listing;
     merged.forEach(outcome -> outcomes.put(outcome.path(), outcome));
     takeRecreatedDirectories();
     scope.ignored.forEach((top, paths) -> addIgnored(top, paths, landIgnored));
-    scope.repositories.keySet().forEach(this::skip);
+    for (String git : scope.repositories.keySet()) {
+      skip(git);
+      checked.add(git);
+      UNCHECKED_IN_GIT.stream()
+          .map(name -> git + "/" + name)
+          .filter(path -> listing.find(path) instanceof CloneChange change && change.hasOurs())
+          .forEach(skipped::add);
+    }
     dropEmptiedDirectories();
     notes.addAll(scope.notes(outcomes));
+    if (!keeps(Snapshots.DIRECTORY)) {
+      notes.add("a file named .snapshots lands, so no snapshot can undo this merge or later ones");
+    }
   }
 
   List<MergePlan.Ignored> ignored() {
@@ -78,8 +101,22 @@ final class MergeResult {
     lines.forEach(
         (line, files) ->
             found.add(
-                new MergePlan.Ignored(line.path, files, line.verdict.lands, line.verdict.reason)));
+                new MergePlan.Ignored(line.path, files, line.verdict.lands, reason(line))));
     return found;
+  }
+
+  private String reason(Line line) {
+    List<String> all = names.getOrDefault(line, List.of());
+    String first = String.join(", ", all.subList(0, Math.min(all.size(), NAMES_MAX)));
+    return line.verdict.reason
+        + (all.isEmpty() ? "" : ": " + first + (all.size() > NAMES_MAX ? ", ..." : ""));
+  }
+
+  /** Returns the tops of what the command's digest leaves out. */
+  Set<String> unchecked() {
+    Set<String> tops = new HashSet<>(skipped);
+    tops.removeAll(checked);
+    return tops;
   }
 
   /** Returns true if the source keeps its own version of a path. */
@@ -116,7 +153,8 @@ final class MergeResult {
       if (verdict == Verdict.DISPLACED) {
         set(change, change.hasTheirs() ? new Remove() : new KeepTheirs());
       } else if (verdict.lands && change.getOursChanged()) {
-        set(change, change.hasOurs() ? new TakeOurs() : new Remove());
+        Action own = change.hasOurs() ? new TakeOurs() : new Remove();
+        set(change, change.getTheirsChanged() ? new KeepTheirs() : own);
       }
       if (MergeScope.gitDirectory(change.getPath()).isEmpty()) {
         counted.add(change.getPath());
@@ -128,7 +166,11 @@ final class MergeResult {
     }
     if (changed) {
       boolean loose = paths.size() == 1 && files == 1 && !listing.unlisted().contains(top);
-      lines.merge(new Line(loose ? PathParts.parent(top) : top, verdict), files, Long::sum);
+      Line line = new Line(loose ? PathParts.parent(top) : top, verdict);
+      lines.merge(line, files, Long::sum);
+      if (loose) {
+        names.computeIfAbsent(line, _ -> new ArrayList<>()).add(PathParts.name(top));
+      }
     }
   }
 
@@ -140,12 +182,32 @@ final class MergeResult {
     if (!landIgnored) {
       return Verdict.NOT_REQUESTED;
     }
-    if (paths.stream().anyMatch(CloneChange::getTheirsChanged)) {
+    if (paths.stream().anyMatch(this::collides)) {
       return Verdict.SOURCE_CHANGED;
     }
     return !change.hasOurs() || getsDirectory(PathParts.parent(top))
         ? Verdict.REQUESTED
         : Verdict.NO_DIRECTORY;
+  }
+
+  /** Returns true if a merge by path could not apply the changes of both sides. */
+  private boolean collides(CloneChange change) {
+    if (!change.getLanding()) {
+      return false;
+    }
+    if (!change.getTheirsChanged()) {
+      CloneChange directory = listing.find(PathParts.parent(change.getPath()));
+      return directory != null
+          && isDirectory(directory.getBase())
+          && !isDirectory(directory.getTheirs());
+    }
+    if (!change.hasOurs() || !change.hasTheirs()) {
+      return change.hasOurs() || change.hasTheirs();
+    }
+    boolean directories = isDirectory(change.getOurs()) && isDirectory(change.getTheirs());
+    return !(directories || change.getSameContents())
+        || change.getOurs().getAttributes().getMode()
+            != change.getTheirs().getAttributes().getMode();
   }
 
   private boolean getsFile(String path) {
@@ -191,8 +253,8 @@ final class MergeResult {
     TreeSet<String> directories = new TreeSet<>();
     skipped.forEach(top -> directories.addAll(PathParts.ancestors(top)));
     for (String directory : directories.descendingSet()) {
-      CloneChange change = listing.get(directory);
-      if (!change.hasTheirs()
+      if (listing.find(directory) instanceof CloneChange change
+          && !change.hasTheirs()
           && !change.hasBase()
           && outcomes.get(directory) instanceof PathOutcome outcome
           && outcome.action() instanceof TakeOurs

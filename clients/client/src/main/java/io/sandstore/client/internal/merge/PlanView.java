@@ -68,6 +68,10 @@ final class PlanView implements MergePlan {
       }
     }
     window.finish();
+    if (result.skipped.stream().mapToLong(PromotionSender::bytesToSkip).sum()
+        > PromotionSender.DIRECTIVE_BYTES_MAX) {
+      view.notes.add("there are too many ignored paths to merge: remove some from the workspace");
+    }
     return view;
   }
 
@@ -82,6 +86,14 @@ final class PlanView implements MergePlan {
     }
     window.finish();
     planned.result().outcomes.values().forEach(view::noteIndirectEffect);
+    view.notes.addAll(planned.droppedIgnored());
+    view.notes.replaceAll(note -> "in a merge, " + note);
+    long theirs = planned.listing.all().stream().filter(CloneChange::getTheirsChanged).count();
+    if (theirs > 0) {
+      view.notes.add(
+          "the source has changed at least %d path(s), which are not listed and which --force reverts"
+              .formatted(theirs));
+    }
     return view;
   }
 
@@ -96,7 +108,7 @@ final class PlanView implements MergePlan {
       notes.add("%s has a conflict: %s".formatted(outcome.path(), conflict.reason()));
     } else if (!(outcome.action() instanceof KeepTheirs)
         && !planned.listing.get(outcome.path()).getOursChanged()) {
-      notes.add("a merge also changes " + outcome.path());
+      notes.add(outcome.path() + " changes as well");
     }
   }
 

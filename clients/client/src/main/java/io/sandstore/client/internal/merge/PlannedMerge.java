@@ -109,6 +109,17 @@ final class PlannedMerge {
     return notes;
   }
 
+  /** Describes the ignored files that do not land, for commands that have no other line for them. */
+  List<String> droppedIgnored() {
+    return result.ignored().stream()
+        .filter(each -> !each.lands())
+        .map(
+            each ->
+                "%d changed file(s) in %s/ do not land (%s)"
+                    .formatted(each.files(), each.path().isEmpty() ? "." : each.path(), each.reason()))
+        .toList();
+  }
+
   /**
    * Rejects a plan whose version cannot cover everything that lands (E2BIG).
    *
@@ -140,7 +151,9 @@ final class PlannedMerge {
       CloneChange change = listing.get(outcome.path());
       if (isPlainNewDirectory(change, outcome)) {
         digest.add(change.getPath(), change.getOurs().getIdentity(), ByteString.EMPTY).add("");
-      } else if (change.getOursChanged() || !(outcome.action() instanceof KeepTheirs)) {
+      } else if (change.getOursChanged()
+          || !(outcome.action() instanceof KeepTheirs)
+          || (change.getLanding() && isBelowConflict(change))) {
         digest
             .add(change.getPath(), change.getOurs().getIdentity(), change.getTheirs().getIdentity())
             .add(outcome.action().getClass().getSimpleName());
@@ -171,6 +184,13 @@ final class PlannedMerge {
         && isDirectory(change.getOurs())
         && (shared || added)
         && (!result.below(change.getPath()).isEmpty() || hasSkippedBelow(change));
+  }
+
+  /** A resolution may remove what the source has added there. */
+  private boolean isBelowConflict(CloneChange change) {
+    return PathParts.ancestors(change.getPath()).stream()
+        .map(result.outcomes::get)
+        .anyMatch(outcome -> outcome != null && outcome.action() instanceof Conflict);
   }
 
   private boolean hasSkippedBelow(CloneChange directory) {

@@ -14,12 +14,16 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** Plans, merges and promotes clones. {@link Workspaces} documents the operations. Thread-safe. */
 public final class Promoter {
   /** Each lost race means that another merge has landed, or that the workspace is in use. */
   private static final int ATTEMPTS_MAX = 32;
+
+  /** A plain promotion can remove more, but it cannot check their digest. */
+  private static final int REMOVED_MAX = 100_000;
 
   private static final int CONFLICT_CHARS_MAX = 8192;
 
@@ -28,12 +32,21 @@ public final class Promoter {
 
   private final SandstoreClient client;
   private final ChangeListing.Limits limits;
+  private final Consumer<String> notes;
 
   public Promoter(SandstoreClient client) {
-    this(client, ChangeListing.Limits.DEFAULT);
+    this(client, _ -> {});
   }
 
-  Promoter(SandstoreClient client, ChangeListing.Limits limits) {
+  /**
+   * @param notes is told after a merge what of the clone has not landed
+   */
+  public Promoter(SandstoreClient client, Consumer<String> notes) {
+    this(client, notes, ChangeListing.Limits.DEFAULT);
+  }
+
+  Promoter(SandstoreClient client, Consumer<String> notes, ChangeListing.Limits limits) {
+    this.notes = notes;
     this.client = client;
     this.limits = limits;
   }
@@ -58,7 +71,13 @@ public final class Promoter {
    * @throws PosixException E2BIG if there are too many; EPROTO if the cluster or the clone is old
    */
   public MergePlan ownChanges(String workspace, String source) throws IOException {
-    return PlanView.ofOwnChanges(planned(workspace, source, LAND_ALL));
+    PlannedMerge planned = planned(workspace, source, LAND_ALL);
+    if (planned.listing.all().stream().filter(each -> each.getLanding() && !each.hasOurs()).count()
+        > REMOVED_MAX) {
+      throw new PosixException(
+          Errno.E2BIG, "%s has removed more than %d paths".formatted(workspace, REMOVED_MAX));
+    }
+    return PlanView.ofOwnChanges(planned);
   }
 
   private PlannedMerge planned(String workspace, String source, MergeOptions options)
@@ -111,6 +130,8 @@ public final class Promoter {
             new PromotionSender(client, request.workspace(), request.source())
                 .ifTreeVersion(treeVersion)
                 .send(plan, directives);
+        plan.notes().forEach(notes);
+        plan.droppedIgnored().forEach(notes);
         return new Merged(snapshot, plan.transfer.branches());
       } catch (PosixException e) {
         if (e.errno() != Errno.ESTALE || attempt == ATTEMPTS_MAX) {
@@ -133,7 +154,7 @@ public final class Promoter {
   }
 
   private static ByteString digest(PlannedMerge plan) {
-    return plan.listing.digest(plan.result().skipped, true);
+    return plan.listing.digest(plan.result().unchecked(), true);
   }
 
   /** Makes the source equal to the clone. Returns the name of the source's snapshot. */

@@ -49,6 +49,12 @@ final class PromotionSender {
         PromoteClone.newBuilder().setWorkspace(location(workspace)).setSource(location(source));
   }
 
+  /** Returns what a skipped path counts toward {@link #DIRECTIVE_BYTES_MAX}. */
+  static int bytesToSkip(String path) {
+    MergeDirective.Builder skip = MergeDirective.newBuilder().setAction(MergeDirective.Action.SKIP);
+    return skip.setPath(path).build().getSerializedSize() + DIRECTIVE_OVERHEAD_BYTES;
+  }
+
   PromotionSender force(boolean force) {
     op.setForce(force);
     return this;
@@ -86,7 +92,7 @@ final class PromotionSender {
                   plan.request.workspace(), directives.all.size(), bytes, DIRECTIVE_BYTES_MAX));
     }
     planned = plan;
-    skipped = plan.result().skipped;
+    skipped = plan.result().unchecked();
     op.setMerge(true).addAllDirectives(directives.all);
     Map<String, byte[]> contents = new HashMap<>(directives.contents);
     for (CommitTransfer.RefFile ref : plan.transfer.stage()) {

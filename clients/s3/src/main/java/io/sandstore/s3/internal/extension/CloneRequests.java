@@ -167,7 +167,7 @@ final class CloneRequests {
     if (request.flag("merge") && request.flag("force")) {
       throw new PosixException(Errno.EINVAL, "merge and force exclude each other");
     }
-    Promoter promoter = new Promoter(store.client());
+    Promoter promoter = new Promoter(store.client(), result.putArray("notes")::add);
     Optional<String> snapshot =
         request.flag("merge")
             ? promoter.merge(path, source, version).snapshot()

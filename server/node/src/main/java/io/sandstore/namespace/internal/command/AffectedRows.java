@@ -175,14 +175,20 @@ public final class AffectedRows {
   /** Covers what the directives of a merge may delete at paths that the clone has not changed. */
   long ofDirectives(PromoteClone op) {
     Inode source = find(op.getSource());
+    Inode workspace = find(op.getWorkspace());
     long bytes = 0;
     entries = 0;
     for (MergeDirective directive : op.getDirectivesList()) {
-      Inode present = directive.hasSourceIdentity() ? source : null;
+      boolean keeps =
+          directive.getAction() == MergeDirective.Action.SKIP
+              || directive.getAction() == MergeDirective.Action.KEEP;
+      Inode present = keeps ? null : source;
+      Inode taken = directive.getAction() == MergeDirective.Action.TAKE ? workspace : null;
       for (String name : directive.getPath().split("/", -1)) {
         present = tree.visibleChild(present, name);
+        taken = tree.visibleChild(taken, name);
       }
-      if (present != null) {
+      if (present != null && !(present.isDirectory() && taken != null && taken.isDirectory())) {
         Keys.Dentry name = new Keys.Dentry(present.parent(), directive.getPath());
         bytes += deleted(new TreeWalk.Entry(name, present));
         bytes += present.isDirectory() ? sum(present, _ -> true, this::deleted) : 0;

@@ -26,7 +26,7 @@ record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode
           case IN_SOURCE -> find(source, directive.getInSource());
           case MODEL_NOT_SET -> staged;
         };
-    if (model == null || model.isDirectory() || (staged != null && !model.isRegular())) {
+    if (model == null || !(model.isRegular() || (model.isSymlink() && staged == null))) {
       throw MergeDirectives.invalid(directive, "its model is missing or has the wrong type");
     }
     TreeWalk.requireRead(state.caller, model, name);

@@ -86,12 +86,12 @@ public final class MergeDirectives {
     return entries;
   }
 
-  /** Returns true if exactly this path has the action {@code SKIP}. */
+  /** Returns true if exactly this path is skipped, and left out of the digest. */
   boolean skips(String path) {
     @Nullable MergeDirectives at = this;
     for (String name : path.split("/", -1)) {
       at = at == null ? null : at.entries.get(name);
     }
-    return at != null && at.own.getAction() == MergeDirective.Action.SKIP;
+    return at != null && at.own.getAction() == MergeDirective.Action.SKIP && !at.own.getChecked();
   }
 }

@@ -122,7 +122,9 @@ public final class ObjectRules {
   /** Only an empty directory can be removed, so the accounts are not searched for any other. */
   private boolean wouldLoseGrant(Inode directory) {
     return state.level.includes(FeatureLevel.RELEASE_0_4)
-        && state.tree.isEmpty(directory)
+        && (state.level.includes(FeatureLevel.RELEASE_0_5)
+            ? TreeWalk.count(state.tree, directory, 0) == 0 // Snapshots may go with it.
+            : state.tree.isEmpty(directory))
         && new Bindings(state).isGranted(directory.id());
   }
 

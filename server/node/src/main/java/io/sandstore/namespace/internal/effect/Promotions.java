@@ -5,7 +5,6 @@ import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
-import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.Errno;
@@ -192,8 +191,8 @@ public final class Promotions {
 
   private SnapshotCommands.Planned planSnapshot(
       PromoteClone op, Inode workspace, SnapshotPurpose purpose, long number, long heapBytesMax) {
-    if (tree.snapshotsOf(workspace).isEmpty()
-        && tree.dentries.get(new Keys.Dentry(workspace.id(), Tree.SNAPSHOTS)) != null) {
+    if (tree.visibleChild(workspace, Tree.SNAPSHOTS) != null
+        || op.getDirectivesList().stream().anyMatch(each -> each.getPath().equals(Tree.SNAPSHOTS))) {
       throw SnapshotDirectories.nameTaken();
     }
     try {

@@ -182,8 +182,9 @@ final class TreeMerge {
     Inode theirs = asDirectory(target);
     boolean existing = theirs != null && !sync.isNew(theirs.id());
     if (entry != null && ours != null && theirs != null && existing && !sync.matches(entry, theirs)) {
-      conflicts.add(path);
-    } else if (!skips || !directives.entries().isEmpty()) {
+      throw new Refused(Errno.EPERM, Reason.MERGE_OTHER_DIRECTORY, path);
+    }
+    if (!skips || !directives.entries().isEmpty()) {
       boolean moved = directory.moved || (theirs != null && comparison.hasArrived(theirs));
       pending.add(new Versions(path, base, ours, theirs, moved, directives.entries()));
     }

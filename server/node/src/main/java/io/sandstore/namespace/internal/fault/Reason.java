@@ -109,6 +109,10 @@ public enum Reason {
   MERGE_DIRECTIVE_INVALID(274, "invalid merge directive for {}: {}"),
   MERGE_FORCED(182, "a promotion cannot both merge and force"),
   MERGE_OLD_CLONE(183, "cannot merge: {} has changed, and the clone predates feature level 11"),
+  MERGE_OTHER_DIRECTORY(
+      277,
+      "cannot merge the entries of {}: the directory was replaced; give it the same owner and mode"
+          + " in the clone and its source, or move its grants and quota back"),
   MERGE_OUTDATED(275, "cannot promote: the clone or its source has changed since they were compared"),
   MERGE_OVERWRITTEN(65, "the extents to merge were overwritten"),
   MERGE_SHARED(66, "the extents to merge are shared with a copy"),

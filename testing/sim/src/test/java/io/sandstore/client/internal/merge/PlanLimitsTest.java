@@ -29,7 +29,7 @@ class PlanLimitsTest {
     Simulated.cluster(
         (_, admin) -> {
           client = admin;
-          promoter = new Promoter(client, SMALL);
+          promoter = new Promoter(client, _ -> {}, SMALL);
           client.mkdirs("/src/.git");
           new AtomicFile(client, "/src/.gitignore").write("*.o".getBytes(StandardCharsets.UTF_8));
           new Workspaces(client).create("/src", "/w", Optional.empty());
@@ -111,6 +111,7 @@ class PlanLimitsTest {
           int fitting = PromotionSender.DIRECTIVE_BYTES_MAX / 256;
           String suffix = "x".repeat(229) + ".o";
           add("/w/", 1000, 1001 + fitting, suffix);
+          assertThat(plan().notes()).singleElement().asString().contains("too many ignored");
           assertThatThrownBy(() -> promoter.merge(plan())).hasMessageContaining("at most 204800");
           client.unlink("/w/1000" + suffix);
           promoter.merge(plan());

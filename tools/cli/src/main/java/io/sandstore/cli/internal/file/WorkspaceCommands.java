@@ -140,7 +140,7 @@ public final class WorkspaceCommands {
       for (MergePlan.Branch branch : own.branches()) {
         System.err.println(Escapes.value("a merge creates the branch " + branch.name()));
       }
-      own.notes().forEach(note -> System.err.println(Escapes.value("in a merge, " + note)));
+      own.notes().forEach(note -> System.err.println(Escapes.value(note)));
       if (patch) {
         Patches.toStandardOutput()
             .print(own, own.changes(), each -> line(entry(each)) + details(each.attributes()));
@@ -271,7 +271,7 @@ public final class WorkspaceCommands {
       if (force && merge) {
         throw new PosixException(Errno.EINVAL, "--merge and --force exclude each other");
       }
-      Promoter promoter = new Promoter(client);
+      Promoter promoter = new Promoter(client, note -> System.err.println(Escapes.value(note)));
       Optional<String> reviewed = Optional.ofNullable(version);
       Workspaces.Merged result =
           merge
