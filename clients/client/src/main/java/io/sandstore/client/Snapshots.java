@@ -193,9 +193,7 @@ public final class Snapshots {
     return new Held(
         space.getBytes(),
         space.getSnapshots(),
-        space.getLargestList().stream()
-            .map(Snapshots::holder)
-            .toList());
+        space.getLargestList().stream().map(Snapshots::holder).toList());
   }
 
   /** The base of a clone has no name, and is listed under the clone's path. */

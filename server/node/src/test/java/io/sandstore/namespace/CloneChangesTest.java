@@ -83,7 +83,8 @@ class CloneChangesTest {
     ChangeDigest digest = new ChangeDigest();
     listed.stream()
         .filter(CloneChange::getLanding)
-        .forEach(c -> digest.add(c.getPath(), c.getOurs().getIdentity(), c.getTheirs().getIdentity()));
+        .forEach(
+            c -> digest.add(c.getPath(), c.getOurs().getIdentity(), c.getTheirs().getIdentity()));
     Command.Builder merge = merge("").toBuilder();
     merge.getPromoteCloneBuilder().setChangesDigest(digest.finish());
     return merge.build();
@@ -115,7 +116,8 @@ class CloneChangesTest {
       List<String> paths = new ArrayList<>(contents(top).keySet());
       paths.add("c");
       String path = top + "/" + paths.get(random.nextInt(paths.size()));
-      String other = top + List.of("/a", "/c", "/d", "/d/c", "/d/e/c", "/c/c").get(random.nextInt(6));
+      String other =
+          top + List.of("/a", "/c", "/d", "/d/c", "/d/e/c", "/c/c").get(random.nextInt(6));
       trees.apply(
           switch (random.nextInt(9)) {
             case 0 -> put(path, "x");
@@ -170,7 +172,10 @@ class CloneChangesTest {
     trees.ok(unlink("/w/d/e/a"), put("/w/z", ""));
     List<CloneChange> listed = list(false);
     assertThat(pages).isEqualTo(2);
-    assertThat(listed).filteredOn(CloneChange::getOursChanged).hasSize(1103).doesNotHaveDuplicates();
+    assertThat(listed)
+        .filteredOn(CloneChange::getOursChanged)
+        .hasSize(1103)
+        .doesNotHaveDuplicates();
     trees.ok(mergeOf(listed));
   }
 
@@ -248,7 +253,9 @@ class CloneChangesTest {
   @Test
   void onlyAUserWhoMayPromoteCanOpenTheBase() {
     trees.ok(mkdir("/home"), set("/t", "mode: 0777"), rename("/t", "/home/t"));
-    trees.ok(command("clone_tree { source { path: '/home/t' } target { path: '/home/w' } keep_base: true }"));
+    trees.ok(
+        command(
+            "clone_tree { source { path: '/home/t' } target { path: '/home/w' } keep_base: true }"));
     long removed = trees.inode("/home/w/a").id();
     trees.ok(unlink("/home/w/a"));
     trees.addUser("agent", 7, "/home/w");
@@ -262,7 +269,9 @@ class CloneChangesTest {
       assertThat(askAs("agent", text).getFault().getErrno()).isEqualTo(Errno.EACCES);
       assertThat(askAs("owner", text).getAttributes().getSize()).isOne();
     }
-    assertThat(askAs("agent", "list_clone_changes { workspace { path: '/home/w' } }").getCloneChangesList())
+    assertThat(
+            askAs("agent", "list_clone_changes { workspace { path: '/home/w' } }")
+                .getCloneChangesList())
         .extracting(CloneChange::getPath, CloneChange::getBaseReadable)
         .containsExactly(tuple("a", false));
     trees.ok(discard("/home/w"));
@@ -299,7 +308,8 @@ class CloneChangesTest {
             List.of(TestTrees.restore("/u", "empty")));
     trees.ok(as(7, snapshot("/u", "empty")));
     for (List<Command> removal : removals) {
-      trees.ok(as(7, mkdir("/u/s")), cloneOf("/u/s", "/w"), put("/w/f", ""), promoteUndoably("/u/s"));
+      trees.ok(
+          as(7, mkdir("/u/s")), cloneOf("/u/s", "/w"), put("/w/f", ""), promoteUndoably("/u/s"));
       trees.fails(Errno.ENOTEMPTY, rmdir("/u/s"));
       assertThat(snapshotsOf("/u/s")).isOne();
       removal.forEach(command -> trees.ok(as(7, command)));

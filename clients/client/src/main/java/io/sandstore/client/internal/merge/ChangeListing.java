@@ -31,8 +31,8 @@ final class ChangeListing {
    * The bounds of a listing.
    *
    * @param paths of the clone; more fail the listing
-   * @param newDirectory the entries below one new directory; more are not listed, and
-   *     neither are those that would leave fewer than this many paths for other changes
+   * @param newDirectory the entries below one new directory; more are not listed, and neither are
+   *     those that would leave fewer than this many paths for other changes
    * @param sourcePaths that only the source has changed; with more, none is listed
    */
   record Limits(int paths, int newDirectory, int sourcePaths) {

@@ -43,7 +43,8 @@ final class ClusterContents implements MergeContents {
     this.client = client;
     this.source = source;
     for (CloneChange change : listing.all()) {
-      for (CloneChange.File file : List.of(change.getBase(), change.getOurs(), change.getTheirs())) {
+      for (CloneChange.File file :
+          List.of(change.getBase(), change.getOurs(), change.getTheirs())) {
         if (file.getAttributes().getType() == FileType.SYMLINK) {
           targets.put(file.getAttributes().getInode(), file.getTarget());
         }

@@ -39,7 +39,8 @@ final class Directives {
   Directives(ChangeListing listing, MergeResult result) {
     this.listing = listing;
     this.result = result;
-    result.skipped.forEach(path -> add(directive(path, Action.SKIP).setChecked(result.checked.contains(path))));
+    result.skipped.forEach(
+        path -> add(directive(path, Action.SKIP).setChecked(result.checked.contains(path))));
     // Entries come before their directory.
     for (PathOutcome outcome : result.outcomes.descendingMap().values()) {
       CloneChange change = listing.get(outcome.path());
@@ -70,7 +71,9 @@ final class Directives {
       return !change.getOursChanged() || (!change.hasOurs() && !change.hasTheirs());
     }
     boolean asInClone =
-        change.hasOurs() ? outcome.action() instanceof TakeOurs : outcome.action() instanceof Remove;
+        change.hasOurs()
+            ? outcome.action() instanceof TakeOurs
+            : outcome.action() instanceof Remove;
     return asInClone
         && change.getOursChanged()
         && !change.getTheirsChanged()

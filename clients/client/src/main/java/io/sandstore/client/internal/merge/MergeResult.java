@@ -100,8 +100,7 @@ final class MergeResult {
     List<MergePlan.Ignored> found = new ArrayList<>();
     lines.forEach(
         (line, files) ->
-            found.add(
-                new MergePlan.Ignored(line.path, files, line.verdict.lands, reason(line))));
+            found.add(new MergePlan.Ignored(line.path, files, line.verdict.lands, reason(line))));
     return found;
   }
 

@@ -168,7 +168,9 @@ final class MergeScope {
               "%s is new, and lands with its configuration%s: check it before you run git there"
                   .formatted(
                       git,
-                      hooks.isEmpty() ? "" : " and %d hook(s) (%s)".formatted(hooks.size(), named)));
+                      hooks.isEmpty()
+                          ? ""
+                          : " and %d hook(s) (%s)".formatted(hooks.size(), named)));
         });
     return notes;
   }

@@ -180,7 +180,8 @@ final class PlanView implements MergePlan {
             outcome.action() instanceof Conflict conflict
                 ? Optional.of(conflict.reason())
                 : Optional.empty());
-    FileStat base = versions.base() == null ? ChangeListing.stat(origin.getBase()) : versions.base();
+    FileStat base =
+        versions.base() == null ? ChangeListing.stat(origin.getBase()) : versions.base();
     PathVersions files =
         new PathVersions(outcome.path(), base, versions.ours(), before, true, true);
     return Optional.of(
@@ -204,7 +205,8 @@ final class PlanView implements MergePlan {
       names.removeAll(Set.of("mode", "mtime"));
       if (write.like().isEmpty() || write.like().get().equals(before)) {
         names.clear();
-      } else if (!here.hasOurs() && outcome.versions().attributes() == PathVersions.Attributes.OURS) {
+      } else if (!here.hasOurs()
+          && outcome.versions().attributes() == PathVersions.Attributes.OURS) {
         names.add("xattr:*");
       }
     } else if (before == null && !after.isDirectory() && after.links() > 1) {

@@ -75,7 +75,8 @@ final class PlannedMerge {
             contents);
     this.version = version(_ -> false);
     this.versionOfAll =
-        version(change -> change.getOursChanged() && !result.outcomes.containsKey(change.getPath()));
+        version(
+            change -> change.getOursChanged() && !result.outcomes.containsKey(change.getPath()));
   }
 
   /** Applies the request's resolutions. */
@@ -109,14 +110,17 @@ final class PlannedMerge {
     return notes;
   }
 
-  /** Describes the ignored files that do not land, for commands that have no other line for them. */
+  /**
+   * Describes the ignored files that do not land, for commands that have no other line for them.
+   */
   List<String> droppedIgnored() {
     return result.ignored().stream()
         .filter(each -> !each.lands())
         .map(
             each ->
                 "%d changed file(s) in %s/ do not land (%s)"
-                    .formatted(each.files(), each.path().isEmpty() ? "." : each.path(), each.reason()))
+                    .formatted(
+                        each.files(), each.path().isEmpty() ? "." : each.path(), each.reason()))
         .toList();
   }
 
@@ -137,7 +141,10 @@ final class PlannedMerge {
 
   /** Returns a directory that lands with more entries than are listed. */
   Optional<String> unlisted(boolean ofAll) {
-    return listing.unlisted().stream().sorted().filter(path -> ofAll || !result.keeps(path)).findFirst();
+    return listing.unlisted().stream()
+        .sorted()
+        .filter(path -> ofAll || !result.keeps(path))
+        .findFirst();
   }
 
   private String tooLarge(String directory) {

@@ -93,7 +93,8 @@ public final class Promoter {
 
   public Merged merge(MergePlan plan) throws IOException {
     if (!(plan instanceof PlanView view) || view.ofAll) {
-      throw new PosixException(Errno.EINVAL, "cannot merge a plan that is not from Workspaces.plan");
+      throw new PosixException(
+          Errno.EINVAL, "cannot merge a plan that is not from Workspaces.plan");
     }
     return merge(view.planned, next -> next.version.equals(plan.version()), Optional.empty());
   }
@@ -147,7 +148,8 @@ public final class Promoter {
     }
   }
 
-  private static boolean isSameRequest(PlannedMerge plan, Directives directives, PlannedMerge next) {
+  private static boolean isSameRequest(
+      PlannedMerge plan, Directives directives, PlannedMerge next) {
     return next.version.equals(plan.version)
         && digest(next).equals(digest(plan))
         && new Directives(next.listing, next.result()).all.equals(directives.all);

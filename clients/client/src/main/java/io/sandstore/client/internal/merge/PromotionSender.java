@@ -24,9 +24,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /** Sends one promotion, with whatever it needs first: staged files and a prepared copy. */
@@ -149,7 +149,9 @@ final class PromotionSender {
       op.setChangesDigest(planned.listing.digest(skipped, true));
     }
     Outcome outcome =
-        planned != null && planned.unlisted(false).isPresent() ? sendPrepared() : sendInOneOrSteps();
+        planned != null && planned.unlisted(false).isPresent()
+            ? sendPrepared()
+            : sendInOneOrSteps();
     return outcome.getValue() == 0
         ? Optional.empty()
         : Optional.of(

@@ -39,8 +39,7 @@ public final class SnapshotKeys {
 
   /** Returns true if a directory has snapshots that are not deleted with it. */
   public static boolean preventRemovalOf(ObjectStore store, String directory) throws IOException {
-    return existIn(store, directory)
-        && !new AutomaticSnapshots(store.client()).allYield(directory);
+    return existIn(store, directory) && !new AutomaticSnapshots(store.client()).allYield(directory);
   }
 
   /** Returns true if a directory has snapshots, which its listing omits. */

@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
  */
 record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode source) {
 
-  void plan(MergeDirective directive, String name, Inode directory, TreeWalk.@Nullable Entry present) {
+  void plan(
+      MergeDirective directive, String name, Inode directory, TreeWalk.@Nullable Entry present) {
     Inode staged = directive.getStaged() == 0 ? null : staged(directive);
     Inode model =
         switch (directive.getModelCase()) {
@@ -52,7 +53,9 @@ record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode
   }
 
   private Inode directoryOf(String path) {
-    return path.contains("/") ? find(workspace, path.substring(0, path.lastIndexOf('/'))) : workspace;
+    return path.contains("/")
+        ? find(workspace, path.substring(0, path.lastIndexOf('/')))
+        : workspace;
   }
 
   /** Follows no symbolic links. */

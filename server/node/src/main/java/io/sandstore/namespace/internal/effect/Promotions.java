@@ -74,7 +74,8 @@ public final class Promotions {
     MergeDirectives directives = MergeDirectives.of(op.getDirectivesList());
     if (!op.getChangesDigest().isEmpty() || op.getDirectivesCount() > 0) {
       // This also rejects a clone without a start, which would be promoted whole.
-      requireSameChanges(op, directives, new CloneChanges(state, state.caller, clone, source, false));
+      requireSameChanges(
+          op, directives, new CloneChanges(state, state.caller, clone, source, false));
     }
 
     if (op.getPrepare()) {
@@ -192,16 +193,13 @@ public final class Promotions {
   private SnapshotCommands.Planned planSnapshot(
       PromoteClone op, Inode workspace, SnapshotPurpose purpose, long number, long heapBytesMax) {
     if (tree.visibleChild(workspace, Tree.SNAPSHOTS) != null
-        || op.getDirectivesList().stream().anyMatch(each -> each.getPath().equals(Tree.SNAPSHOTS))) {
+        || op.getDirectivesList().stream()
+            .anyMatch(each -> each.getPath().equals(Tree.SNAPSHOTS))) {
       throw SnapshotDirectories.nameTaken();
     }
     try {
       return snapshots.plan(
-          SnapshotPurposes.request(
-              op.getSource(),
-              purpose,
-              Long.toString(number),
-              SAVED_TTL_MS),
+          SnapshotPurposes.request(op.getSource(), purpose, Long.toString(number), SAVED_TTL_MS),
           heapBytesMax);
     } catch (Refused e) {
       throw e.causing(Reason.PROMOTE_SNAPSHOT_FAILED);

@@ -173,7 +173,8 @@ public record SteppedClones(NamespaceState state, Names names) {
     tree.link(place.key(), top.id());
     tree.touch(parent.id(), 1, nowMs);
     state.changes.added(place.key(), top);
-    state.copies.put(top.id(), new CloneBases(state).finish(progress.getRecord(), progress.getRequest()));
+    state.copies.put(
+        top.id(), new CloneBases(state).finish(progress.getRecord(), progress.getRequest()));
     return Outcomes.attributes(top);
   }
 }

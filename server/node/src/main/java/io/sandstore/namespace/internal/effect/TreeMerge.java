@@ -8,8 +8,8 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.MergeDirective.Action;
 import io.sandstore.wire.MergeDirective;
+import io.sandstore.wire.MergeDirective.Action;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -63,7 +63,12 @@ final class TreeMerge {
   /**
    * @param sourceIsUnchanged the caller has checked that, so no path can conflict
    */
-  TreeMerge(NamespaceState state, TreeSync sync, TreeRecord clone, Inode source, boolean sourceIsUnchanged) {
+  TreeMerge(
+      NamespaceState state,
+      TreeSync sync,
+      TreeRecord clone,
+      Inode source,
+      boolean sourceIsUnchanged) {
     this.state = state;
     this.tree = state.tree;
     this.sync = sync;
@@ -181,7 +186,11 @@ final class TreeMerge {
     Inode ours = entry == null ? null : asDirectory(entry.inode());
     Inode theirs = asDirectory(target);
     boolean existing = theirs != null && !sync.isNew(theirs.id());
-    if (entry != null && ours != null && theirs != null && existing && !sync.matches(entry, theirs)) {
+    if (entry != null
+        && ours != null
+        && theirs != null
+        && existing
+        && !sync.matches(entry, theirs)) {
       throw new Refused(Errno.EPERM, Reason.MERGE_OTHER_DIRECTORY, path);
     }
     if (!skips || !directives.entries().isEmpty()) {
@@ -211,7 +220,8 @@ final class TreeMerge {
     Inode theirs = tree.visibleChild(directory.theirs, name);
     if (ours != null
         && ours.isDirectory()
-        && mergeDirectory(new Versions(path, base, ours, theirs, directory.moved, Map.of()), name)) {
+        && mergeDirectory(
+            new Versions(path, base, ours, theirs, directory.moved, Map.of()), name)) {
       return;
     }
     if (ours == null ? theirs == null : base != null && comparison.isOurOriginal(base, ours)) {
@@ -261,7 +271,8 @@ final class TreeMerge {
       return false;
     }
     if (changed
-        && (sourceIsUnchanged || (base != null && comparison.haveSameAttributes(base, theirs, false)))) {
+        && (sourceIsUnchanged
+            || (base != null && comparison.haveSameAttributes(base, theirs, false)))) {
       sync.planUpdate(ours, theirs, name);
     } else if (changed && !comparison.haveSameAttributes(ours, theirs, false)) {
       conflicts.add(path);
@@ -279,7 +290,9 @@ final class TreeMerge {
     ArrayDeque<Versions> rest = new ArrayDeque<>(List.of(new Versions("", base, null, theirs)));
     while (!rest.isEmpty()) {
       Versions next = rest.removeFirst();
-      if (next.base == null || next.theirs == null || !comparison.wasCopiedFrom(next.base, next.theirs)) {
+      if (next.base == null
+          || next.theirs == null
+          || !comparison.wasCopiedFrom(next.base, next.theirs)) {
         return false;
       }
       if (next.base.isDirectory()) {

@@ -113,7 +113,8 @@ public enum Reason {
       277,
       "cannot merge the entries of {}: the directory was replaced; give it the same owner and mode"
           + " in the clone and its source, or move its grants and quota back"),
-  MERGE_OUTDATED(275, "cannot promote: the clone or its source has changed since they were compared"),
+  MERGE_OUTDATED(
+      275, "cannot promote: the clone or its source has changed since they were compared"),
   MERGE_OVERWRITTEN(65, "the extents to merge were overwritten"),
   MERGE_SHARED(66, "the extents to merge are shared with a copy"),
   MKNOD_TYPE(67, "mknod does not support file type {}"),

@@ -1,11 +1,11 @@
 package io.sandstore.namespace.internal.query;
 
+import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.CloneChanges;
 import io.sandstore.namespace.internal.effect.CloneComparison;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
-import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
@@ -104,7 +104,8 @@ final class CloneChangesQuery {
     if (ours != null) {
       change
           .setOurs(file(ours).setIdentity(CloneComparison.identity(state, caller, ours)))
-          .setOursReattributed(base == null || !comparison.haveSameOwnerAndXattrs(base, ours, true));
+          .setOursReattributed(
+              base == null || !comparison.haveSameOwnerAndXattrs(base, ours, true));
     }
     if (theirs != null) {
       change
@@ -145,10 +146,13 @@ final class CloneChangesQuery {
   }
 
   private boolean mayOpen(Inode base) {
-    return caller.may(base, Access.READ) && (!(caller instanceof Confined user) || user.reaches(base));
+    return caller.may(base, Access.READ)
+        && (!(caller instanceof Confined user) || user.reaches(base));
   }
 
   private static CloneChange.File.Builder file(Inode inode) {
-    return CloneChange.File.newBuilder().setAttributes(inode.attributes()).setTarget(inode.target());
+    return CloneChange.File.newBuilder()
+        .setAttributes(inode.attributes())
+        .setTarget(inode.target());
   }
 }

@@ -113,7 +113,8 @@ public final class Consulted {
       case LAYOUT -> inode(query.getLayout().getInode());
       case LIST_SNAPSHOTS -> file(0, query.getListSnapshots().getDirectory(), true);
       case DESCRIBE_TREE -> file(0, query.getDescribeTree().getDirectory(), true);
-      case DIFF_TREES, CHECK_DELETION, LIST_CLONE_CHANGES -> trees(query).forEach(top -> file(0, top, true));
+      case DIFF_TREES, CHECK_DELETION, LIST_CLONE_CHANGES ->
+          trees(query).forEach(top -> file(0, top, true));
       case STAT_FS -> {
         if (query.getStatFs().hasLocation()) {
           file(0, query.getStatFs().getLocation(), true);

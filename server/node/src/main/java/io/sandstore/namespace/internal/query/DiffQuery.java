@@ -156,7 +156,8 @@ final class DiffQuery {
     while (!levels.isEmpty()) {
       Level level = levels.getLast();
       String name =
-          CloneChanges.first(nextName(level.before, level.lastName), nextName(level.now, level.lastName));
+          CloneChanges.first(
+              nextName(level.before, level.lastName), nextName(level.now, level.lastName));
       if (name == null) {
         levels.removeLast();
         continue;

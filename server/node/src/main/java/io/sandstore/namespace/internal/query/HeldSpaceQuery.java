@@ -33,8 +33,7 @@ final class HeldSpaceQuery {
       long directory = isClone ? snapshot.getRoot() : snapshot.getSource();
       Moment moment = state.history.moments.of(isClone ? snapshot.getStart() : snapshot.getRoot());
       long bytes = moment == null ? 0 : moment.heldBytes();
-      if (bytes > 0
-          && listable.computeIfAbsent(directory, id -> mayList(state, id, caller))) {
+      if (bytes > 0 && listable.computeIfAbsent(directory, id -> mayList(state, id, caller))) {
         total = Usage.saturate(total + bytes);
         holders.add(
             TreeRecord.newBuilder()

@@ -173,7 +173,9 @@ final class SpaceHolders {
   }
 
   private static String describe(TreeRecord snapshot) {
-    return (snapshot.getName().isEmpty() ? "the base" : ShellSyntax.printableWord(snapshot.getName()))
+    return (snapshot.getName().isEmpty()
+            ? "the base"
+            : ShellSyntax.printableWord(snapshot.getName()))
         + " of "
         + ShellSyntax.printableWord(snapshot.getSourcePath());
   }

@@ -256,7 +256,8 @@ public final class WorkspaceCommands {
     @Option(
         names = "--if-version",
         paramLabel = "VERSION",
-        description = "fail if the changes differ from those for which 'sandstore diff' printed this")
+        description =
+            "fail if the changes differ from those for which 'sandstore diff' printed this")
     @Nullable String version;
 
     @Override

@@ -40,7 +40,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A merge plan on a cluster: what it lists, what its version covers, and what lands. */
-class MergePlanTest {
+class ReviewedMergeTest {
   private static final String LINES = "1\n2\n3\n4\n5\n6\n7\n8\n9\n";
   private static final MergeOptions LAND = MergeOptions.DEFAULT.withLandIgnored(true);
 
@@ -285,7 +285,8 @@ class MergePlanTest {
           git.upload("w");
           assertThat(workspaces.merge(committed).branches()).hasSize(1);
           git.download("src");
-          assertThat(git.sh("src", "git fsck; git log -1 --format=%s workspace/w")).isEqualTo("work");
+          assertThat(git.sh("src", "git fsck; git log -1 --format=%s workspace/w"))
+              .isEqualTo("work");
         });
   }
 
@@ -300,7 +301,9 @@ class MergePlanTest {
           write("/w/hidden", "");
           write("/w/.git/hooks/pre-commit", "");
           write("/w/d/.git/hooks/post-checkout", "");
-          assertThat(paths(plan("/w"))).contains(".gitignore", "d/tracked").doesNotContain("hidden");
+          assertThat(paths(plan("/w")))
+              .contains(".gitignore", "d/tracked")
+              .doesNotContain("hidden");
           MergePlan plan = workspaces.plan("/w", LAND);
           assertThat(paths(plan)).contains("d/tracked", "hidden", "d/.git/hooks/post-checkout");
           assertThat(plan.notes()).anyMatch(note -> note.contains("1 hook(s) (post-checkout)"));
