@@ -52,6 +52,15 @@ def test_clone_is_reviewed_and_promoted(client, s3, bucket):
         workspaces.discard(clone)
 
 
+def test_undo_snapshot_does_not_keep_a_bucket(client, s3, bucket):
+    source, clone = f"{bucket}-source", f"{bucket}-clone"
+    s3.create_bucket(Bucket=source)
+    client.workspaces.clone(source, clone)
+    client.workspaces.promote(clone, merge=True)
+    assert len(client.snapshots.list(source)) == 1
+    s3.delete_bucket(Bucket=source)
+
+
 def test_changed_source_needs_force(client, s3, bucket):
     source, clone = f"{bucket}/src", f"{bucket}/a/b/clone"
     client.put(bucket, "src/a", b"1")

@@ -13,13 +13,14 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Changes a directory only by promotion and restore. A snapshot of it must then show all files from
+ * Changes a directory only by promotion, merge and restore. A snapshot of it must then show all files from
  * one generation and keep showing that one, and the quota must count exactly those files.
  */
 final class WorkspaceLoad extends Load {
@@ -81,7 +82,7 @@ final class WorkspaceLoad extends Load {
       new Quotas(client).setForDirectory(SOURCE, (long) NAMES.size() * FILE_BYTES, 0);
     }
     String clone = "/clone-" + round;
-    workspaces.clone(SOURCE, clone);
+    workspaces.create(SOURCE, clone, Optional.empty());
     for (String name : NAMES) {
       try (SandFile file =
           client.open(clone + name, Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
@@ -93,7 +94,11 @@ final class WorkspaceLoad extends Load {
       return;
     }
     possible.add(round);
-    workspaces.promote(clone);
+    if (round % 2 == 0) {
+      workspaces.merge(clone, SOURCE, Optional.empty());
+    } else {
+      workspaces.promote(clone);
+    }
     acknowledge(round, "promotion");
   }
 

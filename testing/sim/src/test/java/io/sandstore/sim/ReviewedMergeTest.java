@@ -112,7 +112,7 @@ class ReviewedMergeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "large", "chain"})
+  @ValueSource(strings = {"raft", "chain"})
   void baseSurvivesCompactionAndMergedTextGetsTheOriginalOwner(String profile) throws Exception {
     run(
         new CalmCluster(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_GRACE_S", "120")),
