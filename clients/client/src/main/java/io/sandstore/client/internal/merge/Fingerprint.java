@@ -13,28 +13,32 @@ final class Fingerprint {
 
   private static final int CHUNK_BYTES_MAX = 64;
 
-  /** The distinct chunks in ascending order: a hash, with the chunk's length in the low byte. */
+  /** The hashes of the distinct chunks, in ascending order. As in git, leading zeros do not count. */
   private final long[] chunks;
 
-  private final int[] counts;
+  /** The bytes in all chunks with each hash. */
+  private final int[] weights;
+
   private final int size;
 
   Fingerprint(byte[] bytes) {
     long[] all = split(bytes);
     Arrays.sort(all);
-    int[] repeats = new int[all.length];
+    int[] sums = new int[all.length];
     int distinct = 0;
     for (int i = 0; i < all.length; i++) {
-      if (distinct == 0 || all[distinct - 1] != all[i]) {
-        all[distinct++] = all[i];
+      long chunk = all[i];
+      if (distinct == 0 || all[distinct - 1] != chunk >> 8) {
+        all[distinct++] = chunk >> 8;
       }
-      repeats[distinct - 1]++;
+      sums[distinct - 1] += (int) (chunk & 0xff);
     }
     this.chunks = Arrays.copyOf(all, distinct);
-    this.counts = Arrays.copyOf(repeats, distinct);
+    this.weights = Arrays.copyOf(sums, distinct);
     this.size = bytes.length;
   }
 
+  /** Returns a hash for each chunk, with its length in the low byte. */
   private static long[] split(byte[] bytes) {
     boolean text = !Lines.isBinary(bytes);
     LongStream.Builder chunks = LongStream.builder();
@@ -66,7 +70,7 @@ final class Fingerprint {
         j++;
       }
       if (j < other.chunks.length && other.chunks[j] == chunks[i]) {
-        common += (chunks[i] & 0xff) * Math.min(counts[i], other.counts[j]);
+        common += Math.min(weights[i], other.weights[j]);
       }
     }
     return (int) (common * SCORE_MAX / Math.max(size, other.size));

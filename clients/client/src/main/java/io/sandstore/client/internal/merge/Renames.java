@@ -47,7 +47,7 @@ final class Renames {
       allExtended.addAll(withNewFiles);
     }
     extended.forEach(
-        (side, directories) -> {
+        (side, removed) -> {
           Set<String> changedByOther =
               files.stream()
                   .filter(file -> FileMerge.differs(side.other(), file, contents))
@@ -59,7 +59,7 @@ final class Renames {
                   RenameOrder.sort(files, changedByOther, allExtended),
                   file ->
                       changedByOther.contains(file.path())
-                          || PathParts.ancestors(file.path()).stream().anyMatch(directories::contains),
+                          || PathParts.ancestors(file.path()).stream().anyMatch(removed::contains),
                   removedDirectories(side, paths),
                   contents);
           contents.request(search.inputs());
@@ -68,7 +68,9 @@ final class Renames {
     contents.request(namingSearch(files, contents).inputs(), NAMING_FILES_MAX, NAMING_BYTES_MAX);
     contents.fetch();
     searches.forEach((side, search) -> found.put(side, search.find()));
-    extended.forEach(this::findStranded);
+    Map<MergeSide, Map<String, String>> directories = new EnumMap<>(MergeSide.class);
+    extended.forEach((side, removed) -> directories.put(side, renamedDirectories(side, removed)));
+    findStranded(directories);
 
     Map<String, String> ours = of(MergeSide.OURS);
     ours.forEach((from, to) -> oldPaths.put(to, from));
@@ -111,7 +113,7 @@ final class Renames {
    *
    * @param extended the directories that the side has removed, and the other has added a file to
    */
-  private void findStranded(MergeSide side, Set<String> extended) {
+  private Map<String, String> renamedDirectories(MergeSide side, Set<String> extended) {
     Map<String, Map<String, Integer>> votes = new HashMap<>();
     for (Map.Entry<String, String> rename : of(side).entrySet()) {
       String from = rename.getKey();
@@ -124,19 +126,38 @@ final class Renames {
         }
       } while (!from.isEmpty() && PathParts.name(from).equals(PathParts.name(to)));
     }
-    for (String path : addedBy(side.other())) {
-      for (String directory : PathParts.ancestors(path)) {
-        Map<String, Integer> targets = votes.get(directory);
-        if (targets != null) {
-          String target = Collections.max(targets.entrySet(), Map.Entry.comparingByValue()).getKey();
-          stranded.putIfAbsent(
-              path,
-              "%s added it to %s, which %s moved to %s"
-                  .formatted(
-                      side.other().label(), directory, side.label(), target.isEmpty() ? "." : target));
+    Map<String, String> renamed = new HashMap<>();
+    votes.forEach(
+        (from, targets) ->
+            renamed.put(from, Collections.max(targets.entrySet(), Map.Entry.comparingByValue()).getKey()));
+    return renamed;
+  }
+
+  /** Git leaves a file where it is if following its directory would meet another such rename. */
+  private void findStranded(Map<MergeSide, Map<String, String>> directories) {
+    Map<MergeSide, Set<String>> destinations = new EnumMap<>(MergeSide.class);
+    for (MergeSide side : MergeSide.values()) {
+      Map<String, String> renamed = requireNonNull(directories.get(side));
+      Set<String> followed = new HashSet<>();
+      for (String path : addedBy(side.other())) {
+        for (String from : PathParts.ancestors(path)) {
+          String to = renamed.get(from);
+          if (to != null) {
+            followed.add(PathParts.child(to, path.substring(from.length() + 1)));
+            if (!requireNonNull(directories.get(side.other())).containsKey(to)) {
+              stranded.put(
+                  path,
+                  "%s added it to %s, which %s moved to %s"
+                      .formatted(side.other().label(), from, side.label(), to.isEmpty() ? "." : to));
+            }
+            break;
+          }
         }
       }
+      destinations.put(side, followed);
     }
+    destinations.forEach(
+        (side, followed) -> addedBy(side).stream().filter(followed::contains).forEach(stranded::remove));
   }
 
   /** Returns the new paths by their old paths. */
