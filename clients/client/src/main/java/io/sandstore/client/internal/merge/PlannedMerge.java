@@ -75,7 +75,8 @@ final class PlannedMerge {
             contents);
     this.version = version(_ -> false);
     this.versionOfAll =
-        version(change -> change.getOursChanged() && !result.outcomes.containsKey(change.getPath()));
+        version(
+            change -> change.getOursChanged() && !result.outcomes.containsKey(change.getPath()));
   }
 
   /** Applies the request's resolutions. */
@@ -110,6 +111,20 @@ final class PlannedMerge {
   }
 
   /**
+   * Describes the ignored files that do not land, for commands that have no other line for them.
+   */
+  List<String> droppedIgnored() {
+    return result.ignored().stream()
+        .filter(each -> !each.lands())
+        .map(
+            each ->
+                "%d changed file(s) in %s/ do not land (%s)"
+                    .formatted(
+                        each.files(), each.path().isEmpty() ? "." : each.path(), each.reason()))
+        .toList();
+  }
+
+  /**
    * Rejects a plan whose version cannot cover everything that lands (E2BIG).
    *
    * @param ofAll for {@link #versionOfAll}
@@ -126,7 +141,10 @@ final class PlannedMerge {
 
   /** Returns a directory that lands with more entries than are listed. */
   Optional<String> unlisted(boolean ofAll) {
-    return listing.unlisted().stream().sorted().filter(path -> ofAll || !result.keeps(path)).findFirst();
+    return listing.unlisted().stream()
+        .sorted()
+        .filter(path -> ofAll || !result.keeps(path))
+        .findFirst();
   }
 
   private String tooLarge(String directory) {
@@ -140,7 +158,9 @@ final class PlannedMerge {
       CloneChange change = listing.get(outcome.path());
       if (isPlainNewDirectory(change, outcome)) {
         digest.add(change.getPath(), change.getOurs().getIdentity(), ByteString.EMPTY).add("");
-      } else if (change.getOursChanged() || !(outcome.action() instanceof KeepTheirs)) {
+      } else if (change.getOursChanged()
+          || !(outcome.action() instanceof KeepTheirs)
+          || (change.getLanding() && isBelowConflict(change))) {
         digest
             .add(change.getPath(), change.getOurs().getIdentity(), change.getTheirs().getIdentity())
             .add(outcome.action().getClass().getSimpleName());
@@ -171,6 +191,13 @@ final class PlannedMerge {
         && isDirectory(change.getOurs())
         && (shared || added)
         && (!result.below(change.getPath()).isEmpty() || hasSkippedBelow(change));
+  }
+
+  /** A resolution may remove what the source has added there. */
+  private boolean isBelowConflict(CloneChange change) {
+    return PathParts.ancestors(change.getPath()).stream()
+        .map(result.outcomes::get)
+        .anyMatch(outcome -> outcome != null && outcome.action() instanceof Conflict);
   }
 
   private boolean hasSkippedBelow(CloneChange directory) {

@@ -24,9 +24,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /** Sends one promotion, with whatever it needs first: staged files and a prepared copy. */
@@ -47,6 +47,12 @@ final class PromotionSender {
     this.client = client;
     this.op =
         PromoteClone.newBuilder().setWorkspace(location(workspace)).setSource(location(source));
+  }
+
+  /** Returns what a skipped path counts toward {@link #DIRECTIVE_BYTES_MAX}. */
+  static int bytesToSkip(String path) {
+    MergeDirective.Builder skip = MergeDirective.newBuilder().setAction(MergeDirective.Action.SKIP);
+    return skip.setPath(path).build().getSerializedSize() + DIRECTIVE_OVERHEAD_BYTES;
   }
 
   PromotionSender force(boolean force) {
@@ -86,7 +92,7 @@ final class PromotionSender {
                   plan.request.workspace(), directives.all.size(), bytes, DIRECTIVE_BYTES_MAX));
     }
     planned = plan;
-    skipped = plan.result().skipped;
+    skipped = plan.result().unchecked();
     op.setMerge(true).addAllDirectives(directives.all);
     Map<String, byte[]> contents = new HashMap<>(directives.contents);
     for (CommitTransfer.RefFile ref : plan.transfer.stage()) {
@@ -143,7 +149,9 @@ final class PromotionSender {
       op.setChangesDigest(planned.listing.digest(skipped, true));
     }
     Outcome outcome =
-        planned != null && planned.unlisted(false).isPresent() ? sendPrepared() : sendInOneOrSteps();
+        planned != null && planned.unlisted(false).isPresent()
+            ? sendPrepared()
+            : sendInOneOrSteps();
     return outcome.getValue() == 0
         ? Optional.empty()
         : Optional.of(

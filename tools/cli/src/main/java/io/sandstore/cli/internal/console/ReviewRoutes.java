@@ -63,7 +63,17 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
 
   private Map<String, Object> plan(Call call) throws IOException {
     MergeOptions options = new MergeOptions(call.flag("ignored"), Map.of());
-    return open(new Review(new Workspaces(client).plan(call.path(), options), options, Map.of()));
+    try {
+      return open(new Review(new Workspaces(client).plan(call.path(), options), options, Map.of()));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EPROTO && e.errno() != Errno.E2BIG) {
+        throw e;
+      }
+      throw new PosixException(
+          e.errno(),
+          "%s. To do without the console, run 'sandstore diff --patch' and 'sandstore promote --merge' on %s"
+              .formatted(e.getMessage(), VisibleText.name(call.path())));
+    }
   }
 
   private Map<String, Object> open(Review review) throws IOException {
@@ -135,7 +145,8 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
     MergePlan plan = new Workspaces(client).plan(review.plan().workspace(), options);
     if (!plan.version().equals(review.plan().version())) {
       throw new PosixException(
-          Errno.ESTALE, "the workspace or its source has changed since this review: reload the page");
+          Errno.ESTALE,
+          "the workspace or its source has changed since this review: reload the page");
     }
     Map<String, Object> fields = open(new Review(plan, options, choices));
     reviews.remove(id);
@@ -165,7 +176,8 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
         }
       }
     } catch (CharacterCodingException e) {
-      throw new IllegalArgumentException("the edited text must be UTF-8; write a byte as <0xE9>", e);
+      throw new IllegalArgumentException(
+          "the edited text must be UTF-8; write a byte as <0xE9>", e);
     }
     throw new PosixException(
         Errno.EFBIG,

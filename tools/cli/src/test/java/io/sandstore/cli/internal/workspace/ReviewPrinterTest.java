@@ -9,7 +9,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.cli.internal.file.FilePatch;
 import io.sandstore.cli.internal.file.FixedPlan;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.FileStat.Type;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.MergePlan.Change;
 import io.sandstore.client.TreeDiff.Kind;
@@ -95,6 +94,8 @@ class ReviewPrinterTest {
 
             Notes
               .git/hooks does not land
+              the commits may have other files than this review shows: \
+            run 'git log -p HEAD..BRANCH' before you merge or push a branch
 
             version 0123456789abcdef0123456789abcdef
             """);
@@ -103,9 +104,9 @@ class ReviewPrinterTest {
   @Test
   void modesTypesTargetsAndAttributesAreShownEvenWithoutPatches() throws IOException {
     plan.add("run.sh", NONE, plan.file(0755, "id\n"));
-    plan.add("config", plan.file("a\n"), plan.entry(Type.SYMLINK, 0777, "/etc/shadow\n"));
-    plan.add("drop", NONE, plan.entry(Type.DIRECTORY, 0777, ""));
-    plan.add("pipe", NONE, plan.entry(Type.FIFO, 0600, ""));
+    plan.add("config", plan.file("a\n"), plan.entry(FileStat.Type.SYMLINK, 0777, "/etc/shadow\n"));
+    plan.add("drop", NONE, plan.entry(FileStat.Type.DIRECTORY, 0777, ""));
+    plan.add("pipe", NONE, plan.entry(FileStat.Type.FIFO, 0600, ""));
     plan.add(
         new Change(
             "tool",
@@ -183,7 +184,18 @@ class ReviewPrinterTest {
     String largest = "x".repeat(FilePatch.FILE_BYTES_MAX);
     plan.add("fits", NONE, plan.file(largest));
     plan.add("big $(x)", plan.file("a"), plan.file(largest + "x"));
+    plan.add(
+        new Change(
+            "both",
+            Kind.ADDED,
+            NONE,
+            plan.file(largest + "x"),
+            Optional.empty(),
+            List.of(),
+            true,
+            Optional.empty()));
     assertThat(review(true).replace(largest, "LARGEST"))
+        .contains("to see it: sandstore workspace review /work --show=both | cat -v")
         .contains("+LARGEST\n")
         .contains(
             "not shown: larger than 1 MiB, 1 -> 1,048,577 bytes; to see it: diff -au"
