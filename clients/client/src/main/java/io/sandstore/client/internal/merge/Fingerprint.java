@@ -13,7 +13,9 @@ final class Fingerprint {
 
   private static final int CHUNK_BYTES_MAX = 64;
 
-  /** The hashes of the distinct chunks, in ascending order. As in git, leading zeros do not count. */
+  /**
+   * The hashes of the distinct chunks, in ascending order. As in git, leading zeros do not count.
+   */
   private final long[] chunks;
 
   /** The bytes in all chunks with each hash. */

@@ -81,8 +81,10 @@ final class Renames {
     namingSearch(rest, contents).find().forEach((from, to) -> oldPaths.put(to, from));
   }
 
-  private static RenameSearch namingSearch(Collection<PathVersions> files, LoadedContents contents) {
-    return new RenameSearch(MergeSide.OURS, files, file -> file.theirs() != null, Set.of(), contents);
+  private static RenameSearch namingSearch(
+      Collection<PathVersions> files, LoadedContents contents) {
+    return new RenameSearch(
+        MergeSide.OURS, files, file -> file.theirs() != null, Set.of(), contents);
   }
 
   private static Set<String> removedDirectories(MergeSide side, Collection<PathVersions> paths) {
@@ -129,7 +131,8 @@ final class Renames {
     Map<String, String> renamed = new HashMap<>();
     votes.forEach(
         (from, targets) ->
-            renamed.put(from, Collections.max(targets.entrySet(), Map.Entry.comparingByValue()).getKey()));
+            renamed.put(
+                from, Collections.max(targets.entrySet(), Map.Entry.comparingByValue()).getKey()));
     return renamed;
   }
 
@@ -148,7 +151,8 @@ final class Renames {
               stranded.put(
                   path,
                   "%s added it to %s, which %s moved to %s"
-                      .formatted(side.other().label(), from, side.label(), to.isEmpty() ? "." : to));
+                      .formatted(
+                          side.other().label(), from, side.label(), to.isEmpty() ? "." : to));
             }
             break;
           }
@@ -157,7 +161,8 @@ final class Renames {
       destinations.put(side, followed);
     }
     destinations.forEach(
-        (side, followed) -> addedBy(side).stream().filter(followed::contains).forEach(stranded::remove));
+        (side, followed) ->
+            addedBy(side).stream().filter(followed::contains).forEach(stranded::remove));
   }
 
   /** Returns the new paths by their old paths. */

@@ -54,7 +54,8 @@ final class RepetitiveDiff {
     diff.compare(0, diff.a.length, 0, diff.b.length);
   }
 
-  private RepetitiveDiff(int[] a, int[] b, IntConsumer removed, IntConsumer added, WorkLimit limit) {
+  private RepetitiveDiff(
+      int[] a, int[] b, IntConsumer removed, IntConsumer added, WorkLimit limit) {
     int shorter = Math.min(a.length, b.length);
     int head = 0;
     while (head < shorter && a[head] == b[head]) {
@@ -83,7 +84,8 @@ final class RepetitiveDiff {
     Frequency[] lines =
         IntStream.range(begin, end)
             .map(line -> counts.getOrDefault(text[line], 0))
-            .mapToObj(n -> n == 0 ? Frequency.NEVER : n < frequent ? Frequency.RARE : Frequency.FREQUENT)
+            .mapToObj(
+                n -> n == 0 ? Frequency.NEVER : n < frequent ? Frequency.RARE : Frequency.FREQUENT)
             .toArray(Frequency[]::new);
     Side side = new Side(changed, new ArrayList<>());
     for (int i = 0; i < lines.length; i++) {
@@ -103,7 +105,10 @@ final class RepetitiveDiff {
     for (int step = -1; step <= 1; step += 2) {
       int unmatchedBefore = unmatched;
       for (int i = line;
-          i >= 0 && i < lines.length && Math.abs(i - line) <= NEIGHBORS_MAX && lines[i] != Frequency.RARE;
+          i >= 0
+              && i < lines.length
+              && Math.abs(i - line) <= NEIGHBORS_MAX
+              && lines[i] != Frequency.RARE;
           i += step) {
         if (lines[i] == Frequency.NEVER) {
           unmatched++;
@@ -149,7 +154,9 @@ final class RepetitiveDiff {
     forward[origin + start] = left;
     backward[origin + finish] = right;
     for (int edits = 1; edits <= EDITS_MAX; edits++) {
-      for (int k = firstDiagonal(start + edits, highest); k >= Math.max(start - edits, lowest); k -= 2) {
+      for (int k = firstDiagonal(start + edits, highest);
+          k >= Math.max(start - edits, lowest);
+          k -= 2) {
         int from = Math.max(forward[origin + k - 1] + 1, forward[origin + k + 1]);
         int x = from;
         while (x < right && x - k < bottom && a[x] == b[x - k]) {
@@ -161,7 +168,9 @@ final class RepetitiveDiff {
           return new Point(x, x - k);
         }
       }
-      for (int k = firstDiagonal(finish + edits, highest); k >= Math.max(finish - edits, lowest); k -= 2) {
+      for (int k = firstDiagonal(finish + edits, highest);
+          k >= Math.max(finish - edits, lowest);
+          k -= 2) {
         int from = Math.min(backward[origin + k - 1], backward[origin + k + 1] - 1);
         int x = from;
         while (x > left && x - k > top && a[x - 1] == b[x - k - 1]) {
@@ -175,12 +184,16 @@ final class RepetitiveDiff {
       }
     }
     Point ahead = new Point(left, top);
-    for (int k = firstDiagonal(start + EDITS_MAX, highest); k >= Math.max(start - EDITS_MAX, lowest); k -= 2) {
+    for (int k = firstDiagonal(start + EDITS_MAX, highest);
+        k >= Math.max(start - EDITS_MAX, lowest);
+        k -= 2) {
       int x = Math.min(forward[origin + k], Math.min(right, bottom + k));
       ahead = 2 * x - k > ahead.x + ahead.y ? new Point(x, x - k) : ahead;
     }
     Point behind = new Point(right, bottom);
-    for (int k = firstDiagonal(finish + EDITS_MAX, highest); k >= Math.max(finish - EDITS_MAX, lowest); k -= 2) {
+    for (int k = firstDiagonal(finish + EDITS_MAX, highest);
+        k >= Math.max(finish - EDITS_MAX, lowest);
+        k -= 2) {
       int x = Math.max(backward[origin + k], Math.max(left, top + k));
       behind = 2 * x - k < behind.x + behind.y ? new Point(x, x - k) : behind;
     }
@@ -189,7 +202,11 @@ final class RepetitiveDiff {
 
   private void clearAround(int[] reached, int diagonal, int unreached) {
     int center = origin + diagonal;
-    Arrays.fill(reached, Math.max(0, center - EDITS_MAX - 1), Math.min(reached.length, center + EDITS_MAX + 2), unreached);
+    Arrays.fill(
+        reached,
+        Math.max(0, center - EDITS_MAX - 1),
+        Math.min(reached.length, center + EDITS_MAX + 2),
+        unreached);
   }
 
   /** Returns the highest diagonal within both bounds that has the parity of the first. */

@@ -187,7 +187,8 @@ final class ThreeWayMerge {
     FileStat occupant = side.other().file(to.file);
     if (occupant != null && produces(action, to.file, occupant)) {
       to.action = files.take(occupant, to.file);
-    } else if (occupant == null || (!(action instanceof Conflict) && givesWay(side, to, occupant))) {
+    } else if (occupant == null
+        || (!(action instanceof Conflict) && givesWay(side, to, occupant))) {
       to.merged = versions;
       to.action = action;
     } else {
@@ -285,7 +286,8 @@ final class ThreeWayMerge {
   private void resolve(String path, Resolution resolution) throws PosixException {
     Entry entry = entries.get(path);
     if (entry == null || !(entry.action instanceof Conflict)) {
-      throw invalid(path, "it has no conflict; resolve only the paths that the review lists as conflicts");
+      throw invalid(
+          path, "it has no conflict; resolve only the paths that the review lists as conflicts");
     }
     entry.resolved = true;
     boolean directory = entry.isDirectoryOnBothSides();

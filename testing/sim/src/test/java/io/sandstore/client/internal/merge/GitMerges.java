@@ -26,7 +26,8 @@ import java.util.stream.LongStream;
 final class GitMerges {
 
   /** The merged files, in which git has marked any conflicts. */
-  record Result(RandomTrees trees, boolean clean, SortedMap<String, Node> files, Set<String> conflicts) {}
+  record Result(
+      RandomTrees trees, boolean clean, SortedMap<String, Node> files, Set<String> conflicts) {}
 
   private final Path directory;
   private final Map<String, String> objects = new HashMap<>();
@@ -37,7 +38,8 @@ final class GitMerges {
 
   /** Merges each workspace into its source. Skips the test if git is older than 2.39. */
   static List<Result> of(long firstSeed, long endSeed, Path scratch) throws Exception {
-    List<RandomTrees> seeds = LongStream.range(firstSeed, endSeed).mapToObj(RandomTrees::new).toList();
+    List<RandomTrees> seeds =
+        LongStream.range(firstSeed, endSeed).mapToObj(RandomTrees::new).toList();
     return new GitMerges(Files.createTempDirectory(scratch, "git")).merge(seeds);
   }
 

@@ -35,7 +35,8 @@ class MergeAgainstGitTest {
     List<String> problems = new ArrayList<>();
     int clean = 0;
     for (long first = FIRST; first < FIRST + SEEDS; first += BATCH) {
-      for (GitMerges.Result git : GitMerges.of(first, Math.min(first + BATCH, FIRST + SEEDS), scratch)) {
+      for (GitMerges.Result git :
+          GitMerges.of(first, Math.min(first + BATCH, FIRST + SEEDS), scratch)) {
         clean += git.clean() ? 1 : 0;
         compare(git.trees(), git)
             .ifPresent(problem -> problems.add("seed " + git.trees().seed + ": " + problem));
@@ -54,13 +55,15 @@ class MergeAgainstGitTest {
     trees.base.keySet().stream().filter(_ -> random.nextInt(4) == 0).forEach(merge.touched::add);
     MemoryMerge.Result result = merge.run();
     if (git.clean() != result.conflicts().isEmpty() && !gitDropsAChange(git, result)) {
-      return Optional.of("git has the conflicts " + git.conflicts() + ", and we have " + result.conflicts());
+      return Optional.of(
+          "git has the conflicts " + git.conflicts() + ", and we have " + result.conflicts());
     }
     if (result.conflicts().isEmpty()) {
       Set<String> differing = new TreeSet<>(git.files().keySet());
       differing.addAll(result.files().keySet());
       differing.removeIf(
-          path -> git.files().get(path) instanceof Node node && node.equals(result.tree().get(path)));
+          path ->
+              git.files().get(path) instanceof Node node && node.equals(result.tree().get(path)));
       return differing.isEmpty() ? Optional.empty() : Optional.of("results differ in " + differing);
     }
     if (trees.seed % 2 == 1) {

@@ -42,7 +42,8 @@ class MergeOnClusterTest {
   @Test
   void sourceEqualsTheResultOfGitOrOfTheResolutions() throws Exception {
     for (long first = FIRST; first < FIRST + SEEDS; first += BATCH) {
-      List<GitMerges.Result> expected = GitMerges.of(first, Math.min(first + BATCH, FIRST + SEEDS), scratch);
+      List<GitMerges.Result> expected =
+          GitMerges.of(first, Math.min(first + BATCH, FIRST + SEEDS), scratch);
       Simulated.cluster(
           (_, admin) -> {
             client = admin;
@@ -110,7 +111,9 @@ class MergeOnClusterTest {
     for (String path : List.copyOf(now.reversed().keySet())) {
       Node old = now.get(path);
       Node next = wanted.get(path);
-      if (next == null || next.type() != old.type() || (old.type() == Type.SYMLINK && !old.equals(next))) {
+      if (next == null
+          || next.type() != old.type()
+          || (old.type() == Type.SYMLINK && !old.equals(next))) {
         if (now.remove(path).type() == Type.DIRECTORY) {
           client.rmdir(top + "/" + path);
         } else {

@@ -7,7 +7,8 @@ import java.util.random.RandomGenerator;
 /** Writes and edits text that resembles source code, in which many lines repeat. */
 final class RandomText {
   private static final List<String> COMMON =
-      List.of("", "", "}", "  }", "  return result;", "  // TODO", "  try {", "    count++;", "\té");
+      List.of(
+          "", "", "}", "  }", "  return result;", "  // TODO", "  try {", "    count++;", "\té");
 
   private final RandomGenerator random;
 
@@ -35,7 +36,8 @@ final class RandomText {
       if (random.nextDouble() < repetition) {
         lines.add(COMMON.get(random.nextInt(COMMON.size())) + end);
       } else if (random.nextInt(4) == 0) {
-        lines.addAll(List.of("void f" + word() + "() {" + end, "  return result;" + end, "}" + end, end));
+        lines.addAll(
+            List.of("void f" + word() + "() {" + end, "  return result;" + end, "}" + end, end));
       } else {
         lines.add("  call(" + word().repeat(random.nextInt(20) == 0 ? 15 : 1) + ");" + end);
       }
@@ -52,7 +54,8 @@ final class RandomText {
     boolean unterminated = !text.isEmpty() && !text.endsWith("\n");
     String end = text.contains("\r\n") ? "\r\n" : "\n";
     String body = text.substring(0, text.lastIndexOf('\n') + 1);
-    List<String> lines = new ArrayList<>(body.isEmpty() ? List.of() : List.of(body.split("(?<=\n)")));
+    List<String> lines =
+        new ArrayList<>(body.isEmpty() ? List.of() : List.of(body.split("(?<=\n)")));
     int at = random.nextInt(lines.size() + 1);
     int length = 1 + random.nextInt(random.nextInt(10) == 0 ? lines.size() + 1 : 4);
     List<String> range = lines.subList(at, Math.min(lines.size(), at + length));

@@ -15,7 +15,17 @@ final class RandomTrees {
   private static final List<String> DIRECTORIES =
       List.of("", "", "src/", "src/", "src/util/", "lib/", "lib/util/", "docs/");
   private static final List<String> NAMES =
-      List.of("a.c", "b.c", "c.c", "d.c", "main.c", "index.js", "notes.log", "deps.lock", "util", "docs");
+      List.of(
+          "a.c",
+          "b.c",
+          "c.c",
+          "d.c",
+          "main.c",
+          "index.js",
+          "notes.log",
+          "deps.lock",
+          "util",
+          "docs");
 
   final long seed;
   final SortedMap<String, Node> base = new TreeMap<>();
@@ -84,7 +94,8 @@ final class RandomTrees {
       case 8 -> put(tree, pick(DIRECTORIES) + PathParts.name(path), edited(tree.remove(path)));
       case 9, 10 -> moveDirectory(tree, PathParts.parent(path));
       case 11 -> tree.keySet().removeIf(each -> each.startsWith(PathParts.parent(path) + "/"));
-      case 12, 13 -> tree.put(path, node.type() == Type.FILE ? node.withMode(node.mode() ^ 0111) : node);
+      case 12, 13 ->
+          tree.put(path, node.type() == Type.FILE ? node.withMode(node.mode() ^ 0111) : node);
       case 14 -> tree.put(path, node.type() == Type.FILE ? Node.link(text.word()) : newFile());
       case 15 -> put(tree, path + "/" + pick(NAMES), random.nextBoolean() ? node : newFile());
       default -> tree.put(path, edited(node));
