@@ -3,13 +3,14 @@ package io.sandstore.mcp;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.MergeOptions;
+import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ClusterTracker;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
@@ -19,6 +20,7 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -89,9 +91,13 @@ final class Cluster implements Closeable {
     return new Workspaces(client());
   }
 
-  /** Returns true from feature level 12, where merges have plans and clones keep their start. */
-  boolean plansMerges() throws IOException {
-    return client().parts().level().includes(ClusterLevel.RELEASE_0_5);
+  /**
+   * Plans a merge that lands ignored files, as {@code sandstore promote --merge} does. Returns
+   * empty if the cluster or the clone is too old for a plan, or its changes are too many.
+   */
+  Optional<MergePlan> plan(String clone, String source) throws IOException {
+    MergeOptions options = new MergeOptions(true, Map.of());
+    return Attempts.get(() -> workspaces().plan(clone, source, options), Errno.EPROTO, Errno.E2BIG);
   }
 
   /** Returns the origin of a clone, or empty if the directory is not one or is unreadable. */

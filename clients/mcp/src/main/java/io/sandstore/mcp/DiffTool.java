@@ -5,7 +5,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
@@ -43,26 +43,30 @@ final class DiffTool {
     String path = cluster.resolve(arguments.text("path"));
     String after = Page.position(arguments);
     Page page = new Page(arguments);
-    if (!arguments.text("base").isEmpty() || !cluster.plansMerges()) {
-      String base =
-          arguments.text("base").isEmpty()
-              ? cluster.workspaces().source(path)
-              : cluster.resolve(arguments.text("base"));
-      return fill(
-          page, new TreeDiff(cluster.client(), base, path, after), IgnoredPaths.none(), after);
+    String base = arguments.text("base").isEmpty() ? "" : cluster.resolve(arguments.text("base"));
+    if (base.isEmpty()) {
+      cluster.client().access(path, SandstoreClient.READ);
+      if (cluster.origin(path).isEmpty()) {
+        throw Arguments.invalid(path + " is not a clone: give a base, such as .snapshots/NAME");
+      }
+      Optional<MergePlan> plan;
+      try {
+        base = cluster.workspaces().source(path);
+        plan = cluster.plan(path, base);
+      } catch (PosixException e) {
+        if (e.errno() != Errno.EACCES) {
+          throw e;
+        }
+        // A confined agent may not read the source.
+        TreeDiff own = TreeDiff.sinceCloned(cluster.client(), path, after);
+        return fill(page, own, IgnoredPaths.below(cluster, path), after);
+      }
+      if (plan.isPresent()) {
+        return PlanPages.page(plan.get(), Page.limit(arguments), after);
+      }
     }
-    cluster.client().access(path, SandstoreClient.READ);
-    if (cluster.origin(path).isEmpty()) {
-      throw Arguments.invalid(path + " is not a clone: give a base, such as .snapshots/NAME");
-    }
-    Optional<MergePlan> plan =
-        Attempts.get(() -> cluster.workspaces().plan(path, PlanPages.OPTIONS), Errno.EACCES);
-    if (plan.isPresent()) {
-      return PlanPages.page(plan.get(), Page.limit(arguments), after);
-    }
-    // A confined agent may not read the source.
-    TreeDiff own = TreeDiff.sinceCloned(cluster.client(), path, after);
-    return fill(page, own, IgnoredPaths.below(cluster, path), after);
+    return fill(
+        page, new TreeDiff(cluster.client(), base, path, after), IgnoredPaths.none(), after);
   }
 
   /** Returns the first differences, with a cursor for the tool if there are more. */

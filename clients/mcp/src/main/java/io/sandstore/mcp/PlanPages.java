@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.TreeDiff;
 import java.util.List;
@@ -14,9 +13,6 @@ import java.util.TreeMap;
 
 /** Shows a merge plan in pages. The first one also has what is not a changed path. */
 final class PlanPages {
-  /** Ignored files land, as with {@code sandstore promote --merge}. */
-  static final MergeOptions OPTIONS = new MergeOptions(true, Map.of());
-
   /** For each of the branches, the ignored directories and the notes. */
   private static final int LIST_BYTES_MAX = 1200;
 

@@ -121,11 +121,7 @@ final class WorkspaceTools {
   private ObjectNode createClone(Arguments arguments) throws IOException {
     String source = cluster.resolve(arguments.text("source"));
     String target = cluster.resolveEntry(arguments.text("target"));
-    if (cluster.plansMerges()) {
-      cluster.workspaces().create(source, target, Optional.empty());
-    } else {
-      cluster.workspaces().clone(source, target);
-    }
+    cluster.workspaces().create(source, target, Optional.empty());
     return Change.done();
   }
 
@@ -137,8 +133,9 @@ final class WorkspaceTools {
     String source = cluster.resolve(origin.source());
     cluster.client().access(source, SandstoreClient.WRITE);
     boolean merge = arguments.flag("merge");
-    if (merge && cluster.plansMerges()) {
-      return merge(path, source);
+    Optional<MergePlan> plan = merge ? cluster.plan(path, source) : Optional.empty();
+    if (plan.isPresent()) {
+      return merge(plan.get(), path, source);
     }
     // The cluster checks a source of any size again when it promotes.
     if (!merge
@@ -168,8 +165,7 @@ final class WorkspaceTools {
         () -> replaceTree(source, path, promotion, promotion));
   }
 
-  private Change merge(String clone, String source) throws IOException {
-    MergePlan plan = cluster.workspaces().plan(clone, source, PlanPages.OPTIONS);
+  private Change merge(MergePlan plan, String clone, String source) throws IOException {
     String summary =
         plan.conflicts().isEmpty()
             ? "Merge the changes into %s, and remove %s with its snapshots."

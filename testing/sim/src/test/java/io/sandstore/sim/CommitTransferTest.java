@@ -191,6 +191,22 @@ class CommitTransferTest {
   }
 
   @Test
+  void historyUnderATagIsNotNewAndABrokenBranchIsSkipped() throws Exception {
+    run(
+        """
+        git init -q; commit start; git checkout -q --detach; commit a; commit b; git tag v1
+        git checkout -qb broken main; commit c; git checkout -q main
+        f=$(git rev-parse broken | sed 's,..,.git/objects/&/,'); rm $f; echo junk >$f
+        """,
+        () -> {
+          work("fix", "git checkout -q v1; commit d");
+          assertThat(workspaces.merge(plan("fix")).branches())
+              .flatMap(MergePlan.Branch::subjects)
+              .containsExactly("d");
+        });
+  }
+
+  @Test
   void repositoryWithoutCommitsGetsItsFirstOnes() throws Exception {
     run(
         "git init -q",
@@ -247,7 +263,9 @@ class CommitTransferTest {
           work("fix", "commit a");
           assertThat(plan("fix").notes()).singleElement().asString().contains("SHA-256");
           assertRefused("fix", "SHA-256");
-          inSource("git fetch -q ../fix HEAD:refs/heads/workspace/fix; rm -rf ../fix/.git");
+          inSource(
+              "git -C ../fix bundle create -q ../bundle --all;"
+                  + " git fetch -q ../bundle HEAD:refs/heads/workspace/fix; rm -rf ../fix/.git");
           git.upload("fix");
           assertThat(merge("fix")).isEmpty();
           assertThat(git.sh("repo", "cat a; git show workspace/fix:a")).isEqualTo("a\na");

@@ -167,7 +167,7 @@ final class CommitTransfer {
       }
     } catch (TransferException e) {
       obstacle = refusal(git, e);
-      notes.add(String.valueOf(obstacle.getMessage()));
+      notes.add("the merge will fail: " + obstacle.getMessage());
     }
   }
 
@@ -267,8 +267,8 @@ final class CommitTransfer {
     String path = join(workspace, git);
     return new PosixException(
         Errno.EINVAL,
-        ("cannot merge the commits in %s: %s. Fetch those that you need into the source with git,"
-                + " delete that directory, and merge again")
+        ("cannot merge the commits in %s: %s. Move those that you need to the source with 'git"
+                + " bundle', then delete that directory and merge again")
             .formatted(path, cause.getMessage()));
   }
 }

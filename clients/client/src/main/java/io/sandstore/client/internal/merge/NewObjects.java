@@ -6,13 +6,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.eclipse.jgit.lib.AnyObjectId;
 import org.eclipse.jgit.lib.Constants;
 import org.eclipse.jgit.lib.FileMode;
 import org.eclipse.jgit.lib.ObjectId;
@@ -26,7 +26,7 @@ import org.eclipse.jgit.treewalk.CanonicalTreeParser;
  */
 final class NewObjects {
   // Looking at fewer references or parents can only add objects that the source has already.
-  private static final int SOURCE_TIPS_MAX = 256;
+  private static final int SOURCE_TIPS_MAX = 32;
   private static final int PARENTS_MAX = 8;
 
   private static final int BATCH_TREES = 128;
@@ -39,6 +39,7 @@ final class NewObjects {
   private final VerifiedObjects objects;
   private final TransferLimits limits;
   private final RevWalk walk;
+  private final Set<String> sourceIds;
   private final List<RevCommit> sourceTips = new ArrayList<>();
   private final Map<ObjectId, Integer> types = new LinkedHashMap<>();
 
@@ -47,27 +48,53 @@ final class NewObjects {
 
   private final ArrayDeque<Comparison> pending = new ArrayDeque<>();
 
-  /**
-   * @param sourceRefs the IDs of the source's references, the most important first
-   */
-  NewObjects(VerifiedObjects objects, Collection<String> sourceRefs, TransferLimits limits)
+  NewObjects(VerifiedObjects objects, GitDirectory source, TransferLimits limits)
       throws IOException {
     this.objects = objects;
     this.limits = limits;
     this.walk = new RevWalk(objects);
-    List<ObjectId> ids =
-        sourceRefs.stream()
+    this.sourceIds = new HashSet<>(source.refs().values());
+    // Each tip may cost a read, so the others count only when a walk meets them.
+    List<ObjectId> first =
+        source.refs().headMap("refs/stash").values().stream()
             .filter(ObjectId::isId)
             .distinct()
             .limit(SOURCE_TIPS_MAX)
             .map(ObjectId::fromString)
             .toList();
-    objects.prefetch(ids);
-    for (ObjectId id : ids) {
-      if (objects.isInSource(id) && walk.peel(walk.parseAny(id)) instanceof RevCommit commit) {
-        sourceTips.add(commit);
-      }
+    objects.prefetch(first);
+    for (ObjectId id : first) {
+      addSourceTip(id);
     }
+  }
+
+  /** Returns false unless the ID is a further reference of the source, to a commit that it has. */
+  private boolean addSourceTip(AnyObjectId id) throws IOException {
+    try {
+      return sourceIds.remove(id.name())
+          && objects.isInSource(id)
+          && walk.parseAny(id) instanceof RevCommit commit
+          && sourceTips.add(commit);
+    } catch (TransferException _) {
+      return false; // A broken branch of the source need not concern the workspace.
+    }
+  }
+
+  private List<RevCommit> newCommits(RevCommit tip) throws IOException {
+    List<RevCommit> commits = new ArrayList<>();
+    RevCommit next;
+    do {
+      commits.clear();
+      walk.reset();
+      walk.markStart(tip);
+      for (RevCommit known : sourceTips) {
+        walk.markUninteresting(known);
+      }
+      for (next = walk.next(); next != null && !addSourceTip(next); next = walk.next()) {
+        commits.add(next);
+      }
+    } while (next != null);
+    return commits;
   }
 
   /** Adds the commits that a tip reaches and the source does not, and returns them newest first. */
@@ -75,16 +102,10 @@ final class NewObjects {
     if (!(walk.parseAny(tip) instanceof RevCommit start)) {
       throw new TransferException("object " + tip.name() + " is not a commit");
     }
-    walk.reset();
-    walk.markStart(start);
-    for (RevCommit known : sourceTips) {
-      walk.markUninteresting(known);
-    }
-    List<RevCommit> commits = new ArrayList<>();
-    for (RevCommit commit = walk.next(); commit != null; commit = walk.next()) {
+    List<RevCommit> commits = newCommits(start);
+    for (RevCommit commit : commits) {
       walk.parseBody(commit);
       ObjectChecks.checkCommit(commit, commit.getRawBuffer());
-      commits.add(commit);
       add(commit.copy(), Constants.OBJ_COMMIT);
       List<ObjectId> parents = new ArrayList<>();
       for (int i = 0; i < Math.min(commit.getParentCount(), PARENTS_MAX); i++) {

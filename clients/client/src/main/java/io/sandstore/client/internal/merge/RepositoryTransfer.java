@@ -70,7 +70,7 @@ final class RepositoryTransfer {
       throw new TransferException("only SHA-1 repositories are supported, not SHA-256");
     }
     VerifiedObjects objects = new VerifiedObjects(client, theirs, ours, limits);
-    NewObjects missing = new NewObjects(objects, theirs.refs().values(), limits);
+    NewObjects missing = new NewObjects(objects, theirs, limits);
     BranchNames names = new BranchNames(theirs);
     List<Branch> branches = new ArrayList<>();
     for (Map.Entry<String, String> tip : tips.entrySet()) {
@@ -98,7 +98,7 @@ final class RepositoryTransfer {
   List<CommitTransfer.RefFile> stage(List<Branch> branches) throws IOException {
     GitDirectory theirs = read(source);
     VerifiedObjects objects = new VerifiedObjects(client, theirs, read(workspace), limits);
-    NewObjects missing = new NewObjects(objects, theirs.refs().values(), limits);
+    NewObjects missing = new NewObjects(objects, theirs, limits);
     BranchNames names = new BranchNames(theirs);
     for (Branch branch : branches) {
       if (!names.isFree(branch.name())) {
@@ -119,11 +119,7 @@ final class RepositoryTransfer {
     for (Branch branch : branches) {
       String ref = GitRefs.BRANCHES + branch.name();
       writer.createDirectory(PathParts.parent(ref));
-      files.add(
-          new CommitTransfer.RefFile(
-              join(gitDirectory, ref),
-              branch.commit() + "\n",
-              mode));
+      files.add(new CommitTransfer.RefFile(join(gitDirectory, ref), branch.commit() + "\n", mode));
     }
     return files;
   }
