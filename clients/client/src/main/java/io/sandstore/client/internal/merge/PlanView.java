@@ -68,6 +68,10 @@ final class PlanView implements MergePlan {
       }
     }
     window.finish();
+    if (result.skipped.stream().mapToLong(PromotionSender::bytesToSkip).sum()
+        > PromotionSender.DIRECTIVE_BYTES_MAX) {
+      view.notes.add("there are too many ignored paths to merge: remove some from the workspace");
+    }
     return view;
   }
 
@@ -82,6 +86,14 @@ final class PlanView implements MergePlan {
     }
     window.finish();
     planned.result().outcomes.values().forEach(view::noteIndirectEffect);
+    view.notes.addAll(planned.droppedIgnored());
+    view.notes.replaceAll(note -> "in a merge, " + note);
+    long theirs = planned.listing.all().stream().filter(CloneChange::getTheirsChanged).count();
+    if (theirs > 0) {
+      view.notes.add(
+          "the source has changed at least %d path(s), which are not listed and which --force reverts"
+              .formatted(theirs));
+    }
     return view;
   }
 
@@ -96,7 +108,7 @@ final class PlanView implements MergePlan {
       notes.add("%s has a conflict: %s".formatted(outcome.path(), conflict.reason()));
     } else if (!(outcome.action() instanceof KeepTheirs)
         && !planned.listing.get(outcome.path()).getOursChanged()) {
-      notes.add("a merge also changes " + outcome.path());
+      notes.add(outcome.path() + " changes as well");
     }
   }
 
@@ -168,7 +180,8 @@ final class PlanView implements MergePlan {
             outcome.action() instanceof Conflict conflict
                 ? Optional.of(conflict.reason())
                 : Optional.empty());
-    FileStat base = versions.base() == null ? ChangeListing.stat(origin.getBase()) : versions.base();
+    FileStat base =
+        versions.base() == null ? ChangeListing.stat(origin.getBase()) : versions.base();
     PathVersions files =
         new PathVersions(outcome.path(), base, versions.ours(), before, true, true);
     return Optional.of(
@@ -192,7 +205,8 @@ final class PlanView implements MergePlan {
       names.removeAll(Set.of("mode", "mtime"));
       if (write.like().isEmpty() || write.like().get().equals(before)) {
         names.clear();
-      } else if (!here.hasOurs() && outcome.versions().attributes() == PathVersions.Attributes.OURS) {
+      } else if (!here.hasOurs()
+          && outcome.versions().attributes() == PathVersions.Attributes.OURS) {
         names.add("xattr:*");
       }
     } else if (before == null && !after.isDirectory() && after.links() > 1) {

@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
  */
 record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode source) {
 
-  void plan(MergeDirective directive, String name, Inode directory, TreeWalk.@Nullable Entry present) {
+  void plan(
+      MergeDirective directive, String name, Inode directory, TreeWalk.@Nullable Entry present) {
     Inode staged = directive.getStaged() == 0 ? null : staged(directive);
     Inode model =
         switch (directive.getModelCase()) {
@@ -26,7 +27,7 @@ record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode
           case IN_SOURCE -> find(source, directive.getInSource());
           case MODEL_NOT_SET -> staged;
         };
-    if (model == null || model.isDirectory() || (staged != null && !model.isRegular())) {
+    if (model == null || !(model.isRegular() || (model.isSymlink() && staged == null))) {
       throw MergeDirectives.invalid(directive, "its model is missing or has the wrong type");
     }
     TreeWalk.requireRead(state.caller, model, name);
@@ -52,7 +53,9 @@ record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode
   }
 
   private Inode directoryOf(String path) {
-    return path.contains("/") ? find(workspace, path.substring(0, path.lastIndexOf('/'))) : workspace;
+    return path.contains("/")
+        ? find(workspace, path.substring(0, path.lastIndexOf('/')))
+        : workspace;
   }
 
   /** Follows no symbolic links. */

@@ -5,7 +5,6 @@ import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
-import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.Errno;
@@ -75,7 +74,8 @@ public final class Promotions {
     MergeDirectives directives = MergeDirectives.of(op.getDirectivesList());
     if (!op.getChangesDigest().isEmpty() || op.getDirectivesCount() > 0) {
       // This also rejects a clone without a start, which would be promoted whole.
-      requireSameChanges(op, directives, new CloneChanges(state, state.caller, clone, source, false));
+      requireSameChanges(
+          op, directives, new CloneChanges(state, state.caller, clone, source, false));
     }
 
     if (op.getPrepare()) {
@@ -192,17 +192,14 @@ public final class Promotions {
 
   private SnapshotCommands.Planned planSnapshot(
       PromoteClone op, Inode workspace, SnapshotPurpose purpose, long number, long heapBytesMax) {
-    if (tree.snapshotsOf(workspace).isEmpty()
-        && tree.dentries.get(new Keys.Dentry(workspace.id(), Tree.SNAPSHOTS)) != null) {
+    if (tree.visibleChild(workspace, Tree.SNAPSHOTS) != null
+        || op.getDirectivesList().stream()
+            .anyMatch(each -> each.getPath().equals(Tree.SNAPSHOTS))) {
       throw SnapshotDirectories.nameTaken();
     }
     try {
       return snapshots.plan(
-          SnapshotPurposes.request(
-              op.getSource(),
-              purpose,
-              Long.toString(number),
-              SAVED_TTL_MS),
+          SnapshotPurposes.request(op.getSource(), purpose, Long.toString(number), SAVED_TTL_MS),
           heapBytesMax);
     } catch (Refused e) {
       throw e.causing(Reason.PROMOTE_SNAPSHOT_FAILED);
