@@ -153,6 +153,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void packedDeltasRevertsMergesAndLargeFilesArrive() throws Exception {
     run(
@@ -190,6 +192,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void historyUnderATagIsNotNewAndABrokenBranchIsSkipped() throws Exception {
     run(
@@ -217,6 +221,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void shallowSourceTakesCommitsUnlessItLacksTheirHistory() throws Exception {
     run(
@@ -233,6 +239,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void submodulesAndNestedRepositoriesGetTheirOwnBranches() throws Exception {
     run(
@@ -253,6 +261,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void sha256CommitsBlockTheMergeUntilGitHasFetchedThem() throws Exception {
     run(
