@@ -153,6 +153,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void packedDeltasRevertsMergesAndLargeFilesArrive() throws Exception {
     run(
@@ -190,6 +192,24 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
+  @Test
+  void historyUnderATagIsNotNewAndABrokenBranchIsSkipped() throws Exception {
+    run(
+        """
+        git init -q; commit start; git checkout -q --detach; commit a; commit b; git tag v1
+        git checkout -qb broken main; commit c; git checkout -q main
+        f=$(git rev-parse broken | sed 's,..,.git/objects/&/,'); rm $f; echo junk >$f
+        """,
+        () -> {
+          work("fix", "git checkout -q v1; commit d");
+          assertThat(workspaces.merge(plan("fix")).branches())
+              .flatMap(MergePlan.Branch::subjects)
+              .containsExactly("d");
+        });
+  }
+
   @Test
   void repositoryWithoutCommitsGetsItsFirstOnes() throws Exception {
     run(
@@ -201,6 +221,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void shallowSourceTakesCommitsUnlessItLacksTheirHistory() throws Exception {
     run(
@@ -217,6 +239,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void submodulesAndNestedRepositoriesGetTheirOwnBranches() throws Exception {
     run(
@@ -237,6 +261,8 @@ class CommitTransferTest {
         });
   }
 
+  @Tag("long")
+  @Tag("integration")
   @Test
   void sha256CommitsBlockTheMergeUntilGitHasFetchedThem() throws Exception {
     run(
@@ -247,7 +273,9 @@ class CommitTransferTest {
           work("fix", "commit a");
           assertThat(plan("fix").notes()).singleElement().asString().contains("SHA-256");
           assertRefused("fix", "SHA-256");
-          inSource("git fetch -q ../fix HEAD:refs/heads/workspace/fix; rm -rf ../fix/.git");
+          inSource(
+              "git -C ../fix bundle create -q ../bundle --all;"
+                  + " git fetch -q ../bundle HEAD:refs/heads/workspace/fix; rm -rf ../fix/.git");
           git.upload("fix");
           assertThat(merge("fix")).isEmpty();
           assertThat(git.sh("repo", "cat a; git show workspace/fix:a")).isEqualTo("a\na");
