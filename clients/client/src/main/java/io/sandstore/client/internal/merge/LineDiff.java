@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.merge;
 
 import java.util.Arrays;
+import java.util.stream.IntStream;
 import org.eclipse.jgit.diff.DiffAlgorithm;
 import org.eclipse.jgit.diff.Edit;
 import org.eclipse.jgit.diff.EditList;
@@ -30,8 +31,8 @@ final class LineDiff extends DiffAlgorithm {
 
   /** Returns the hunks in order, with at least one common line between any two. */
   EditList diff(int[] a, int[] b) {
-    Marked before = new Marked(a);
-    Marked after = new Marked(b);
+    boolean[] removed = new boolean[a.length];
+    boolean[] added = new boolean[b.length];
     HistogramDiff histogram = new HistogramDiff();
     histogram.setFallbackAlgorithm(null); // One edit then covers each range that is too repetitive.
     for (Edit edit : histogram.diffNonCommon(new ById(), new Padded(a, -1), new Padded(b, -2))) {
@@ -42,21 +43,39 @@ final class LineDiff extends DiffAlgorithm {
       RepetitiveDiff.diff(
           Arrays.copyOfRange(a, beginA, endA),
           Arrays.copyOfRange(b, beginB, endB),
-          line -> before.changed[beginA + line] = true,
-          line -> after.changed[beginB + line] = true,
+          line -> removed[beginA + line] = true,
+          line -> added[beginB + line] = true,
           limit);
     }
-    placeHunks(new Hunk(before), new Hunk(after));
-    placeHunks(new Hunk(after), new Hunk(before));
+    int[] gapsA = gaps(removed);
+    int[] gapsB = gaps(added);
+    placeHunks(a, gapsA, gapsB);
+    placeHunks(b, gapsB, gapsA);
     EditList edits = new EditList();
-    Hunk removed = new Hunk(before);
-    Hunk added = new Hunk(after);
-    do {
-      if (removed.length() > 0 || added.length() > 0) {
-        edits.add(new Edit(removed.begin, removed.end, added.begin, added.end));
+    int lineA = 0;
+    int lineB = 0;
+    for (int gap = 0; gap < gapsA.length; gap++) {
+      if (gapsA[gap] + gapsB[gap] > 0) {
+        edits.add(new Edit(lineA, lineA + gapsA[gap], lineB, lineB + gapsB[gap]));
       }
-    } while (removed.next() && added.next());
+      lineA += gapsA[gap] + 1;
+      lineB += gapsB[gap] + 1;
+    }
     return edits;
+  }
+
+  /** Returns the number of changed lines before each common line, and after the last. */
+  private static int[] gaps(boolean[] changed) {
+    int[] gaps = new int[changed.length + 1];
+    int gap = 0;
+    for (boolean isChanged : changed) {
+      if (isChanged) {
+        gaps[gap]++;
+      } else {
+        gap++;
+      }
+    }
+    return Arrays.copyOf(gaps, gap + 1);
   }
 
   @Override
@@ -65,41 +84,43 @@ final class LineDiff extends DiffAlgorithm {
   }
 
   /**
-   * Among repeated lines a hunk has several valid positions. Each hunk absorbs those that it can
-   * reach, and then takes the last position opposite a hunk of the other text, or else the last.
+   * Among repeated lines a hunk fits several gaps. Each hunk absorbs those that it can reach, and
+   * then takes the last gap in which the other text has a hunk too, or else the last.
    */
-  private void placeHunks(Hunk hunk, Hunk opposite) {
-    do {
+  private void placeHunks(int[] text, int[] gaps, int[] otherGaps) {
+    int line = 0;
+    for (int gap = 0; gap < gaps.length; gap++) {
+      if (gaps[gap] == 0) {
+        line++;
+        continue;
+      }
+      int first = gap;
       int length = 0;
-      int pairedEnd = -1;
-      while (length != hunk.length()) {
-        length = hunk.length();
-        while (hunk.slideUp()) {
-          opposite.previous();
+      while (length != gaps[gap]) {
+        length = gaps[gap];
+        for (; gap > 0 && text[line - 1] == text[line + gaps[gap] - 1]; gap--) {
+          line -= gaps[gap - 1] + 1;
+          pour(gaps, gap, gap - 1);
         }
-        pairedEnd = opposite.length() > 0 ? hunk.end : -1;
-        while (hunk.slideDown() && opposite.next()) {
-          limit.spend(1);
-          if (opposite.length() > 0) {
-            pairedEnd = hunk.end;
-          }
+        first = gap;
+        for (; gap + 1 < gaps.length && text[line] == text[line + gaps[gap]]; gap++) {
+          line++;
+          pour(gaps, gap, gap + 1);
         }
+        limit.spend(gap - first);
       }
-      while (pairedEnd >= 0 && hunk.end > pairedEnd && hunk.slideUp()) {
-        opposite.previous();
-      }
-    } while (hunk.next() && opposite.next());
+      int chosen =
+          IntStream.rangeClosed(first, gap).filter(each -> otherGaps[each] > 0).max().orElse(gap);
+      pour(gaps, gap, chosen);
+      line += chosen - gap + length + 1;
+      gap = chosen;
+    }
   }
 
-  /** A text with a mark on each line that the other text lacks. */
-  private static final class Marked {
-    final int[] ids;
-    final boolean[] changed;
-
-    Marked(int[] ids) {
-      this.ids = ids;
-      this.changed = new boolean[ids.length];
-    }
+  private static void pour(int[] gaps, int from, int to) {
+    int lines = gaps[from];
+    gaps[from] = 0;
+    gaps[to] += lines;
   }
 
   /** A text with an extra line at each end, because JGit requires texts whose ends differ. */
@@ -115,67 +136,6 @@ final class LineDiff extends DiffAlgorithm {
     @Override
     public int size() {
       return ids.length;
-    }
-  }
-
-  /** A cursor over the marked lines between two common lines, which may be none. */
-  private static final class Hunk {
-    private final int[] ids;
-    private final boolean[] changed;
-    int begin;
-    int end;
-
-    Hunk(Marked text) {
-      this.ids = text.ids;
-      this.changed = text.changed;
-      grow();
-    }
-
-    int length() {
-      return end - begin;
-    }
-
-    boolean next() {
-      if (end == ids.length) {
-        return false;
-      }
-      begin = ++end;
-      grow();
-      return true;
-    }
-
-    void previous() {
-      end = --begin;
-      grow();
-    }
-
-    boolean slideUp() {
-      if (begin == 0 || ids[begin - 1] != ids[end - 1]) {
-        return false;
-      }
-      changed[--begin] = true;
-      changed[--end] = false;
-      grow();
-      return true;
-    }
-
-    boolean slideDown() {
-      if (end == ids.length || ids[begin] != ids[end]) {
-        return false;
-      }
-      changed[begin++] = false;
-      changed[end++] = true;
-      grow();
-      return true;
-    }
-
-    private void grow() {
-      while (begin > 0 && changed[begin - 1]) {
-        begin--;
-      }
-      while (end < ids.length && changed[end]) {
-        end++;
-      }
     }
   }
 

@@ -43,4 +43,10 @@ record PathVersions(
       boolean theirsChanged) {
     this(path, base, ours, theirs, oursChanged, theirsChanged, false, Attributes.UNCHANGED);
   }
+
+  /** Returns the same versions under another path. */
+  PathVersions at(String other) {
+    return new PathVersions(
+        other, base, ours, theirs, oursChanged, theirsChanged, equal, attributes);
+  }
 }

@@ -183,8 +183,9 @@ final class ThreeWayMerge {
   private void move(MergeSide side, Entry from, Entry to, FileStat edited, String collision)
       throws IOException {
     PathVersions versions = renamed(side, from, to, edited, attributes(side, from, to));
-    Action action = files.merge(versions, to.file);
     FileStat occupant = side.other().file(to.file);
+    // If the new path is taken, git selects the merge driver by the old one.
+    Action action = files.merge(occupant == null ? versions : versions.at(from.path()), to.file);
     if (occupant != null && produces(action, to.file, occupant)) {
       to.action = files.take(occupant, to.file);
     } else if (occupant == null
