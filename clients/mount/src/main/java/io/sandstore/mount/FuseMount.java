@@ -169,7 +169,8 @@ public final class FuseMount implements Closeable {
         options,
         writeBack ? WriteBack.Storage.of(Optional.empty()) : null,
         hidePrivileges,
-        Owners.UNMAPPED);
+        Owners.UNMAPPED,
+        NodeIds.ROOT);
   }
 
   /**
@@ -192,18 +193,24 @@ public final class FuseMount implements Closeable {
                 .orElseGet(() -> WriteBack.Storage.of(journal));
     return kept.isPresent()
         ? mountSupervised(client, point, options, writeBack, hidePrivileges, kept.get())
-        : mountAlone(client, point, options, writeBack, hidePrivileges, Owners.UNMAPPED);
+        : mountAlone(
+            client, point, options, writeBack, hidePrivileges, Owners.UNMAPPED, NodeIds.ROOT);
   }
 
   /**
-   * Mounts from this process alone, and shows the files of the client's user as those of this
-   * process's user. Programs that check the owner, such as git, then accept them.
+   * Mounts one directory of a cluster from this process alone, and shows the files of the client's
+   * user as those of this process's user. Programs that check the owner, such as git, then accept
+   * them.
    *
    * @param options without {@code allowOther}
    * @param journal present if the mount writes back
    */
   public static FuseMount mountAsLocalUser(
-      SandstoreClient client, MountPoint point, Options options, Optional<Disk> journal)
+      SandstoreClient client,
+      String directory,
+      MountPoint point,
+      Options options,
+      Optional<Disk> journal)
       throws IOException {
     if (options.allowOther) {
       throw new IllegalArgumentException("a mount that maps owners cannot allow other users");
@@ -215,7 +222,8 @@ public final class FuseMount implements Closeable {
             (Integer) Files.getAttribute(self, "unix:uid"),
             (Integer) Files.getAttribute(self, "unix:gid"));
     WriteBack.Storage writeBack = journal.isEmpty() ? null : WriteBack.Storage.of(journal);
-    return mountAlone(client, point, options, writeBack, false, owners);
+    return mountAlone(
+        client, point, options, writeBack, false, owners, client.stat(directory).inode());
   }
 
   private static FuseMount mountAlone(
@@ -224,7 +232,8 @@ public final class FuseMount implements Closeable {
       Options options,
       WriteBack.@Nullable Storage writeBack,
       boolean hidePrivileges,
-      Owners owners)
+      Owners owners,
+      long root)
       throws IOException {
     FuseKernel kernel = FuseKernel.linux();
     check(client, point);
@@ -235,19 +244,21 @@ public final class FuseMount implements Closeable {
               .formatted(DEVICE, -fd));
     }
     attach(kernel, fd, client, point, options);
+    OperationsFactory factory =
+        factory(
+            kernel,
+            fd,
+            options,
+            hidePrivileges,
+            owners,
+            new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
+            writeBack);
     Requests operations =
         Requests.start(
             client,
             0,
             _ -> {},
-            factory(
-                kernel,
-                fd,
-                options,
-                hidePrivileges,
-                owners,
-                new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
-                writeBack));
+            (connected, ids) -> factory.create(connected, new NodeIds(ids.generation(), root)));
     FuseSession session = new FuseSession(kernel, fd, initFlags(writeBack != null), operations);
     session.start();
     point.raiseReadAhead();

@@ -496,7 +496,7 @@ final class Operations implements FuseSession.Handler {
   private ByteBuffer syncDirectory(FuseRequest request, long handle) throws IOException {
     long inode = request.node();
     try {
-      if (inode == NodeIds.ROOT && durability.writesBack()) {
+      if (inode == ids.root() && durability.writesBack()) {
         files.flushAll();
       }
     } finally {

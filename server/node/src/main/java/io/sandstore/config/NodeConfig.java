@@ -133,7 +133,12 @@ public record NodeConfig(
 
   /** What clients take from the same environment. */
   private static final Set<String> OF_CLIENTS =
-      Set.of("SANDSTORE_SEEDS", "SANDSTORE_CONTEXT", "SANDSTORE_AS", "SANDSTORE_TOKEN");
+      Set.of(
+          "SANDSTORE_SEEDS",
+          "SANDSTORE_CONTEXT",
+          "SANDSTORE_AS",
+          "SANDSTORE_TOKEN",
+          "SANDSTORE_WORKSPACE");
 
   /** All variables of a node of a profile, with that profile's defaults. */
   public static List<Key> keys(Profile profile) {

@@ -431,7 +431,7 @@ class ArchitectureTest {
             "io.sandstore.backup..")
         .and()
         .haveNameNotMatching(
-            ".*\\.(BackupSource|BrowseTools|ClusterCommand|EntryTools|FileCommands|FileRoutes|Patterns|Restore)(\\$.*)?")
+            ".*\\.(BackupSource|BrowseTools|ClusterCommand|EntryTools|FileCommands|FileRoutes|Patterns|Restore|WorkspaceLifecycle)(\\$.*)?")
         .should()
         .accessTargetWhere(
             DescribedPredicate.describe("is readdir", access -> access.getName().equals("readdir")))

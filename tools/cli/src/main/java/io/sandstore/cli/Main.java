@@ -44,7 +44,8 @@ public final class Main {
   public static void main(String[] args) {
     String name = GlobalOptions.command(List.of(args));
     if (!LOGGING.contains(name)) {
-      System.setProperty(LogConfiguration.OWN_LEVEL, "ERROR");
+      // The mount of a workspace reports lost writes as warnings.
+      System.setProperty(LogConfiguration.OWN_LEVEL, name.equals("workspace") ? "WARN" : "ERROR");
     }
     StandardOutput output = setUpProcess();
     int code = run(args);

@@ -44,15 +44,15 @@ class WorkspaceCommandTest {
 
     Run agent =
         machine.run(
-            3,
+            77,
             """
             AWS_SECRET_ACCESS_KEY=admin-secret SANDSTORE_TOKEN=admin-secret \\
             sandstore workspace run /repo --name fix -- sh -ec '
               cat deps/a >app; echo 2 >deps/b; git commit -qam fix
-              env; cat ../../repo/app || exit 3'
+              env; sandstore cat /repo/app'
             """);
     assertThat(agent.out()).doesNotContain("admin-secret", cluster.certificates);
-    assertThat(agent.err()).contains("Permission denied", "next: sandstore workspace review fix");
+    assertThat(agent.err()).contains("next: sandstore workspace review fix");
     assertThat(machine.mounts()).isEmpty();
     assertThat(cluster.run("workspace", "merge", "fix").err()).contains("has not been reviewed");
     assertThat(succeed("workspace", "review", "fix")).contains("-old\n+1\n", "workspace/fix");

@@ -31,17 +31,18 @@ public final class EmbeddedMount implements Closeable {
   /**
    * Commits what an earlier mount on the directory has left, creates the directory, and mounts.
    *
+   * @param path the cluster's directory that is needed; see {@link #locate}
    * @param nfs use NFS also on Linux
    * @param nfsTcp use NFS on an unprivileged TCP port
    */
   public static EmbeddedMount start(
-      MountJournals.Connector cluster, Path directory, boolean nfs, boolean nfsTcp)
+      MountJournals.Connector cluster, String path, Path directory, boolean nfs, boolean nfsTcp)
       throws IOException, InterruptedException {
     MountJournals.recover(Files.createDirectories(directory), cluster);
     EmbeddedMount mount = new EmbeddedMount();
     Runtime.getRuntime().addShutdownHook(new Thread(mount::closeOrReport, "end"));
     try {
-      mount.mount(cluster, directory, nfs || nfsTcp || !isLinux(), nfsTcp);
+      mount.mount(cluster, path, directory, nfs || nfsTcp || !isLinux(), nfsTcp);
     } catch (IOException | RuntimeException e) {
       mount.closeOrReport();
       throw e;
@@ -50,7 +51,7 @@ public final class EmbeddedMount implements Closeable {
   }
 
   private synchronized void mount(
-      MountJournals.Connector cluster, Path directory, boolean nfs, boolean nfsTcp)
+      MountJournals.Connector cluster, String path, Path directory, boolean nfs, boolean nfsTcp)
       throws IOException {
     Optional<JournalDirectory> journal = MountJournals.create(directory);
     Optional<Disk> disk = Optional.empty();
@@ -69,9 +70,20 @@ public final class EmbeddedMount implements Closeable {
     } else {
       var options = new FuseMount.Options("sandstore", false, false, false);
       parts.push(
-          FuseMount.mountAsLocalUser(client, MountPoint.of(directory), options, disk)
+          FuseMount.mountAsLocalUser(client, path, MountPoint.of(directory), options, disk)
               ::closeAndFlush);
     }
+    Doors.show(client, "mount", directory, () -> 1);
+  }
+
+  /**
+   * Returns where a mount shows its path. FUSE mounts only that directory, because a confined user
+   * can neither list nor cache those above it. NFS always mounts the whole cluster.
+   */
+  public static Path locate(String path, Path directory) throws IOException {
+    return SystemMounts.current().isMounted(directory)
+        ? directory.resolve(path.substring(1))
+        : directory;
   }
 
   private static boolean isLinux() {

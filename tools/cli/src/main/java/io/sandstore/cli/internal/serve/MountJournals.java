@@ -51,9 +51,10 @@ public final class MountJournals {
     return !lines.isEmpty();
   }
 
+  /** Returns true if a mount point has pending or rescued changes. */
   public static boolean hasPending(Path mountPoint) throws IOException {
     for (JournalDirectory journal : of(mountPoint)) {
-      if (!journal.contents().pending().isEmpty()) {
+      if (!journal.contents().pending().isEmpty() || Files.exists(journal.rescued())) {
         return true;
       }
     }

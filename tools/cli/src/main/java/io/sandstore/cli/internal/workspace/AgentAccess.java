@@ -37,8 +37,8 @@ public record AgentAccess(String seeds, Path certificates, String workspace) {
   private static final Duration TOKEN_LIFETIME = Duration.ofDays(90);
   private static final Duration RENEW_BEFORE = Duration.ofDays(30);
 
-  /** As for {@code sandstore mount}. */
-  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  /** The default of {@code sandstore mount}. */
+  private static final int TIMEOUT_SECONDS_MIN = 60;
 
   private static final Set<String> HARMLESS_VARIABLES =
       Set.of("SANDSTORE_LOG_LEVEL", "SANDSTORE_SOCKET_DIR");
@@ -97,10 +97,11 @@ public record AgentAccess(String seeds, Path certificates, String workspace) {
   }
 
   /** Connects as the agent, whatever this process's variables name. */
-  SandstoreClient connect() {
+  SandstoreClient connect(int timeoutSeconds) {
+    Duration timeout = Duration.ofSeconds(Math.max(timeoutSeconds, TIMEOUT_SECONDS_MIN));
     Optional<Certificates> own = Optional.of(Certificates.withTokenFile(certificates));
     return new SandstoreClient(
-        JvmHost.create(32, Telemetry.NONE, own), ClientConfig.of(seeds).withTimeout(TIMEOUT));
+        JvmHost.create(32, Telemetry.NONE, own), ClientConfig.of(seeds).withTimeout(timeout));
   }
 
   /** Replaces the caller's cluster and credentials in a child's variables by the agent's. */

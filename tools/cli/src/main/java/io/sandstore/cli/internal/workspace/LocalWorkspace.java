@@ -64,8 +64,8 @@ final class LocalWorkspace implements Closeable {
   }
 
   /** Returns the workspace's directory in the mount. */
-  Path workingDirectory() {
-    return mountPoint().resolve(workspace.substring(1));
+  Path workingDirectory() throws IOException {
+    return EmbeddedMount.locate(workspace, mountPoint());
   }
 
   boolean exists() {
@@ -116,7 +116,7 @@ final class LocalWorkspace implements Closeable {
     if (hasPending()) {
       throw new PosixException(
           Errno.EAGAIN,
-          "the last changes to %s are still on this machine: run 'sandstore workspace review %s', which commits them"
+          "some changes to %s are only on this machine: run 'sandstore workspace review %s', which commits them or shows where they are"
               .formatted(workspace, WorkspaceNames.argument(workspace)));
     }
   }

@@ -51,7 +51,7 @@ final class MergeCommands {
       if (local.hasPending()) {
         Path certificates = local.certificates(client.stat(path()).uid());
         AgentAccess agent = new AgentAccess(target.seeds(), certificates, path());
-        MountJournals.recover(local.mountPoint(), agent::connect);
+        MountJournals.recover(local.mountPoint(), () -> agent.connect(target.timeoutSeconds));
       }
       MountJournals.warnAbout(local.mountPoint());
     }
@@ -299,11 +299,12 @@ final class MergeCommands {
       }
       merged
           .snapshot()
-          .ifPresent(
+          .ifPresentOrElse(
               snapshot ->
                   System.out.printf(
                       "to undo this and all later changes: sandstore snapshot restore %s %s%n",
-                      VisibleText.line(Text.shellWord(plan.source())), snapshot));
+                      VisibleText.line(Text.shellWord(plan.source())), snapshot),
+              () -> Output.warn("no snapshot of the source could be taken to undo this merge"));
     }
   }
 }

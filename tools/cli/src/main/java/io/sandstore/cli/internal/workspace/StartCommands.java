@@ -138,15 +138,23 @@ final class StartCommands {
       AgentAccess access = open(client);
       try (LocalWorkspace local = LocalWorkspace.of(client, access.workspace())) {
         local.lockIfPresent();
-        try (var _ = EmbeddedMount.start(access::connect, local.mountPoint(), nfs, nfsTcp)) {
+        try (var _ =
+            EmbeddedMount.start(
+                () -> access.connect(target.timeoutSeconds),
+                access.workspace(),
+                local.mountPoint(),
+                nfs,
+                nfsTcp)) {
           ProcessBuilder child = new ProcessBuilder(command);
-          access.applyTo(child.directory(local.workingDirectory().toFile()).environment());
-          child.environment().put("PWD", local.workingDirectory().toString());
+          Path directory = local.workingDirectory();
+          access.applyTo(child.directory(directory.toFile()).environment());
+          child.environment().put("PWD", directory.toString());
           status = ChildCommand.run(child);
         }
         if (MountJournals.warnAbout(local.mountPoint())) {
           exitCode = ExitCode.IO;
-          Output.error("some changes are not in the cluster; the review commits pending ones");
+          Output.error(
+              "some changes are not in the cluster, so the workspace cannot be merged yet");
         }
       }
       System.err.println("next: " + WorkspaceCommand.suggestion("review", access.workspace()));
