@@ -20,8 +20,9 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Changes a directory only by promotion, merge and restore. A snapshot of it must then show all files from
- * one generation and keep showing that one, and the quota must count exactly those files.
+ * Changes a directory only by promotion, merge and restore. A snapshot of it must then show all
+ * files from one generation and keep showing that one, and the quota must count exactly those
+ * files.
  */
 final class WorkspaceLoad extends Load {
   private static final long THINK_NANOS = 500_000_000;

@@ -237,7 +237,7 @@ class ReviewedMergeTest {
     run(
         () -> {
           checkOut();
-          create("/kept", "/first", "/second", "/third");
+          create("/kept", "/first", "/second");
           for (String workspace : List.of("/kept", "/first", "/second")) {
             write(workspace + "/build/out", workspace);
             write(workspace + workspace + "/a.c", "");
@@ -256,13 +256,41 @@ class ReviewedMergeTest {
 
           write("/second/build/second", "");
           workspaces.merge("/first", "/src", Optional.empty());
-          workspaces.merge("/second", "/src", Optional.empty());
-          assertThat(names("/src/build")).containsExactly("out");
-          assertThat(read("/src/build/out") + read("/src/objects/a.o")).isEqualTo("/first/first");
-          write("/third/build/third", "");
-          workspaces.merge("/third", "/src", Optional.empty());
-          assertThat(names("/src/build")).containsExactly("out", "third");
+          MergePlan second = workspaces.plan("/second", LAND);
+          assertThat(second.ignored().getFirst().reason()).startsWith("1 replace");
+          String saved = workspaces.merge(second).snapshot().orElseThrow();
+          assertThat(names("/src/build")).containsExactly("out", "second");
+          assertThat(read("/src/build/out") + read("/src/objects/a.o")).isEqualTo("/second/second");
+          assertThat(read(Snapshots.path("/src", saved) + "/build/out")).isEqualTo("/first");
           assertThat(names("/src/second")).containsExactly("a.c", "a.o");
+        });
+  }
+
+  @Test
+  void ignoredFilesLandInARemovedDirectoryButReplaceNothingWithoutASnapshot() throws Exception {
+    run(
+        () -> {
+          checkOut();
+          write("/src/build/deep/old", "");
+          write("/src/tracked/file", "");
+          create("/w");
+          write("/w/build/deep/new", "");
+          write("/w/tracked/a.o", "");
+          write("/w/same.o", "ours");
+          write("/w/.snapshots", "");
+          write("/src/same.o", "theirs");
+          for (String path : List.of("/src/build/deep/old", "/src/tracked/file")) {
+            client.unlink(path);
+            client.rmdir(path.substring(0, path.lastIndexOf('/')));
+          }
+          assertThatThrownBy(() -> workspaces.merge("/w", "/src", Optional.empty()))
+              .hasMessageContaining("no snapshot can keep");
+          assertThat(read("/src/same.o")).isEqualTo("theirs");
+          client.unlink("/w/.snapshots");
+          workspaces.merge("/w", "/src", Optional.empty());
+          assertThat(read("/src/same.o")).isEqualTo("ours");
+          assertThat(names("/src/build/deep")).containsExactly("new");
+          assertThat(names("/src/tracked")).containsExactly("a.o");
         });
   }
 

@@ -231,9 +231,11 @@ public final class CacheSpace {
         });
   }
 
-  /** Returns the commands that delete the snapshots which must go when space is short. */
-  public List<DeleteSnapshot> yieldingSnapshots() {
-    return reading(() -> SnapshotCommands.yielding(state));
+  /**
+   * Returns the commands that delete the snapshots which must go when space is short, oldest first.
+   */
+  public List<DeleteSnapshot> yieldingSnapshots(boolean onlyWithData) {
+    return reading(() -> SnapshotCommands.yielding(state, onlyWithData));
   }
 
   /** Returns true if a snapshot contains the file, so that evicting it frees only its quotas. */

@@ -35,8 +35,7 @@ final class MergeResult {
     REQUESTED(true, "ignored by git"),
     DISPLACED(true, "the source's are deleted, because the workspace has replaced their directory"),
     NOT_REQUESTED(false, "ignored by git"),
-    SOURCE_CHANGED(false, "ignored by git, and the source has changed the same files"),
-    NO_DIRECTORY(false, "ignored by git, and their directory does not land");
+    NO_DIRECTORY(false, "ignored by git, and the source has a file in place of their directory");
 
     final boolean lands;
     final String reason;
@@ -66,11 +65,17 @@ final class MergeResult {
   /** The paths among the outcomes that a review only counts. */
   final Set<String> counted = new HashSet<>();
 
+  /** The ignored paths that should land, but cannot. */
+  final List<String> stranded = new ArrayList<>();
+
   final List<String> notes = new ArrayList<>();
 
   private final ChangeListing listing;
   private final Map<Line, Long> lines =
       new TreeMap<>(Comparator.comparing(Line::path).thenComparing(Line::verdict));
+
+  /** The number of the source's changed files that a line replaces or removes. */
+  private final Map<Line, Long> replacements = new HashMap<>();
 
   /** The names of the single files that a line counts. */
   private final Map<Line, List<String>> names = new HashMap<>();
@@ -107,8 +112,30 @@ final class MergeResult {
   private String reason(Line line) {
     List<String> all = names.getOrDefault(line, List.of());
     String first = String.join(", ", all.subList(0, Math.min(all.size(), NAMES_MAX)));
-    return line.verdict.reason
+    Long replaced = replacements.get(line);
+    return (replaced == null ? "" : replaced + " replace changes of the source; ")
+        + line.verdict.reason
         + (all.isEmpty() ? "" : ": " + first + (all.size() > NAMES_MAX ? ", ..." : ""));
+  }
+
+  /** Returns true if only the undo snapshot will have some ignored files of the source. */
+  boolean replacesIgnored() {
+    return !replacements.isEmpty();
+  }
+
+  /** Returns the lines of {@link #ignored} that drop a change of either side. */
+  List<String> losses() {
+    return lines.keySet().stream()
+        .filter(line -> line.verdict != Verdict.REQUESTED || replacements.containsKey(line))
+        .map(
+            line ->
+                "%d changed file(s) in %s/ %s (%s)"
+                    .formatted(
+                        lines.get(line),
+                        line.path.isEmpty() ? "." : line.path,
+                        line.verdict.lands ? "land" : "do not land",
+                        reason(line)))
+        .toList();
   }
 
   /** Returns the tops of what the command's digest leaves out. */
@@ -142,18 +169,19 @@ final class MergeResult {
   }
 
   private void addIgnored(String top, List<CloneChange> paths, boolean landIgnored) {
-    Verdict verdict = judge(top, paths, landIgnored);
+    Verdict verdict = judge(top, landIgnored);
     if (!verdict.lands) {
       skip(top);
     }
     long files = 0;
+    long replaced = 0;
     boolean changed = false;
     for (CloneChange change : paths) {
       if (verdict == Verdict.DISPLACED) {
         set(change, change.hasTheirs() ? new Remove() : new KeepTheirs());
-      } else if (verdict.lands && change.getOursChanged()) {
-        Action own = change.hasOurs() ? new TakeOurs() : new Remove();
-        set(change, change.getTheirsChanged() ? new KeepTheirs() : own);
+        replaced += change.hasTheirs() && change.getTheirsChanged() ? 1 : 0;
+      } else if (verdict.lands && change.getLanding()) {
+        replaced += land(change) ? 1 : 0;
       }
       if (MergeScope.gitDirectory(change.getPath()).isEmpty()) {
         counted.add(change.getPath());
@@ -167,13 +195,16 @@ final class MergeResult {
       boolean loose = paths.size() == 1 && files == 1 && !listing.unlisted().contains(top);
       Line line = new Line(loose ? PathParts.parent(top) : top, verdict);
       lines.merge(line, files, Long::sum);
+      if (replaced > 0) {
+        replacements.merge(line, replaced, Long::sum);
+      }
       if (loose) {
         names.computeIfAbsent(line, _ -> new ArrayList<>()).add(PathParts.name(top));
       }
     }
   }
 
-  private Verdict judge(String top, List<CloneChange> paths, boolean landIgnored) {
+  private Verdict judge(String top, boolean landIgnored) {
     CloneChange change = listing.get(top);
     if (change.hasTheirs() && PathParts.ancestors(top).stream().anyMatch(this::getsFile)) {
       return Verdict.DISPLACED;
@@ -181,32 +212,42 @@ final class MergeResult {
     if (!landIgnored) {
       return Verdict.NOT_REQUESTED;
     }
-    if (paths.stream().anyMatch(this::collides)) {
-      return Verdict.SOURCE_CHANGED;
+    if (change.hasOurs() && PathParts.ancestors(top).stream().anyMatch(this::hasFile)) {
+      stranded.add(top);
+      return Verdict.NO_DIRECTORY;
     }
-    return !change.hasOurs() || getsDirectory(PathParts.parent(top))
-        ? Verdict.REQUESTED
-        : Verdict.NO_DIRECTORY;
+    return Verdict.REQUESTED;
   }
 
-  /** Returns true if a merge by path could not apply the changes of both sides. */
-  private boolean collides(CloneChange change) {
-    if (!change.getLanding()) {
+  /** Lands the workspace's version of an ignored path. Returns true if the source's was changed. */
+  private boolean land(CloneChange change) {
+    CloneChange.File ours = change.getOurs();
+    CloneChange.File theirs = change.getTheirs();
+    boolean alike =
+        (isDirectory(ours) && isDirectory(theirs))
+            || (change.getSameContents()
+                && ours.getAttributes().getMode() == theirs.getAttributes().getMode());
+    if ((change.getTheirsChanged() && alike) || (!change.hasOurs() && !change.hasTheirs())) {
+      set(change, new KeepTheirs());
       return false;
     }
-    if (!change.getTheirsChanged()) {
-      CloneChange directory = listing.find(PathParts.parent(change.getPath()));
-      return directory != null
-          && isDirectory(directory.getBase())
-          && !isDirectory(directory.getTheirs());
+    set(change, change.hasOurs() ? new TakeOurs() : new Remove());
+    boolean replaces = change.getTheirsChanged() && change.hasTheirs() && !isDirectory(theirs);
+    for (String path :
+        change.hasOurs() ? PathParts.ancestors(change.getPath()) : List.<String>of()) {
+      CloneChange directory = listing.get(path);
+      Action action = outcomes.get(path) instanceof PathOutcome above ? above.action() : null;
+      if (action instanceof TakeOurs || action instanceof Conflict) {
+        continue;
+      }
+      if (!isDirectory(directory.getTheirs())) {
+        replaces |= directory.hasTheirs() && !(action instanceof Remove);
+        set(directory, new TakeOurs());
+      } else if (action instanceof Remove) {
+        set(directory, new KeepTheirs());
+      }
     }
-    if (!change.hasOurs() || !change.hasTheirs()) {
-      return change.hasOurs() || change.hasTheirs();
-    }
-    boolean directories = isDirectory(change.getOurs()) && isDirectory(change.getTheirs());
-    return !(directories || change.getSameContents())
-        || change.getOurs().getAttributes().getMode()
-            != change.getTheirs().getAttributes().getMode();
+    return replaces;
   }
 
   private boolean getsFile(String path) {
@@ -216,16 +257,13 @@ final class MergeResult {
             || (outcome.action() instanceof TakeOurs && !isDirectory(listing.get(path).getOurs())));
   }
 
-  private boolean getsDirectory(String path) {
-    PathOutcome outcome = outcomes.get(path);
-    if (outcome == null) {
-      return path.isEmpty();
-    }
-    return switch (outcome.action()) {
-      case TakeOurs _ -> isDirectory(listing.get(path).getOurs());
-      case KeepTheirs _, Conflict _ -> isDirectory(listing.get(path).getTheirs());
-      case Remove _, Write _ -> false;
-    };
+  /** Returns true if a merged path ends up as a file of either side. */
+  private boolean hasFile(String path) {
+    return getsFile(path)
+        || (outcomes.containsKey(path)
+            && keeps(path)
+            && listing.get(path).hasTheirs()
+            && !isDirectory(listing.get(path).getTheirs()));
   }
 
   /** What stays in the source keeps the directories above it. */

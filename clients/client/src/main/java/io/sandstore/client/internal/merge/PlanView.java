@@ -86,7 +86,7 @@ final class PlanView implements MergePlan {
     }
     window.finish();
     planned.result().outcomes.values().forEach(view::noteIndirectEffect);
-    view.notes.addAll(planned.droppedIgnored());
+    view.notes.addAll(planned.result().losses());
     view.notes.replaceAll(note -> "in a merge, " + note);
     long theirs = planned.listing.all().stream().filter(CloneChange::getTheirsChanged).count();
     if (theirs > 0) {

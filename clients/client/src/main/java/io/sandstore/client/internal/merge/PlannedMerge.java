@@ -111,20 +111,6 @@ final class PlannedMerge {
   }
 
   /**
-   * Describes the ignored files that do not land, for commands that have no other line for them.
-   */
-  List<String> droppedIgnored() {
-    return result.ignored().stream()
-        .filter(each -> !each.lands())
-        .map(
-            each ->
-                "%d changed file(s) in %s/ do not land (%s)"
-                    .formatted(
-                        each.files(), each.path().isEmpty() ? "." : each.path(), each.reason()))
-        .toList();
-  }
-
-  /**
    * Rejects a plan whose version cannot cover everything that lands (E2BIG).
    *
    * @param ofAll for {@link #versionOfAll}

@@ -12,10 +12,12 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /** Plans, merges and promotes clones. {@link Workspaces} documents the operations. Thread-safe. */
 public final class Promoter {
@@ -39,7 +41,7 @@ public final class Promoter {
   }
 
   /**
-   * @param notes is told after a merge what of the clone has not landed
+   * @param notes is told after a merge which changes of either side it has dropped
    */
   public Promoter(SandstoreClient client, Consumer<String> notes) {
     this(client, notes, ChangeListing.Limits.DEFAULT);
@@ -132,7 +134,7 @@ public final class Promoter {
                 .ifTreeVersion(treeVersion)
                 .send(plan, directives);
         plan.notes().forEach(notes);
-        plan.droppedIgnored().forEach(notes);
+        plan.result().losses().forEach(notes);
         return new Merged(snapshot, plan.transfer.branches());
       } catch (PosixException e) {
         if (e.errno() != Errno.ESTALE || attempt == ATTEMPTS_MAX) {
@@ -209,7 +211,8 @@ public final class Promoter {
         plan.result().outcomes.values().stream()
             .filter(outcome -> outcome.action() instanceof PathOutcome.Conflict)
             .map(PathOutcome::path)
-            .toList();
+            .collect(Collectors.toCollection(ArrayList::new));
+    paths.addAll(plan.result().stranded);
     if (paths.isEmpty()) {
       return;
     }

@@ -93,7 +93,9 @@ final class PromotionSender {
     }
     planned = plan;
     skipped = plan.result().unchecked();
-    op.setMerge(true).addAllDirectives(directives.all);
+    op.setMerge(true)
+        .addAllDirectives(directives.all)
+        .setOnlyUndoably(plan.result().replacesIgnored());
     Map<String, byte[]> contents = new HashMap<>(directives.contents);
     for (CommitTransfer.RefFile ref : plan.transfer.stage()) {
       contents.put(ref.path(), ref.contents().getBytes(StandardCharsets.UTF_8));
@@ -193,7 +195,7 @@ final class PromotionSender {
 
   /** The snapshot takes heap, which must not fail a promotion that fits without it. */
   private Outcome sendSavingIfPossible(Errno... noRoom) throws IOException {
-    if (op.getUndoable()) {
+    if (op.getUndoable() && !op.getOnlyUndoably()) {
       Optional<Outcome> outcome = Attempts.get(this::sendOnce, noRoom);
       if (outcome.isPresent()) {
         return outcome.get();

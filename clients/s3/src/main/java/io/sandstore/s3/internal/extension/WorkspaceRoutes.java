@@ -28,6 +28,9 @@ public final class WorkspaceRoutes {
   /** Further requests wait for up to 10 s. A diff holds a page and two buffers of 1 MiB. */
   private static final int REQUESTS_MAX = 8;
 
+  /** A merge plan holds all changed paths and up to 64 MiB of contents, so only two may run. */
+  private static final int PLAN_SLOTS = 3;
+
   public enum Action {
     CREATE_SNAPSHOT("CreateSnapshot", "POST snapshots", "directory name ttl-ms"),
     LIST_SNAPSHOTS("ListSnapshots", "GET snapshots", "directory"),
@@ -88,7 +91,8 @@ public final class WorkspaceRoutes {
     exchange.body().discard();
     WorkspaceRequest request = new WorkspaceRequest(exchange, view, attached);
     ObjectNode result = JsonNodeFactory.instance.objectNode();
-    try (var _ = slots.reserve(1)) {
+    boolean plans = action == Action.PROMOTE && (request.flag("merge") || exchange.has("version"));
+    try (var _ = slots.reserve(plans ? PLAN_SLOTS : 1)) {
       run(action, request, result);
     } catch (PosixException e) {
       throw translate(action, e);

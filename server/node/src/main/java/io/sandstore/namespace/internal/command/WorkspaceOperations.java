@@ -200,7 +200,10 @@ final class WorkspaceOperations {
           op.getMerge() || op.hasPrepare() || op.hasPrepared()
               ? FeatureLevel.RELEASE_0_4
               : FeatureLevel.RELEASE_0_3;
-      if (op.getUndoable() || !op.getChangesDigest().isEmpty() || op.getDirectivesCount() > 0) {
+      if (op.getUndoable()
+          || op.getOnlyUndoably()
+          || !op.getChangesDigest().isEmpty()
+          || op.getDirectivesCount() > 0) {
         level = FeatureLevel.RELEASE_0_5;
       }
       super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);

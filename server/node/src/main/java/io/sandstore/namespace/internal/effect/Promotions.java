@@ -185,7 +185,10 @@ public final class Promotions {
       PromoteClone op, Inode workspace, long number, long heapBytesMax) {
     try {
       return planSnapshot(op, workspace, SnapshotPurpose.UNDO_PROMOTION, number, heapBytesMax);
-    } catch (Refused _) {
+    } catch (Refused refused) {
+      if (op.getOnlyUndoably()) {
+        throw new Refused(Errno.ESTALE, Reason.MERGE_NOT_UNDOABLE, refused.fault().getMessage());
+      }
       return null;
     }
   }

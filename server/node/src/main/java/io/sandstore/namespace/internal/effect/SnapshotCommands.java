@@ -21,6 +21,7 @@ import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.RestoreSnapshot;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
@@ -252,10 +253,16 @@ public final class SnapshotCommands {
         .toList();
   }
 
-  /** Likewise, for the snapshots that must go when space is short. */
-  public static List<DeleteSnapshot> yielding(NamespaceState state) {
+  /** Likewise, for the snapshots that must go when space is short, oldest first. */
+  public static List<DeleteSnapshot> yielding(NamespaceState state, boolean onlyWithData) {
     return state.copies.live.values().stream()
         .filter(SnapshotPurposes::yields)
+        .filter(
+            each ->
+                !onlyWithData
+                    || (state.history.moments.of(each.getRoot()) instanceof Moment moment
+                        && moment.heldBytes() > 0))
+        .sorted(Comparator.comparingLong(TreeRecord::getRoot))
         .limit(PER_DIRECTORY_MAX)
         .map(SnapshotCommands::deletion)
         .toList();

@@ -108,6 +108,8 @@ public enum Reason {
       181, "cannot merge: the clone and its source have both changed {} of the paths: {}"),
   MERGE_DIRECTIVE_INVALID(274, "invalid merge directive for {}: {}"),
   MERGE_FORCED(182, "a promotion cannot both merge and force"),
+  MERGE_NOT_UNDOABLE(
+      278, "cannot merge: it would replace changes of the source, which no snapshot can keep ({})"),
   MERGE_OLD_CLONE(183, "cannot merge: {} has changed, and the clone predates feature level 11"),
   MERGE_OTHER_DIRECTORY(
       277,

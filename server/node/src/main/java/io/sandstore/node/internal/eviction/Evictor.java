@@ -88,6 +88,9 @@ public final class Evictor extends PeriodicJob {
   /** Rounds that follow each other without a pause while each evicts as much as it may. */
   private static final int ROUNDS_MAX = 16;
 
+  /** Deleted in one period above the high mark. Their space returns only in the background. */
+  private static final int UNDO_SNAPSHOTS_MAX = 4;
+
   private static final int IN_USE_MS = 1000;
   private static final int PAGE = 2048;
   private static final int CHOSEN_MAX = 4096;
@@ -231,9 +234,11 @@ public final class Evictor extends PeriodicJob {
 
   /** Usually runs at the high mark, before a writer finds no space. */
   private void releaseUndoSnapshots(boolean full) throws IOException, InterruptedException {
-    List<DeleteSnapshot> snapshots =
-        full || commands.coordinates() ? namespace.yieldingSnapshots() : List.of();
-    if (snapshots.isEmpty() || !(full || isShortOfSpace())) {
+    if (!(full || commands.coordinates()) || namespace.yieldingSnapshots(false).isEmpty()) {
+      return;
+    }
+    List<DeleteSnapshot> snapshots = full ? namespace.yieldingSnapshots(false) : oldestThatHelp();
+    if (snapshots.isEmpty()) {
       return;
     }
     log.info("deleting {} undo snapshots of promotions, because space is short", snapshots.size());
@@ -245,11 +250,14 @@ public final class Evictor extends PeriodicJob {
     }
   }
 
-  private boolean isShortOfSpace() throws IOException, InterruptedException {
+  private List<DeleteSnapshot> oldestThatHelp() throws IOException, InterruptedException {
     turn.acquire();
     try {
       Map<Resource, Long> needs = pressure.needs(false);
-      return needs.containsKey(Resource.HEAP) || needs.containsKey(Resource.BLOCKS);
+      boolean heap = needs.containsKey(Resource.HEAP);
+      return heap || needs.containsKey(Resource.BLOCKS)
+          ? namespace.yieldingSnapshots(!heap).stream().limit(UNDO_SNAPSHOTS_MAX).toList()
+          : List.of();
     } finally {
       turn.release();
     }
