@@ -17,7 +17,7 @@ metadata 6 etcd
 profiles 6 etcd
 training 5 root pytorch
 workspaces 2
-agents 9 root weed git gcc'
+agents 10 root weed git gcc'
 FREE_GIB=25
 PORTS='^(9000|907[1-3]|908[1-3]|92[7-9][0-9]|1?93[6-8][0-9])$'
 PATH=$PATH:$PWD/target/peers/bin
@@ -42,7 +42,7 @@ measure() {
       -W "warm-up=$(size 3 0.2)" -W "checkpoint-mib=$(size 256 8)" -W "model-mib=$(size 512 8)" -W formats=safetensors
     ;;
   workspaces) TMPDIR=$scratch PROFILE=raft FILES=$(size 50000 200) testing/suites/workspace-speed.sh ;;
-  agents) bin/compare agents --scale "$(size 1 0.01)" ;;
+  agents) bin/compare agents --scale "$(size 0.25 0.01)" ;;
   esac
 }
 

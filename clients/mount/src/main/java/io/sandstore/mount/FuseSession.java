@@ -474,10 +474,10 @@ final class FuseSession {
     long agreed = offered & wanted;
     resends = (offered & Fuse.HAS_RESEND) != 0;
     if (!resends) {
-      LOG.warn("on Linux before 6.9, the mount is lost if this process is killed");
+      LOG.info("on Linux before 6.9, the mount is lost if this process is killed");
     }
     if ((wanted & ~offered & Fuse.HAS_SYNCFS) != 0) {
-      LOG.warn("this kernel does not pass syncfs on to the mount: use 'sync MOUNTPOINT' instead");
+      LOG.info("this kernel does not pass syncfs on to the mount: use 'sync MOUNTPOINT' instead");
     }
     LOG.info("FUSE {}.{}, flags {}", major, minor, Long.toHexString(agreed));
     ByteBuffer out = Replies.buffer(64);

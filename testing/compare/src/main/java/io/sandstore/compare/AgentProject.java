@@ -3,6 +3,7 @@ package io.sandstore.compare;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -86,8 +87,13 @@ final class AgentProject {
 
   /** Runs {@link #script} in a new worktree of this project's copy in a directory. */
   String startInWorktree(Path root, String agent) throws IOException {
-    return rig.run(
-        "sh %s %s %s %s", worktreeScript, root.resolve(name), root.resolve(agent), script);
+    return rig.runWithin(
+        Duration.ofMinutes(30),
+        "sh %s %s %s %s",
+        worktreeScript,
+        root.resolve(name),
+        root.resolve(agent),
+        script);
   }
 
   /** Returns the two times in the output of {@link #script}, in milliseconds since 1970. */

@@ -33,7 +33,7 @@ final class CompareAgents implements Callable<Integer> {
   private static final int DEPENDENCIES = 20_000;
 
   /** SeaweedFS would need many minutes for all dependencies. */
-  private static final int SLOW_LINK_DEPENDENCIES = 1_000;
+  private static final int SLOW_LINK_DEPENDENCIES = 2_000;
 
   private enum Row implements Comparison.Metric {
     FIRST_TEST,

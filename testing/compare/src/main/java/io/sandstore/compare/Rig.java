@@ -111,12 +111,18 @@ final class Rig implements AutoCloseable {
   }
 
   /** Runs a command to its end, and returns what it said. */
-  synchronized String run(String command, Object... values) throws IOException {
+  String run(String command, Object... values) throws IOException {
+    return runWithin(PATIENCE, command, values);
+  }
+
+  /** Like {@link #run}, with another time limit. */
+  synchronized String runWithin(Duration limit, String command, Object... values)
+      throws IOException {
     requireOpen();
     Path log = path("command.log");
     Process process = launch(log, command, values);
     // Deaf to interrupts: what a command makes must be known, to be undone.
-    process.onExit().completeOnTimeout(process, PATIENCE.toSeconds(), TimeUnit.SECONDS).join();
+    process.onExit().completeOnTimeout(process, limit.toSeconds(), TimeUnit.SECONDS).join();
     if (process.isAlive() || process.exitValue() != 0) {
       String how = process.isAlive() ? "did not end" : "failed";
       process.destroyForcibly();

@@ -107,6 +107,12 @@ final class ConfigurationPage {
             "",
             "access token of a client with a guest certificate (default: the file `token` beside"
                 + " the certificate)"));
+    rows.putIfAbsent(
+        "SANDSTORE_WORKSPACE",
+        List.of(
+            code("SANDSTORE_WORKSPACE"),
+            "",
+            "set by `sandstore workspace run` for its command: the workspace's path in the cluster"));
     rows.put(
         "SANDSTORE_SOCKET_DIR",
         List.of(
