@@ -159,7 +159,9 @@ final class ClonesFeature implements Feature {
 
   private static boolean isStale(World world, String source) throws IOException {
     Workspaces workspaces = new Workspaces(world.admin());
-    return !workspaces.version(source).equals(workspaces.origin(CLONE).orElseThrow().sourceVersion());
+    return !workspaces
+        .version(source)
+        .equals(workspaces.origin(CLONE).orElseThrow().sourceVersion());
   }
 
   private static void promote(World world, String source, Tree saved, Actor owner)

@@ -30,7 +30,8 @@ final class DirectoryMerge {
     boolean needsTheirs =
         (modesDiffer && changedMode(path, theirs)) || path.attributes() == Attributes.THEIRS;
     if ((needsOurs && needsTheirs) || path.attributes() == Attributes.BOTH_DIFFERENTLY) {
-      return FileMerge.conflict("both sides changed the directory's mode, owner or extended attributes");
+      return FileMerge.conflict(
+          "both sides changed the directory's mode, owner or extended attributes");
     }
     return needsOurs ? new TakeOurs() : new KeepTheirs();
   }

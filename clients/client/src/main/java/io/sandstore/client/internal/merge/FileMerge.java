@@ -151,7 +151,8 @@ final class FileMerge {
     byte[] ourBytes = requireNonNull(contents.get(ours));
     byte[] theirBytes = requireNonNull(contents.get(theirs));
     List<byte[]> texts = List.of(baseBytes, ourBytes, theirBytes);
-    Driver driver = texts.stream().anyMatch(Lines::isBinary) ? Driver.BINARY : drivers.of(file.path());
+    Driver driver =
+        texts.stream().anyMatch(Lines::isBinary) ? Driver.BINARY : drivers.of(file.path());
     if (driver == Driver.BINARY) {
       return conflict(both + ", and it is binary");
     }
@@ -165,7 +166,9 @@ final class FileMerge {
       TextMerge text = new TextMerge(baseBytes, theirBytes, ourBytes, limit);
       return text.hasConflicts() && driver != Driver.UNION
           ? new Conflict(
-              base == null ? both + ", with different contents" : "both sides changed the same lines",
+              base == null
+                  ? both + ", with different contents"
+                  : "both sides changed the same lines",
               Optional.of(text.result(true)))
           : combined(file, ours, theirs, text.result(false));
     } catch (WorkLimit.Exceeded _) {

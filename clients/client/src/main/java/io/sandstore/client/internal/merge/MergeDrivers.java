@@ -72,7 +72,8 @@ final class MergeDrivers {
         return Driver.BINARY;
       }
       if (attribute.getKey().equals("merge")) {
-        if (attribute.getState() == Attribute.State.UNSET || "binary".equals(attribute.getValue())) {
+        if (attribute.getState() == Attribute.State.UNSET
+            || "binary".equals(attribute.getValue())) {
           return Driver.BINARY;
         }
         return "union".equals(attribute.getValue()) ? Driver.UNION : Driver.TEXT;

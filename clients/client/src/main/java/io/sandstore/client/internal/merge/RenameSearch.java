@@ -244,7 +244,8 @@ final class RenameSearch {
   }
 
   private static Map<String, List<Candidate>> byName(List<Candidate> files) {
-    return files.stream().collect(groupingBy(Candidate::name, HashMap::new, toCollection(ArrayList::new)));
+    return files.stream()
+        .collect(groupingBy(Candidate::name, HashMap::new, toCollection(ArrayList::new)));
   }
 
   private Stream<Candidate> loaded(List<Candidate> files) {

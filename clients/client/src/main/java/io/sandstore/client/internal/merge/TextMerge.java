@@ -57,7 +57,8 @@ final class TextMerge {
 
     int sourceBegin = 0;
     int sourceEnd = 0;
-    for (MergeChunk chunk : new MergeAlgorithm(diff).merge(new NeverEqual(), base, source, workspace)) {
+    for (MergeChunk chunk :
+        new MergeAlgorithm(diff).merge(new NeverEqual(), base, source, workspace)) {
       if (chunk.getConflictState() == ConflictState.NO_CONFLICT) {
         parts.add(new Clean(texts.get(chunk.getSequenceIndex()), chunk.getBegin(), chunk.getEnd()));
         if (chunk.getSequenceIndex() != 0) {

@@ -151,7 +151,20 @@ final class MemoryMerge implements MergeContents {
     }
     FileStat stat =
         new FileStat(
-            nodes.size(), node.type(), node.mode(), 0, 0, node.text().length(), 1, 0, 0, 0, 0, 0, 0, 0);
+            nodes.size(),
+            node.type(),
+            node.mode(),
+            0,
+            0,
+            node.text().length(),
+            1,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
     nodes.put(stat, node);
     return stat;
   }

@@ -30,7 +30,8 @@ class ThreeWayMergeTest {
   }
 
   private static MemoryMerge oneFile(String base, String ours, String theirs) {
-    return new MemoryMerge(Map.of("f", file(base)), Map.of("f", file(ours)), Map.of("f", file(theirs)));
+    return new MemoryMerge(
+        Map.of("f", file(base)), Map.of("f", file(ours)), Map.of("f", file(theirs)));
   }
 
   private static String reason(MemoryMerge merge, String path) throws IOException {
@@ -72,7 +73,9 @@ class ThreeWayMergeTest {
   void conflictInRenamedFileIsResolvedAtTheNewPath() throws IOException {
     MemoryMerge merge =
         new MemoryMerge(
-            Map.of("old", file(TEXT)), Map.of("new", file(LAST)), Map.of("old", file(TEXT + "x\n")));
+            Map.of("old", file(TEXT)),
+            Map.of("new", file(LAST)),
+            Map.of("old", file(TEXT + "x\n")));
     assertThat(merge.run().conflicts()).containsOnlyKeys("new");
     MemoryMerge.Result result = merge.run(Map.of("new", Resolution.theirs()));
     assertThat(result.tree()).isEqualTo(Map.of("new", file(TEXT + "x\n")));
@@ -206,8 +209,12 @@ class ThreeWayMergeTest {
     }
     MemoryMerge.Result result = merge.run();
     assertThat(result.files()).isEqualTo(merge.ours);
-    assertThat(result.oldPaths()).hasSize(Renames.NAMING_FILES_MAX / 2).containsEntry("new/0", "old/0");
-    assertThat(merge.batches).singleElement().satisfies(batch -> assertThat(batch).hasSize(Renames.NAMING_FILES_MAX));
+    assertThat(result.oldPaths())
+        .hasSize(Renames.NAMING_FILES_MAX / 2)
+        .containsEntry("new/0", "old/0");
+    assertThat(merge.batches)
+        .singleElement()
+        .satisfies(batch -> assertThat(batch).hasSize(Renames.NAMING_FILES_MAX));
   }
 
   @Test
@@ -223,7 +230,8 @@ class ThreeWayMergeTest {
     merge.ours.put("old/9999", edited);
     assertThat(merge.run().tree()).containsEntry("new/9999", edited).doesNotContainKey("old");
     assertThat(merge.batches).hasSize(2);
-    assertThat(merge.batches.stream().mapToInt(List::size).sum()).isEqualTo(LoadedContents.FILES_MAX);
+    assertThat(merge.batches.stream().mapToInt(List::size).sum())
+        .isEqualTo(LoadedContents.FILES_MAX);
   }
 
   @Test
