@@ -89,8 +89,7 @@ public record GitMirror(SandstoreClient client, Path root) {
     for (Path local : paths(name)) {
       String path = "/" + root.relativize(local);
       if (equal.contains(local)) {
-        continue;
-      } else if (Files.isSymbolicLink(local)) {
+        continue; } if (Files.isSymbolicLink(local)) {
         client.symlink(Files.readSymbolicLink(local).toString(), path);
       } else if (Files.isDirectory(local)) {
         client.mkdir(path, 0755);

@@ -91,7 +91,7 @@ final class MergeResult {
       checked.add(git);
       UNCHECKED_IN_GIT.stream()
           .map(name -> git + "/" + name)
-          .filter(path -> listing.find(path) instanceof CloneChange change && change.hasOurs())
+          .filter(path -> Optional.ofNullable(listing.find(path)).filter(CloneChange::hasOurs).isPresent())
           .forEach(skipped::add);
     }
     dropEmptiedDirectories();
@@ -236,7 +236,7 @@ final class MergeResult {
     for (String path :
         change.hasOurs() ? PathParts.ancestors(change.getPath()) : List.<String>of()) {
       CloneChange directory = listing.get(path);
-      Action action = outcomes.get(path) instanceof PathOutcome above ? above.action() : null;
+      PathOutcome above = outcomes.get(path); Action action = above == null ? null : above.action();
       if (action instanceof TakeOurs || action instanceof Conflict) {
         continue;
       }
@@ -290,10 +290,10 @@ final class MergeResult {
     TreeSet<String> directories = new TreeSet<>();
     skipped.forEach(top -> directories.addAll(PathParts.ancestors(top)));
     for (String directory : directories.descendingSet()) {
-      if (listing.find(directory) instanceof CloneChange change
+      CloneChange change = listing.find(directory); PathOutcome outcome = outcomes.get(directory); if (change != null
           && !change.hasTheirs()
           && !change.hasBase()
-          && outcomes.get(directory) instanceof PathOutcome outcome
+          && outcome != null
           && outcome.action() instanceof TakeOurs
           && below(directory).keySet().stream().allMatch(this::keeps)) {
         set(change, new KeepTheirs());

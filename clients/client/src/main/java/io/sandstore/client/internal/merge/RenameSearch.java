@@ -97,7 +97,7 @@ final class RenameSearch {
     Map<String, List<Candidate>> destinationsByName = byName(destinations);
     List<Candidate> order = new ArrayList<>();
     for (Candidate source : sources) {
-      if (sourcesByName.remove(source.name) instanceof List<Candidate> namesakes
+      List<Candidate> namesakes = sourcesByName.remove(source.name); if (namesakes != null
           && destinationsByName.containsKey(source.name)) {
         order.addAll(namesakes);
         order.addAll(destinationsByName.get(source.name));
@@ -114,9 +114,7 @@ final class RenameSearch {
     NavigableSet<Long> sizes = sizes(others);
     return files.stream()
         .filter(
-            each ->
-                sizes.ceiling((each.file.size() + 1) / 2) instanceof Long size
-                    && size <= 2 * each.file.size())
+            each -> { Long size = sizes.ceiling((each.file.size() + 1) / 2); return size != null && size <= 2 * each.file.size(); })
         .toList();
   }
 

@@ -128,7 +128,7 @@ final class ThreeWayMerge {
   }
 
   private static boolean changed(@Nullable FileStat base, @Nullable FileStat now, boolean flag) {
-    return base != null && now != null ? flag : base != null || now != null;
+    return (base != null && now != null) ? flag : (base != null || now != null);
   }
 
   private void mergePaths() throws IOException {
@@ -258,7 +258,7 @@ final class ThreeWayMerge {
       for (Entry entry : entries.values()) {
         if (entry.hasFile()) {
           for (String directory : PathParts.ancestors(entry.path())) {
-            if (entries.get(directory) instanceof Entry above && above.hasFile()) {
+            Entry above = entries.get(directory); if (above != null && above.hasFile()) {
               clashes.add(directory);
             }
           }

@@ -132,7 +132,7 @@ final class CloneChangesQuery {
     // A base without data has no extents to compare.
     boolean sameContents =
         readable
-            && (hasSource || baseHasData || !ours.isRegular()
+            && ((hasSource || baseHasData || !ours.isRegular())
                 ? comparison.haveSameContents(ours, before)
                 : state.history.original(before.id()) == ours.id()
                     && before.size() == ours.size()

@@ -84,6 +84,7 @@ class PermissionsTest {
       ask.check_deletion          x      x      x       -        -     x      x      -
       ask.describe_tree           x      x      x       -        -     x      x      -
       ask.diff_trees              x      x      x       -        -     x      x      -
+      ask.list_clone_changes      x      x      x       -        -     x      x      -
       ask.list_quotas             x      x      x       -        -     x      x      -
 
       mutate.open_session         x      x      x       -        -     x      x      -

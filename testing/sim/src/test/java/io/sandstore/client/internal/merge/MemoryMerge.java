@@ -131,8 +131,7 @@ final class MemoryMerge implements MergeContents {
                   PathParts.ancestors(path).stream()
                       .allMatch(
                           above ->
-                              tree.get(above) instanceof Node node
-                                  && node.type() == FileStat.Type.DIRECTORY));
+                              tree.containsKey(above) && tree.get(above).type() == FileStat.Type.DIRECTORY));
     }
     return result;
   }

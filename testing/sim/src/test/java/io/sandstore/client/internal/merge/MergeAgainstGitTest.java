@@ -63,7 +63,7 @@ class MergeAgainstGitTest {
       differing.addAll(result.files().keySet());
       differing.removeIf(
           path ->
-              git.files().get(path) instanceof Node node && node.equals(result.tree().get(path)));
+              git.files().containsKey(path) && git.files().get(path).equals(result.tree().get(path)));
       return differing.isEmpty() ? Optional.empty() : Optional.of("results differ in " + differing);
     }
     if (trees.seed % 2 == 1) {

@@ -125,7 +125,7 @@ final class RandomTrees {
   }
 
   /** Replaces any file above the path, and any directory at it. */
-  private static void put(SortedMap<String, Node> tree, String path, Node node) {
+  private static void put(Map<String, Node> tree, String path, Node node) {
     PathParts.ancestors(path).forEach(tree::remove);
     tree.keySet().removeIf(each -> each.startsWith(path + "/"));
     tree.put(path, node);
