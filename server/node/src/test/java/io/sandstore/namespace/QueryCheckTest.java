@@ -94,7 +94,8 @@ class QueryCheckTest {
         TestTrees.query("list_snapshots { directory { path: '/t' } after: 'a' }"),
         TestTrees.query("describe_tree { directory { path: '/w' } version: true }"),
         TestTrees.query("diff_trees { before { path: '/' } now { path: '/d' } after: 'd/a' }"),
-        TestTrees.query("list_clone_changes { workspace { path: '/w' } source { path: '/t' } after: 'a' }"),
+        TestTrees.query(
+            "list_clone_changes { workspace { path: '/w' } source { path: '/t' } after: 'a' }"),
         TestTrees.query("check_deletion { location { path: '/w' } }"),
         TestTrees.query("read_tree { pending { directory: 1 levels: 2 } limit: 9 }"),
         TestTrees.query("list_quotas { after: 1 }"),

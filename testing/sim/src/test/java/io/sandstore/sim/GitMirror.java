@@ -89,7 +89,9 @@ public record GitMirror(SandstoreClient client, Path root) {
     for (Path local : paths(name)) {
       String path = "/" + root.relativize(local);
       if (equal.contains(local)) {
-        continue; } if (Files.isSymbolicLink(local)) {
+        continue;
+      }
+      if (Files.isSymbolicLink(local)) {
         client.symlink(Files.readSymbolicLink(local).toString(), path);
       } else if (Files.isDirectory(local)) {
         client.mkdir(path, 0755);

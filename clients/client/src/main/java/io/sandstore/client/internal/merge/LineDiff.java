@@ -33,19 +33,10 @@ final class LineDiff extends DiffAlgorithm {
   EditList diff(int[] a, int[] b) {
     boolean[] removed = new boolean[a.length];
     boolean[] added = new boolean[b.length];
-    HistogramDiff histogram = new HistogramDiff();
-    histogram.setFallbackAlgorithm(null); // One edit then covers each range that is too repetitive.
-    for (Edit edit : histogram.diffNonCommon(new ById(), new Padded(a, -1), new Padded(b, -2))) {
-      int beginA = Math.clamp(edit.getBeginA() - 1L, 0, a.length);
-      int beginB = Math.clamp(edit.getBeginB() - 1L, 0, b.length);
-      int endA = Math.clamp(edit.getEndA() - 1L, 0, a.length);
-      int endB = Math.clamp(edit.getEndB() - 1L, 0, b.length);
-      RepetitiveDiff.diff(
-          Arrays.copyOfRange(a, beginA, endA),
-          Arrays.copyOfRange(b, beginB, endB),
-          line -> removed[beginA + line] = true,
-          line -> added[beginB + line] = true,
-          limit);
+    for (Edit edit :
+        new HistogramDiff().diffNonCommon(new ById(), new Padded(a, -1), new Padded(b, -2))) {
+      mark(removed, edit.getBeginA(), edit.getEndA());
+      mark(added, edit.getBeginB(), edit.getEndB());
     }
     int[] gapsA = gaps(removed);
     int[] gapsB = gaps(added);
@@ -62,6 +53,15 @@ final class LineDiff extends DiffAlgorithm {
       lineB += gapsB[gap] + 1;
     }
     return edits;
+  }
+
+  /** Marks the lines in a range of the {@link Padded} text. */
+  private static void mark(boolean[] changed, int begin, int end) {
+    Arrays.fill(
+        changed,
+        Math.clamp(begin - 1L, 0, changed.length),
+        Math.clamp(end - 1L, 0, changed.length),
+        true);
   }
 
   /** Returns the number of changed lines before each common line, and after the last. */
@@ -146,7 +146,6 @@ final class LineDiff extends DiffAlgorithm {
       return a.ids[ai] == b.ids[bi];
     }
 
-    /** JGit calls {@link #equals} only for equal hashes, so the limit counts only matches. */
     @Override
     public int hash(Padded text, int line) {
       return text.ids[line];

@@ -91,7 +91,9 @@ final class MergeResult {
       checked.add(git);
       UNCHECKED_IN_GIT.stream()
           .map(name -> git + "/" + name)
-          .filter(path -> Optional.ofNullable(listing.find(path)).filter(CloneChange::hasOurs).isPresent())
+          .filter(
+              path ->
+                  Optional.ofNullable(listing.find(path)).filter(CloneChange::hasOurs).isPresent())
           .forEach(skipped::add);
     }
     dropEmptiedDirectories();
@@ -236,7 +238,8 @@ final class MergeResult {
     for (String path :
         change.hasOurs() ? PathParts.ancestors(change.getPath()) : List.<String>of()) {
       CloneChange directory = listing.get(path);
-      PathOutcome above = outcomes.get(path); Action action = above == null ? null : above.action();
+      PathOutcome above = outcomes.get(path);
+      Action action = above == null ? null : above.action();
       if (action instanceof TakeOurs || action instanceof Conflict) {
         continue;
       }
@@ -290,7 +293,9 @@ final class MergeResult {
     TreeSet<String> directories = new TreeSet<>();
     skipped.forEach(top -> directories.addAll(PathParts.ancestors(top)));
     for (String directory : directories.descendingSet()) {
-      CloneChange change = listing.find(directory); PathOutcome outcome = outcomes.get(directory); if (change != null
+      CloneChange change = listing.find(directory);
+      PathOutcome outcome = outcomes.get(directory);
+      if (change != null
           && !change.hasTheirs()
           && !change.hasBase()
           && outcome != null

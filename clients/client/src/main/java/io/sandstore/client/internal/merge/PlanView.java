@@ -302,7 +302,8 @@ final class PlanView implements MergePlan {
       Item item = item(change);
       Optional<byte[]> known = known(item, side);
       known.filter(bytes -> bytes.length <= bytesMax).ifPresent(b -> found.put(change.path(), b));
-      FileStat file = known.isEmpty() ? file(item, side) : null; if (file != null && file.size() <= bytesMax) {
+      FileStat file = known.isEmpty() ? file(item, side) : null;
+      if (file != null && file.size() <= bytesMax) {
         files.put(change.path(), file);
       }
     }

@@ -97,8 +97,8 @@ final class RenameSearch {
     Map<String, List<Candidate>> destinationsByName = byName(destinations);
     List<Candidate> order = new ArrayList<>();
     for (Candidate source : sources) {
-      List<Candidate> namesakes = sourcesByName.remove(source.name); if (namesakes != null
-          && destinationsByName.containsKey(source.name)) {
+      List<Candidate> namesakes = sourcesByName.remove(source.name);
+      if (namesakes != null && destinationsByName.containsKey(source.name)) {
         order.addAll(namesakes);
         order.addAll(destinationsByName.get(source.name));
       }
@@ -114,7 +114,10 @@ final class RenameSearch {
     NavigableSet<Long> sizes = sizes(others);
     return files.stream()
         .filter(
-            each -> { Long size = sizes.ceiling((each.file.size() + 1) / 2); return size != null && size <= 2 * each.file.size(); })
+            each -> {
+              Long size = sizes.ceiling((each.file.size() + 1) / 2);
+              return size != null && size <= 2 * each.file.size();
+            })
         .toList();
   }
 

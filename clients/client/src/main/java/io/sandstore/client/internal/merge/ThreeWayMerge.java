@@ -258,7 +258,8 @@ final class ThreeWayMerge {
       for (Entry entry : entries.values()) {
         if (entry.hasFile()) {
           for (String directory : PathParts.ancestors(entry.path())) {
-            Entry above = entries.get(directory); if (above != null && above.hasFile()) {
+            Entry above = entries.get(directory);
+            if (above != null && above.hasFile()) {
               clashes.add(directory);
             }
           }

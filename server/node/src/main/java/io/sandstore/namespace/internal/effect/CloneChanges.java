@@ -219,7 +219,8 @@ public final class CloneChanges {
       return null;
     }
     boolean oursChanged = hasChanged(base, ours);
-    boolean theirsChanged = (base == null || theirs == null)
+    boolean theirsChanged =
+        (base == null || theirs == null)
             ? (base == null) != (theirs == null)
             : level.moved || !comparison.wasCopiedFrom(base, theirs);
     boolean landing = oursChanged || level.displaced;

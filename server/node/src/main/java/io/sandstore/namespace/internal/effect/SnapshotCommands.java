@@ -258,7 +258,10 @@ public final class SnapshotCommands {
     return state.copies.live.values().stream()
         .filter(SnapshotPurposes::yields)
         .filter(
-            each -> { Moment moment = state.history.moments.of(each.getRoot()); return !onlyWithData || (moment != null && moment.heldBytes() > 0); })
+            each -> {
+              Moment moment = state.history.moments.of(each.getRoot());
+              return !onlyWithData || (moment != null && moment.heldBytes() > 0);
+            })
         .sorted(Comparator.comparingLong(TreeRecord::getRoot))
         .limit(PER_DIRECTORY_MAX)
         .map(SnapshotCommands::deletion)

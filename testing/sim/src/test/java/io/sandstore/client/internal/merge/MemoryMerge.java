@@ -131,7 +131,8 @@ final class MemoryMerge implements MergeContents {
                   PathParts.ancestors(path).stream()
                       .allMatch(
                           above ->
-                              tree.containsKey(above) && tree.get(above).type() == FileStat.Type.DIRECTORY));
+                              tree.containsKey(above)
+                                  && tree.get(above).type() == FileStat.Type.DIRECTORY));
     }
     return result;
   }
