@@ -11,10 +11,17 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.experiment.internal.runner.Run;
 import io.sandstore.experiment.internal.runner.Runner;
 import io.sandstore.experiment.internal.runner.Runner.Rounds;
+import io.sandstore.replication.Profile;
+import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.FutureTask;
@@ -30,30 +37,28 @@ final class WorkspaceTimes {
   private static final int FILES_PER_BATCH = 1000;
   private static final int TURNS = 10;
   private static final int REWRITES = 50;
-  private static final Rounds ROUNDS = new Rounds(0, 3);
 
   private interface Operation {
     void run() throws IOException;
   }
 
   private final Random random = new Random(1);
+  private final String profile;
   private final SandstoreClient client;
   private final SandstoreClient bystander;
+  private final long firstTerm;
 
-  private WorkspaceTimes(SandstoreClient client, SandstoreClient bystander) {
-    this.client = client;
-    this.bystander = bystander;
-  }
-
-  /** Takes the addresses of an empty cluster, the number of files and the cluster's directory. */
-  public static void main(String[] args) throws Exception {
-    try (SandstoreClient client = SandstoreClient.connect(args[0]);
-        SandstoreClient bystander = SandstoreClient.connect(args[0])) {
-      new WorkspaceTimes(client, bystander).run(Integer.parseInt(args[1]), Path.of(args[2]));
-    }
-  }
-
-  private void run(int files, Path directory) throws Exception {
+  /** Starts a cluster that ends with this process, and writes the tree. */
+  private WorkspaceTimes(String profile, int port, int files) throws Exception {
+    this.profile = profile;
+    Path directory = Files.createTempDirectory("sandstore-workspaces");
+    LocalCluster nodes = new LocalCluster(directory, port, Profile.environment(profile, Map.of()));
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(nodes)));
+    nodes.secure();
+    nodes.startAll();
+    nodes.awaitPrimary(3, Duration.ofMinutes(2));
+    client = nodes.client();
+    bystander = nodes.client();
     client.mkdir("/tree", 0755);
     bystander.mkdir("/other", 0755);
     for (int i = 0; i < files; i += FILES_PER_DIRECTORY) {
@@ -62,13 +67,35 @@ final class WorkspaceTimes {
     write("/tree", files, 1, 1000);
     client.mkdirs("/ten/0");
     write("/ten", 10, 1, 1000);
-    long term = term();
-    Runner runner = new Runner("workspace-speed-" + files, directory);
-    runner.run(ROUNDS, files + " files", (_, run) -> measure(files, run));
-    if (term() != term) {
-      throw new IOException("an operation caused an election");
+    firstTerm = term();
+  }
+
+  /** Takes the numbers of files and of rounds, and the profiles, which take turns. */
+  public static void main(String[] args) throws Exception {
+    int files = Integer.parseInt(args[0]);
+    Rounds rounds = new Rounds(0, Integer.parseInt(args[1]));
+    List<WorkspaceTimes> all = new ArrayList<>();
+    for (String profile : List.of(args).subList(2, args.length)) {
+      all.add(new WorkspaceTimes(profile, 9370 + 4 * all.size(), files));
+    }
+    Path disk = Path.of(System.getProperty("java.io.tmpdir"));
+    Runner runner = new Runner("workspace-speed-" + files, disk, "raft");
+    runner.compare(rounds, all, each -> each.profile, (each, run) -> each.measure(files, run));
+    for (WorkspaceTimes each : all) {
+      if (each.term() != each.firstTerm) {
+        throw new IOException("an operation caused an election in profile " + each.profile);
+      }
     }
     System.out.print(runner.tables());
+  }
+
+  private static void remove(LocalCluster nodes) {
+    try {
+      nodes.stopAll();
+      nodes.wipe();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private void measure(int files, Run run) throws Exception {
