@@ -116,6 +116,28 @@ class StoreReadsTest {
   }
 
   @Test
+  void comparingAFileWithItsSnapshotReadsNoExtentsUntilTheyChange() throws IOException {
+    apply(put("/d/f", "x"));
+    apply(snapshot("/d", "s"));
+    apply(rename("/d/f", "/d/g"));
+    reload();
+    var state = disk.namespace.state;
+    long live = heap.namespace.state.tree.child(parent(), "g").orElseThrow().id();
+    long saved = state.history.inSnapshot(state.copies.live.firstKey(), live);
+    reads.set(0);
+
+    assertThat(state.extents.areEqual(saved, live)).isTrue();
+    assertThat(reads).hasValue(0); // The file's saved rows are one page, which is loaded.
+
+    apply(command("set_attributes { inode: %d size: 0 }", live));
+    assertThat(state.extents.areEqual(saved, live)).isFalse();
+  }
+
+  private long parent() {
+    return heap.namespace.state.tree.child(1, "d").orElseThrow().id();
+  }
+
+  @Test
   void admissionPausesEvery128NamesAndSurvivesTheDeletionOfItsTree() {
     for (int i = 0; i < 256; i++) {
       apply(mkdir("/d/" + i));

@@ -2,6 +2,7 @@ package io.sandstore.namespace.internal.state;
 
 import io.sandstore.namespace.internal.table.Cover;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.namespace.internal.table.Saved;
 import java.util.function.BooleanSupplier;
 
@@ -30,6 +31,17 @@ public final class ExtentGenerations {
 
   boolean isInSnapshot(long inode) {
     return history.covers(inode);
+  }
+
+  /** Returns true if a snapshot's file is a version of a live one, and has no saved extents. */
+  boolean readsOnlyLiveRows(long inSnapshot, long live) {
+    Moment moment = history.moments.of(inSnapshot);
+    if (moment == null || !moment.keepsData() || inSnapshot - moment.base() != live) {
+      return false;
+    }
+    Saved.Key from = Saved.Key.of(live, Saved.Kind.EXTENT);
+    return history.inSnapshot(inSnapshot, live) != 0
+        && history.saved.rows.first(from, Saved.Key.of(live, Saved.Kind.XATTR)) == null;
   }
 
   /** Returns the generation of the live row at a position. The row need not exist. */

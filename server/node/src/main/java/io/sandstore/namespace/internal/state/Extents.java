@@ -329,6 +329,9 @@ public final class Extents {
    * extents must also have the same boundaries.
    */
   public boolean areEqual(long one, long other) {
+    if (generations.readsOnlyLiveRows(one, other)) {
+      return true;
+    }
     var ones = of(one).entrySet().iterator();
     var others = of(other).entrySet().iterator();
     Map.Entry<Keys.Offset, Keys.Run> left = ones.hasNext() ? ones.next() : null;
