@@ -16,6 +16,7 @@ final class Segment {
   /** Number of the file. */
   final int number;
 
+  final String path;
   final DiskFile file;
   final int size;
   final long salt;
@@ -58,6 +59,7 @@ final class Segment {
 
   Segment(int number, DiskFile file, int size, long salt, int end) {
     this.number = number;
+    this.path = SegmentWriter.path(number);
     this.file = file;
     this.size = size;
     this.salt = salt;

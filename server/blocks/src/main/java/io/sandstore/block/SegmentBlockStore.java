@@ -394,7 +394,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     @Override
     public void willRead(long position, int length) {
       if (uncached.isEmpty() && length >= HINTED_BYTES_MIN) {
-        disk.willRead(SegmentWriter.path(found.segment().number), position, length);
+        disk.willRead(found.segment().path, position, length);
       }
     }
 
@@ -458,8 +458,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
     Reading reading = new Reading(found.get());
     try {
       if (uncached) {
-        String path = SegmentWriter.path(found.get().segment().number);
-        reading.uncached = Optional.of(disk.openUncached(path));
+        reading.uncached = Optional.of(disk.openUncached(found.get().segment().path));
       }
       return Optional.of(reading.block());
     } catch (IOException | RuntimeException e) {
