@@ -9,6 +9,8 @@ from ._dataset import BatchDataset, ConcatDataset
 from ._errors import (
     AccessDenied,
     AlreadyExists,
+    DatasetChanged,
+    InvalidData,
     NotFound,
     OutcomeUnknown,
     PreconditionFailed,
@@ -30,6 +32,8 @@ __all__ = [
     "Checkpoints",
     "Client",
     "ConcatDataset",
+    "DatasetChanged",
+    "InvalidData",
     "Item",
     "Member",
     "NotFound",

@@ -117,6 +117,9 @@ class Client:
         for group in _groups(reads, *limits, lambda read: len(read.json) + 1):
             yield from _batch_reads.fetch(self._transport, bucket, group)
 
+    def _listed_as(self, bucket: str, key: str) -> tuple[str, str]:
+        return key, ""
+
     def put_batch(self, bucket: str, objects: _Objects) -> None:
         """Stores up to 1,024 objects of 4 MiB in total atomically: all appear at once, or none does."""
         batch = list(_pairs(objects))

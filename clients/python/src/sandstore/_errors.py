@@ -38,8 +38,17 @@ class QuotaExceeded(SandstoreError):
     """A write would exceed the quota of a directory or a user."""
 
 
+class DatasetChanged(PreconditionFailed, ValueError):
+    """A dataset differs from that of another rank, or from the one with which a state was saved."""
+
+
+class InvalidData(SandstoreError, ValueError):
+    """A stored file, or a record in it, does not have the expected format."""
+
+
 _BY_CODE: dict[str, type[SandstoreError]] = {
     "AlreadyExists": AlreadyExists,
+    "InvalidData": InvalidData,
     "QuotaExceeded": QuotaExceeded,
     "NoSuchKey": NotFound,
     "NoSuchBucket": NotFound,

@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from ._errors import DatasetChanged
+
 LEGS_MAX = 1000
 
 _VERSION = 1
@@ -51,17 +53,35 @@ class Position(NamedTuple):
 
 
 def new_state(order: dict[str, Any], **fields: Any) -> dict[str, Any]:
-    """Returns a state for a checkpoint, with the arguments that define the order of samples."""
-    return {"version": _VERSION, "order": order, **fields}
+    """Returns a state for a checkpoint, with the arguments that define the order of samples.
+
+    The dataset's `Identity`, which is the order's optional "data", is stored apart. Release 0.4.0 has none.
+    """
+    state = {"version": _VERSION, "order": _arguments(order), **fields}
+    if order.get("data"):
+        state["data"] = order["data"]._asdict()
+    return state
 
 
 def check_state(state: Mapping[str, Any], order: dict[str, Any]) -> None:
     if state.get("version") != _VERSION:
         raise ValueError(f"cannot resume: the state has version {state.get('version')}, expected {_VERSION}")
-    if state["order"] != order:
-        raise ValueError(
-            f"cannot resume: the state was saved with {state['order']}, but this run has {order}"
+    saved, data = state.get("data"), order.get("data")
+    if saved and data and saved["fingerprint"] != data.fingerprint:
+        raise DatasetChanged(
+            f"DatasetChanged: cannot resume: the state was saved with {state['order']['size']} samples in "
+            f"{saved['location']!r} (fingerprint {saved['fingerprint']}), but this run has {order['size']} in "
+            f"{data.location!r} ({data.fingerprint}); restore those files, or start a new epoch without the "
+            "loader's state. Client.pin keeps a dataset unchanged between runs"
         )
+    if state["order"] != _arguments(order):
+        raise ValueError(
+            f"cannot resume: the state was saved with {state['order']}, but this run has {_arguments(order)}"
+        )
+
+
+def _arguments(order: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in order.items() if name != "data"}
 
 
 def check_epoch(epoch: int) -> int:

@@ -1,0 +1,141 @@
+"""Fingerprints of datasets, which ranks compare and loader states record. It does not import PyTorch."""
+
+import os
+import sys
+from collections.abc import Iterable, Mapping, Sequence
+from hashlib import sha256
+from itertools import islice
+from typing import Any, NamedTuple
+
+from ._batch_reads import Item, LocatedItem
+from ._client import Client
+from ._errors import DatasetChanged
+from ._frameworks import worker
+
+# The fingerprints that this process has compared, in order, for each kind of loader.
+_compared: dict[str, list[str]] = {}
+
+
+class Identity(NamedTuple):
+    """Which samples a dataset has, and in which order. Checkpoints store it, so its computation is fixed.
+
+    Attributes:
+        location: ``BUCKET/PREFIX``, for messages. A copy elsewhere can have the same fingerprint.
+    """
+
+    fingerprint: str
+    location: str
+
+
+def identify(dataset: Any) -> Identity:
+    """Returns the identity of any map-style dataset. That of another library's is only its length."""
+    kinds = {kind.__name__ for kind in type(dataset).__mro__ if kind.__module__ == "torch.utils.data.dataset"}
+    if hasattr(type(dataset), "_identity"):
+        own: Identity = dataset._identity()
+    elif "Subset" in kinds:
+        inner = identify(dataset.dataset)
+        own = Identity(_digest([inner.fingerprint], map(str, map(int, dataset.indices))), inner.location)
+    elif "ConcatDataset" in kinds:
+        own = of_parts("concat", dataset.datasets)
+    else:
+        own = Identity("", "")
+    length = len(dataset) if hasattr(dataset, "__len__") else None
+    return Identity(_digest([own.fingerprint, str(length)]), own.location)
+
+
+def of_samples(client: Client, bucket: str, samples: Iterable[Any]) -> Identity:
+    """Identifies keys, `Item`s and dicts of them: by name, and by ETag if `Client.pin` has listed them."""
+    place = _Place(client, bucket)
+
+    def describe(sample: Any) -> str:
+        if isinstance(sample, str):
+            return place.describe(sample)
+        if isinstance(sample, Item):
+            etag, offset, _ = (isinstance(sample, LocatedItem) and sample.location) or ("", 0, 0)
+            name = place.describe(sample.key, etag, sample.bucket)
+            return f"{name}\0{sample.member}\0{offset}\0{sample.start}\0{sample.length}"
+        if isinstance(sample, dict):
+            return "\0".join(sorted(f"{field}\0{describe(each)}" for field, each in sample.items()))
+        return ""  # A subclass gives it a meaning. Its repr may differ between processes.
+
+    return Identity(_digest(map(describe, samples)), place.location())
+
+
+def of_objects(client: Client, bucket: str, layout: str, objects: Iterable[tuple[str, str]]) -> Identity:
+    """Identifies files that hold many samples, given in order as pairs of a key and an ETag.
+
+    Args:
+        layout: The format, with every argument that changes which bytes a sample has.
+    """
+    place = _Place(client, bucket)
+    return Identity(_digest([layout], (place.describe(*each) for each in objects)), place.location())
+
+
+def of_parts(layout: str, datasets: Sequence[Any]) -> Identity:
+    """Identifies a combination. The layout has every argument that changes the order, such as weights."""
+    parts = list(map(identify, datasets))
+    locations = list(dict.fromkeys(part.location for part in parts if part.location))
+    return Identity(_digest([layout], (part.fingerprint for part in parts)), ", ".join(locations[:3]))
+
+
+def compare_across_ranks(order: Mapping[str, Any], world_size: int) -> None:
+    """Raises `DatasetChanged` if another rank divides other samples with the same arguments.
+
+    The first rank leaves its fingerprint in the process group's key-value store, and the others compare
+    theirs. No rank waits for another, so any subset of them may call this, any number of times. It does
+    nothing in a DataLoader's worker, or without a process group.
+
+    Args:
+        order: The arguments that define the order of samples, with "size" and optionally "data".
+        world_size: The number of ranks that divide the samples.
+    """
+    dist = sys.modules.get("torch.distributed")
+    if world_size < 2 or worker() or not (dist and dist.is_available() and dist.is_initialized()):
+        return
+    data = order.get("data") or Identity("", "")
+    arguments = sorted((name, value) for name, value in order.items() if name not in ("size", "data"))
+    # torchrun's store outlives a restart of the ranks.
+    attempt = os.environ.get("TORCHELASTIC_RESTART_COUNT")
+    kind = "sandstore/" + _digest([repr((attempt, world_size, data.location, arguments))])
+    own, compared = f"{order['size']} samples {data.fingerprint}".strip(), _compared.setdefault(kind, [])
+    if own in compared:
+        return
+    store = dist.distributed_c10d._get_default_store()
+    first = store.compare_set(f"{kind}/{len(compared)}", "", f"{dist.get_rank()}:{own}").decode()
+    rank, _, other = first.partition(":")
+    # The other rank may have used an additional dataset before this one.
+    if other != own and not store.add(f"{kind}/{own}", 0):
+        raise DatasetChanged(
+            f"DatasetChanged: the ranks disagree on the dataset {data.location}".rstrip()
+            + f": rank {dist.get_rank()} has {own}, but rank {rank} has {other}; list its files with "
+            "Client.pin, or pass rank=0 and world_size=1 if each rank has a dataset of its own"
+        )
+    store.add(f"{kind}/{own}", 1)
+    compared.append(own)
+
+
+class _Place:
+    """Describes objects, and finds the directory that contains them all."""
+
+    def __init__(self, client: Client, bucket: str) -> None:
+        self._client = client
+        self._bucket = bucket
+        self._directory: str | None = None
+
+    def describe(self, key: str, etag: str = "", bucket: str | None = None) -> str:
+        key, listed = self._client._listed_as(bucket or self._bucket, key)
+        if self._directory is None or not key.startswith(self._directory):
+            common = key if self._directory is None else os.path.commonprefix([key, self._directory])
+            self._directory = common[: common.rfind("/") + 1]
+        return key + "\0" + (etag.strip('"') or listed)
+
+    def location(self) -> str:
+        return f"{self._bucket}/{self._directory or ''}"
+
+
+def _digest(*sections: Iterable[str]) -> str:
+    digest = sha256()
+    for texts in map(iter, sections):
+        while group := list(islice(texts, 4096)):
+            digest.update(("\0\n".join(group) + "\0\n").encode("utf-8", "surrogatepass"))
+    return digest.hexdigest()[:32]
