@@ -114,11 +114,34 @@ public final class Snapshots {
 
   /** Creates a snapshot that the cluster deletes after a time of at least 1 ms. */
   public void create(String directory, String name, Duration ttl) throws IOException {
+    create(directory, name, positiveMillis(ttl));
+  }
+
+  /**
+   * Postpones the expiry of a snapshot to at least a time from now. It never shortens a lifetime,
+   * and a snapshot without one keeps none. The caller needs the permission to {@link #delete} it.
+   *
+   * @throws PosixException EPROTO below feature level 12
+   */
+  public void renew(String directory, String name, Duration ttl) throws IOException {
+    long millis = positiveMillis(ttl);
+    // An older primary would ignore the lifetime, and delete the snapshot.
+    if (!level.includesNow(ClusterLevel.RELEASE_0_5)) {
+      throw new PosixException(
+          Errno.EPROTO,
+          "renewing snapshot %s needs feature level %d: finalize the upgrade"
+              .formatted(name, ClusterLevel.RELEASE_0_5));
+    }
+    var op = DeleteSnapshot.newBuilder().setDirectory(location(directory)).setName(name);
+    metadata.mutate(Command.newBuilder().setDeleteSnapshot(op.setKeepForMs(millis)));
+  }
+
+  private static long positiveMillis(Duration ttl) throws PosixException {
     long millis = TimeUnit.MILLISECONDS.convert(ttl);
     if (millis <= 0) {
       throw new PosixException(Errno.EINVAL, "the lifetime of a snapshot must be positive");
     }
-    create(directory, name, millis);
+    return millis;
   }
 
   private void create(String directory, String name, long ttlMs) throws IOException {

@@ -33,6 +33,11 @@ final class SnapshotRequests {
     }
   }
 
+  void renew() throws IOException {
+    Duration ttl = Duration.ofMillis(request.number("ttl-ms"));
+    snapshots.renew(request.path(), request.text("name"), ttl);
+  }
+
   void list(ObjectNode result) throws IOException {
     ArrayNode all = result.putArray("snapshots");
     for (Snapshots.Snapshot snapshot : snapshots.list(request.path())) {

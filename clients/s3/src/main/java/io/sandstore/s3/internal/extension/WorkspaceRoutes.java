@@ -33,6 +33,7 @@ public final class WorkspaceRoutes {
 
   public enum Action {
     CREATE_SNAPSHOT("CreateSnapshot", "POST snapshots", "directory name ttl-ms"),
+    RENEW_SNAPSHOT("RenewSnapshot", "PUT snapshots", "directory name ttl-ms"),
     LIST_SNAPSHOTS("ListSnapshots", "GET snapshots", "directory"),
     DELETE_SNAPSHOT("DeleteSnapshot", "DELETE snapshots", "directory name"),
     RESTORE_SNAPSHOT("RestoreSnapshot", "POST restore", "directory name"),
@@ -122,6 +123,7 @@ public final class WorkspaceRoutes {
   private void run(Action action, WorkspaceRequest request, ObjectNode result) throws IOException {
     switch (action) {
       case CREATE_SNAPSHOT -> new SnapshotRequests(request).create();
+      case RENEW_SNAPSHOT -> new SnapshotRequests(request).renew();
       case LIST_SNAPSHOTS -> new SnapshotRequests(request).list(result);
       case DELETE_SNAPSHOT -> new SnapshotRequests(request).delete();
       case RESTORE_SNAPSHOT -> new SnapshotRequests(request).restore();

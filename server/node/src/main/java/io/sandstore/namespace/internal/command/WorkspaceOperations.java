@@ -42,12 +42,12 @@ import java.util.OptionalLong;
 
 /** The commands for snapshots, clones, quotas and tree copies. */
 final class WorkspaceOperations {
+  /** 100 years. */
+  private static final long TTL_MS_MAX = 36_525L * 86_400_000;
+
   private WorkspaceOperations() {}
 
   static final class CreateSnapshotOp extends TreeOperation<CreateSnapshot> {
-    /** 100 years. */
-    private static final long TTL_MS_MAX = 36_525L * 86_400_000;
-
     CreateSnapshotOp(Command command, CreateSnapshot op) {
       Charge cost = copies(command);
       List<Location> trees = List.of(op.getDirectory());
@@ -81,7 +81,8 @@ final class WorkspaceOperations {
 
   static final class DeleteSnapshotOp extends TreeOperation<DeleteSnapshot> {
     DeleteSnapshotOp(Command command, DeleteSnapshot op) {
-      FeatureLevel level = op.getKeepAsBase() ? FeatureLevel.RELEASE_0_5 : FeatureLevel.RELEASE_0_3;
+      boolean keeps = op.getKeepAsBase() || op.getKeepForMs() != 0;
+      FeatureLevel level = keeps ? FeatureLevel.RELEASE_0_5 : FeatureLevel.RELEASE_0_3;
       super(command, op, level, WRITERS, FREES, List.of());
     }
 
@@ -90,6 +91,7 @@ final class WorkspaceOperations {
       super.validate();
       checkLocation(op.getDirectory());
       checkName(op.getName());
+      checkLimit("snapshot lifetime in ms", op.getKeepForMs(), TTL_MS_MAX);
     }
 
     @Override

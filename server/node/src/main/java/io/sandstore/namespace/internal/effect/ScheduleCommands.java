@@ -137,7 +137,7 @@ public final class ScheduleCommands {
     TreeRecord snapshot =
         newest(state, directory, schedule)
             .filter(state.history::isUnchangedSince)
-            .map(newest -> extend(newest, schedule.getKeepMs()))
+            .map(newest -> SnapshotCommands.extend(state, newest, schedule.getKeepMs()))
             .orElseGet(() -> take(schedule, false));
     recordRun(schedule, snapshot);
     return Outcome.getDefaultInstance();
@@ -224,14 +224,6 @@ public final class ScheduleCommands {
       name = base + "-" + number;
     }
     return name;
-  }
-
-  private TreeRecord extend(TreeRecord snapshot, long keepMs) {
-    long addedMs = Math.max(0, state.time.ageMs() + keepMs - snapshot.getExpiresAgeMs());
-    return store(
-        snapshot.toBuilder()
-            .setExpiresAgeMs(snapshot.getExpiresAgeMs() + addedMs)
-            .setTtlMs(snapshot.getTtlMs() + addedMs));
   }
 
   private TreeRecord store(TreeRecord.Builder changed) {

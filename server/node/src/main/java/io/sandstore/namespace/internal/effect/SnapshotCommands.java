@@ -221,13 +221,29 @@ public final class SnapshotCommands {
             .filter(found -> op.getRoot() == 0 || op.getRoot() == found.getRoot())
             .orElseThrow(() -> missing(op.getName()));
     snapshots.requireDelete(state.caller, directory, snapshot);
-    if (!op.getKeepAsBase()) {
+    if (op.getKeepForMs() != 0) {
+      if (snapshot.getExpiresAgeMs() != 0) {
+        extend(state, snapshot, op.getKeepForMs());
+      }
+    } else if (!op.getKeepAsBase()) {
       snapshots.delete(snapshot);
     } else if (SnapshotPurposes.of(snapshot) == SnapshotPurpose.BACKUP) {
       state.copies.put(
           snapshot.getRoot(), snapshot.toBuilder().setPurpose(SnapshotPurpose.BACKUP_BASE).build());
     }
     return Outcome.getDefaultInstance();
+  }
+
+  /** Postpones a snapshot's expiry to at least a time from now, and returns the new record. */
+  static TreeRecord extend(NamespaceState state, TreeRecord snapshot, long keepMs) {
+    long addedMs = Math.max(0, state.time.ageMs() + keepMs - snapshot.getExpiresAgeMs());
+    TreeRecord extended =
+        snapshot.toBuilder()
+            .setExpiresAgeMs(snapshot.getExpiresAgeMs() + addedMs)
+            .setTtlMs(snapshot.getTtlMs() + addedMs)
+            .build();
+    state.copies.put(extended.getRoot(), extended);
+    return extended;
   }
 
   private static Refused missing(String name) {
