@@ -11,6 +11,7 @@ from ._errors import (
     AlreadyExists,
     DatasetChanged,
     InvalidData,
+    InvalidResponse,
     NotFound,
     OutcomeUnknown,
     PreconditionFailed,
@@ -19,6 +20,7 @@ from ._errors import (
     Unavailable,
 )
 from ._loader import ResumableLoader
+from ._pins import Pin
 from ._sampler import ResumableSampler
 from ._streaming import StreamingDataset
 from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Workspaces
@@ -34,11 +36,13 @@ __all__ = [
     "ConcatDataset",
     "DatasetChanged",
     "InvalidData",
+    "InvalidResponse",
     "Item",
     "Member",
     "NotFound",
     "Origin",
     "OutcomeUnknown",
+    "Pin",
     "PreconditionFailed",
     "Quota",
     "QuotaExceeded",

@@ -5,14 +5,16 @@ import json
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from datetime import timedelta
+from numbers import Real
 from typing import Any, NamedTuple, TypeVar
-from urllib.parse import unquote_plus
-from xml.etree import ElementTree
 
-from . import _batch_reads, _contexts, _tar
+from . import _batch_reads, _contexts, _pages, _tar
 from ._batch_reads import Item as Item  # Items pickled by 0.3.0 name this module.
 from ._batch_reads import PinnedRange
 from ._errors import SandstoreError
+from ._pins import Listed, Pin
+from ._secrets import Secret
 from ._signing import Credentials
 from ._streams import ObjectReader, ObjectWriter
 from ._transport import Request, Transport, bucket_path, object_path, valid_key
@@ -21,6 +23,8 @@ from ._workspaces import Quotas, Snapshots, Workspaces
 # The gateway's limits for one request.
 _WRITE_OBJECTS = 1024
 _WRITE_BYTES = 4 << 20
+
+_TIMEOUT_MAX = 10**9
 
 _ENDPOINT_VARIABLES = "SANDSTORE_ENDPOINTS", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"
 
@@ -38,6 +42,9 @@ class Member(NamedTuple):
 
 class Client:
     """A client of one or more gateways. It can be shared by threads, inherited by fork and pickled.
+
+    A pickle has no secret key, except on its way to a process of `multiprocessing`. The process that loads it
+    takes the secret from an earlier client with the same key and endpoints, the environment or a context.
 
     Args:
         endpoints: URLs, as a list or separated by commas. Default: ``SANDSTORE_ENDPOINTS``,
@@ -61,8 +68,15 @@ class Client:
         timeout: float = 60,
         context: str | None = None,
     ) -> None:
-        if not timeout > 0:
-            raise ValueError(f"timeout must be positive, not {timeout}")
+        if not isinstance(timeout, Real):
+            raise TypeError(f"timeout must be a number of seconds, not {type(timeout).__name__}")
+        if not 0 < timeout <= _TIMEOUT_MAX:
+            raise ValueError(f"timeout must be positive and at most {_TIMEOUT_MAX} s, not {timeout}")
+        for name, value in [("access_key", access_key), ("secret_key", secret_key), ("context", context)]:
+            if value and not isinstance(value, str):
+                raise TypeError(f"{name} must be a string, not {type(value).__name__}")
+            if value and not value.isprintable():
+                raise ValueError(f"{name} must not contain a line break or another control character")
         if not context:
             endpoints = endpoints or _variable(*_ENDPOINT_VARIABLES)
             access_key = access_key or _variable("AWS_ACCESS_KEY_ID")
@@ -92,6 +106,23 @@ class Client:
         self.snapshots = Snapshots(self._transport)
         self.workspaces = Workspaces(self._transport)
         self.quotas = Quotas(self._transport)
+        self._pins: dict[tuple[str, str], Listed] = {}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        self.__dict__.update({"_pins": {}, **state})  # Release 0.4.0 has no pins.
+
+    def pin(self, directory: str, name: str, *, ttl: timedelta = timedelta(days=14)) -> Pin:
+        """Gives all ranks and all runs of a job the same files, while others change the directory.
+
+        The first call with a name takes a snapshot, and later ones find it. If the caller cannot take one, it
+        warns and lists the current files, and this client's batch reads fail for one that changes.
+
+        Args:
+            directory: ``BUCKET`` or ``BUCKET/PREFIX``.
+            name: Identifies the job.
+            ttl: The snapshot expires this long after the last process that called this has exited.
+        """
+        return Pin(self._transport, self._pins, directory, name, ttl)
 
     def get_batch(self, bucket: str, items: Iterable[str | Item]) -> list[bytes]:
         """Returns the data of all items in order, or raises the error of the first that fails."""
@@ -112,13 +143,26 @@ class Client:
         yield from self._read(bucket, items)
 
     def _read(self, bucket: str, items: Iterable[str | Item | PinnedRange]) -> Iterator[Any]:
-        reads = map(_batch_reads.prepare, items)
+        reads = (self._prepare(bucket, item) for item in items)
         limits = _batch_reads.ITEMS_MAX, _batch_reads.JSON_BYTES_MAX
         for group in _groups(reads, *limits, lambda read: len(read.json) + 1):
             yield from _batch_reads.fetch(self._transport, bucket, group)
 
-    def _listed_as(self, bucket: str, key: str) -> tuple[str, str]:
-        return key, ""
+    def _prepare(self, bucket: str, item: str | Item | PinnedRange) -> _batch_reads.Read:
+        if not isinstance(item, str) and not (isinstance(item, Item | PinnedRange) and isinstance(item.key, str)):
+            raise TypeError(f"an item must be a string or an Item with a string as its key, not {item!r:.100}")
+        read = _batch_reads.prepare(item)
+        if self._pins and read.json and not read.pinned:
+            bucket, key = (bucket, item) if isinstance(item, str) else (item.bucket or bucket, item.key)
+            if (listed := self._pin_of(bucket, key)) and listed.etags:
+                return _batch_reads.Read(f'{read.json[:-1]},"etag":{json.dumps(listed.etags[key])}}}')
+        return read
+
+    def _pin_of(self, bucket: str, key: str) -> Listed | None:
+        for each in list(self._pins.values()):
+            if each.bucket == bucket and (key.startswith(each.prefix) if each.etags is None else key in each.etags):
+                return each
+        return None
 
     def put_batch(self, bucket: str, objects: _Objects) -> None:
         """Stores up to 1,024 objects of 4 MiB in total atomically: all appear at once, or none does."""
@@ -150,8 +194,10 @@ class Client:
 
     def members(self, bucket: str, shard: str) -> list[Member]:
         """Lists the regular files in an uncompressed tar object, sorted by name."""
-        body, _ = self._transport.call(Request("GET", "/v1/ml/members" + object_path(bucket, shard)))
-        return [Member(each["name"], each["offset"], each["size"]) for each in json.loads(body)]
+        return self._transport.parsed(
+            Request("GET", "/v1/ml/members" + object_path(bucket, shard)),
+            lambda body: [Member(each["name"], each["offset"], each["size"]) for each in json.loads(body)],
+        )
 
     def create_bucket(self, bucket: str) -> None:
         """Creates a bucket, unless it exists."""
@@ -196,24 +242,19 @@ class Client:
 
     def keys(self, bucket: str, prefix: str = "") -> Iterator[str]:
         """Yields the keys with a prefix in sorted order."""
-        query = {"list-type": "2", "encoding-type": "url", "prefix": prefix}
-        while True:
-            body, _ = self._transport.call(Request("GET", bucket_path(bucket), query=query))
-            page = ElementTree.fromstring(body)
-            for key in page.iterfind("{*}Contents/{*}Key"):
-                yield unquote_plus(key.text or "")
-            token = page.findtext("{*}NextContinuationToken")
-            if not token:
-                return
-            query["continuation-token"] = token
+        for each in _pages.objects(self._transport, bucket_path(bucket), prefix):
+            yield each.key
 
     def storage_options(self) -> dict[str, Any]:
-        """Returns the options with which s3fs reaches a gateway that is healthy now."""
+        """Returns the options with which s3fs reaches a gateway that is healthy now.
+
+        The secret is a string that hides in `repr` and is pickled like that of a client.
+        """
         transport = self._transport
         return {
             "endpoint_url": transport.healthy_endpoint(),
             "key": transport.credentials.access_key,
-            "secret": transport.credentials.secret_key,
+            "secret": Secret.of(*transport.owner, transport.credentials.secret_key),
             "client_kwargs": {"region_name": "us-east-1", "verify": transport.ca_bundle},
         }
 
@@ -235,7 +276,12 @@ def _setting(argument: str, variable: str) -> str:
 
 def _bytes(data: bytes) -> bytes:
     """Also accepts arrays, whose length is not their size in bytes."""
-    return data if isinstance(data, bytes) else memoryview(data).tobytes()
+    if isinstance(data, bytes):
+        return data
+    try:
+        return memoryview(data).tobytes()
+    except TypeError as e:
+        raise TypeError(f"an object's data must be bytes or an array, not {type(data).__name__}") from e
 
 
 def _pairs(objects: _Objects) -> Iterator[tuple[str, bytes]]:

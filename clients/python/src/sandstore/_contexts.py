@@ -63,6 +63,13 @@ def find(name: str | None) -> Context | None:
     )
 
 
+def secret_of(access_key: str) -> str:
+    """Returns the secret key of the first context with an access key, or an empty string."""
+    path = _location()
+    contexts = _read(path)[1].values() if path else ()
+    return next((each.get("s3_secret_key", "") for each in contexts if each.get("s3_access_key") == access_key), "")
+
+
 def _location() -> Path | None:
     if named := os.environ.get("SANDSTORECONFIG", "").strip():
         return None if named == "off" else _expand(named).absolute()

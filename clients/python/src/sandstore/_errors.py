@@ -1,5 +1,10 @@
 """Exceptions. Each can be built from its message alone, as PyTorch's DataLoader requires."""
 
+import re
+
+# DataLoader raises a worker's exception again with its traceback as the message.
+_IN_TRACEBACK = re.compile(r"^sandstore\._errors\.\w+: ([^:\n]*)", re.MULTILINE)
+
 
 class SandstoreError(OSError):
     """A request or an item failed. The message starts with S3's error code."""
@@ -7,7 +12,9 @@ class SandstoreError(OSError):
     @property
     def code(self) -> str:
         """S3's error code, such as ``NoSuchKey``."""
-        return str(self).partition(":")[0]
+        message = str(self)
+        codes = _IN_TRACEBACK.findall(message) if message.startswith("Caught ") else []
+        return str(codes[-1]) if codes else message.partition(":")[0]
 
 
 class NotFound(SandstoreError, FileNotFoundError):
@@ -30,8 +37,12 @@ class OutcomeUnknown(Unavailable):
     """A request that is unsafe to repeat got no result. It may have taken effect, or still do so."""
 
 
+class InvalidResponse(Unavailable, ValueError):
+    """The responses were complete but malformed, as those of a server that is no gateway."""
+
+
 class AlreadyExists(SandstoreError, FileExistsError):
-    """The name of a new snapshot or clone is taken."""
+    """The name of a new snapshot, clone or file is taken."""
 
 
 class QuotaExceeded(SandstoreError):
@@ -54,6 +65,7 @@ _BY_CODE: dict[str, type[SandstoreError]] = {
     "NoSuchBucket": NotFound,
     "AccessDenied": AccessDenied,
     "InvalidAccessKeyId": AccessDenied,
+    "MissingSecretKey": AccessDenied,
     "SignatureDoesNotMatch": AccessDenied,
     "PreconditionFailed": PreconditionFailed,
     # A response to HEAD has no error document.

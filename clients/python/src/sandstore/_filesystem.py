@@ -1,15 +1,25 @@
-"""The fsspec file system ``sandstore://``, as far as Lightning uses it apart from its checkpoint plugin."""
+"""The fsspec file system ``sandstore://``."""
 
 import io
 import os
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from datetime import datetime
+from functools import partial
+from importlib import import_module
+from shutil import copyfileobj
 from typing import Any, ClassVar
+from urllib.parse import quote
 
 import fsspec
 
 from ._client import Client
-from ._errors import error_for
+from ._errors import NotFound, PreconditionFailed, SandstoreError, error_for
+from ._frameworks import caller
 from ._listing import Child, children
+from ._open_files import Download, Upload
+from ._streams import ObjectReader, ObjectWriter
+from ._transport import Request, bucket_path, object_path, xml_document
 
 PROTOCOL = "sandstore"
 
@@ -17,6 +27,12 @@ PROTOCOL = "sandstore"
 # "sandstore://" into a local path. This form of fsspec's URLs has no slashes to collapse.
 _LISTED = PROTOCOL + "::"
 _URL = PROTOCOL + "://"
+
+_CLIENT_OPTIONS = "endpoints", "access_key", "secret_key", "ca_bundle", "timeout", "context"
+_S3FS_OPTIONS = {"endpoint_url": "endpoints", "key": "access_key", "secret": "secret_key"}
+_DELETING_THREADS = 16
+
+_Info = dict[str, Any]
 
 
 def is_remote(path: str | os.PathLike[str]) -> bool:
@@ -34,7 +50,12 @@ def split(path: str | os.PathLike[str]) -> tuple[str, str]:
 
 
 class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
-    """Caches nothing, and never reports a failure as a missing file."""
+    """Caches nothing, never reports a failure as a missing file, and stores a file whole or not at all.
+
+    Args:
+        client: Default: that of the last ``sandstore.lightning.CheckpointIO``, or else ``Client()``.
+        options: The arguments of a new `Client`, or the result of `Client.storage_options`.
+    """
 
     protocol = PROTOCOL
     cachable = False
@@ -42,26 +63,68 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
     client: ClassVar[Client | None] = None
     """Lightning creates instances from a URL alone, so the plugin leaves its client here."""
 
+    def __init__(self, client: Client | None = None, **options: Any) -> None:
+        super().__init__()
+        settings = {_S3FS_OPTIONS.get(name, name): value for name, value in options.items()}
+        if isinstance(verify := (options.get("client_kwargs") or {}).get("verify"), str):
+            settings.setdefault("ca_bundle", verify)
+        settings = {name: settings[name] for name in _CLIENT_OPTIONS if name in settings}
+        if client is not None and not isinstance(client, Client):
+            raise TypeError(f"client must be a sandstore.Client, not {type(client).__name__}")
+        if client and settings:
+            raise ValueError(f"pass either a client or {', '.join(settings)}, not both")
+        self._own = Client(**settings) if settings else client
+
+    @property
+    def storage_options(self) -> dict[str, Any]:
+        """What fsspec pickles. The arguments as they were given could include a secret key."""
+        return {"client": self._own} if self._own and not self.storage_args else {}
+
+    @storage_options.setter
+    def storage_options(self, given: object) -> None:
+        pass
+
     def _client(self) -> Client:
+        if self._own:
+            return self._own
         if FileSystem.client is None:
             FileSystem.client = Client()
         return FileSystem.client
 
-    def _find(self, path: str) -> dict[str, Any] | None:
+    def _find(self, path: str) -> _Info | None:
+        """Raises `NotFound` for a missing bucket, whose name is probably misspelled."""
         bucket, key = split(path)
-        for child in children(self._client(), bucket, key):
-            if not key or child.key.rstrip("/") == key:
-                return _describe(bucket, child if key else Child(""))
-        return None if key else _describe(bucket, Child(""))
+        first = next(children(self._client(), bucket, key, page_size=1), None)
+        if first and key and first.key.rstrip("/") == key:
+            return _describe(bucket, first)
+        if not key or next(children(self._client(), bucket, key + "/", page_size=1), None):
+            return _describe(bucket, Child(key))
+        return None
 
-    def info(self, path: str, **_: Any) -> dict[str, Any]:
+    def info(self, path: str, **_: Any) -> _Info:
         found = self._find(path)
         if found is None:
             raise error_for("NoSuchKey", f"{path} does not exist")
         return found
 
     def exists(self, path: str, **_: Any) -> bool:
-        return self._find(path) is not None
+        try:
+            return self._find(path) is not None
+        except NotFound:
+            if split(path)[1] or _called_by_lightning():
+                raise
+            return False
+
+    def isdir(self, path: str) -> bool:
+        return self._type(path) == "directory"
+
+    def isfile(self, path: str) -> bool:
+        return self._type(path) == "file"
+
+    def _type(self, path: str) -> str | None:
+        with suppress(NotFound):
+            return str(self.info(path)["type"])
+        return None
 
     def modified(self, path: str) -> datetime | None:
         modified: datetime | None = self.info(path)["modified"]
@@ -70,43 +133,218 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
     def ls(self, path: str, detail: bool = True, **_: Any) -> list[Any]:
         bucket, key = split(path)
         prefix = key and key + "/"
-        listed = children(self._client(), bucket, prefix)
+        listed = list(children(self._client(), bucket, prefix))
         entries = [_describe(bucket, child) for child in listed if child.key != prefix]
-        return entries if detail else [entry["name"] for entry in entries]
+        if key and not listed and (own := self.info(path))["type"] == "file":
+            entries = [own]
+        if detail:
+            return entries
+        start = _LISTED if _called_by_lightning() else ""
+        return [start + entry["name"] for entry in entries]
 
-    def _open(self, path: str, mode: str = "rb", autocommit: bool = True, **_: Any) -> io.IOBase:
+    def walk(
+        self, path: str, maxdepth: int | None = None, topdown: bool = True, on_error: Any = None, **options: Any
+    ) -> Any:
+        return super().walk(path, maxdepth, topdown, on_error or _raise_unless_absent, **options)
+
+    def find(
+        self, path: str, maxdepth: int | None = None, withdirs: bool = False, detail: bool = False, **_: Any
+    ) -> Any:
+        found = {each["name"]: each for each in self._tree(path, maxdepth) if withdirs or each["type"] == "file"}
+        return dict(sorted(found.items())) if detail else sorted(found)
+
+    def _tree(self, path: str, maxdepth: int | None) -> list[_Info]:
+        """Returns a path and everything below it, with the directories first."""
+        bucket, key = split(path)
+        top = self._find(path)
+        if top is None:
+            return []
+        if maxdepth is not None:
+            found = [top]
+            for _, directories, files in self.walk(path, maxdepth, detail=True):
+                found += [*directories.values(), *files.values()]
+            return sorted(found, key=lambda each: each["type"])
+        names, objects = set(), [top]
+        for child in children(self._client(), bucket, key and key + "/", recursive=True):
+            if not child.key.endswith("/"):
+                objects.append(_describe(bucket, child))
+            parent = child.key.rpartition("/")[0]
+            while len(parent) > len(key) and parent not in names:
+                names.add(parent)
+                parent = parent.rpartition("/")[0]
+        return [_describe(bucket, Child(name)) for name in names] + objects
+
+    def mkdir(self, path: str, create_parents: bool = True, **_: Any) -> None:
+        """Creates a directory and its parents, or a bucket. An existing one is no error."""
+        bucket, key = split(path)
+        if not key:
+            self._client().create_bucket(bucket)
+        elif self.isfile(path):
+            raise error_for("AlreadyExists", f"cannot create the directory {path}: it is a file")
+        else:
+            self._client().put(bucket, key + "/", b"")
+
+    def makedirs(self, path: str, exist_ok: bool = False) -> None:
+        if not self.isdir(path):
+            self.mkdir(path)
+        elif not exist_ok:
+            raise error_for("AlreadyExists", f"the directory {path} exists")
+
+    def rmdir(self, path: str) -> None:
+        if self.ls(path):
+            raise error_for("DirectoryNotEmpty", f"{path} is no empty directory: use rm with recursive=True")
+        self._delete(self.info(path))
+
+    def rm_file(self, path: str) -> None:
+        found = self.info(path)
+        if found["type"] == "file":
+            self._delete(found)
+        else:
+            self.rmdir(path)
+
+    def rm(self, path: str | list[str], recursive: bool = False, maxdepth: int | None = None) -> None:
+        tops = self.expand_path(path)
+        with ThreadPoolExecutor(_DELETING_THREADS) as threads:
+            if not recursive:
+                list(threads.map(self.rm_file, tops))
+                return
+            found = {(each["type"], each["name"]): each for top in tops for each in self._tree(top, maxdepth)}
+            if not found:
+                raise error_for("NoSuchKey", f"{path} does not exist")
+            list(threads.map(self._delete, [each for each in found.values() if each["type"] == "file"]))
+        for place in sorted(found, reverse=True):
+            if place[0] == "directory":
+                self._delete(found[place])
+
+    def _delete(self, found: _Info) -> None:
+        bucket, key = split(found["name"])
+        if key:
+            self._client().delete(bucket, key if found["type"] == "file" else key + "/")
+        else:
+            self._client()._transport.call(Request("DELETE", bucket_path(bucket)))
+
+    def cp_file(self, path1: str, path2: str, **_: Any) -> None:
+        """Copies within the cluster."""
+        if split(path1) == split(path2):  # `mv` would delete the only copy.
+            raise ValueError(f"cannot copy or move {path1} onto itself")
+        if self.info(path1)["type"] == "directory":
+            self.makedirs(path2, exist_ok=True)
+            return
+        source = {"x-amz-copy-source": quote(object_path(*split(path1)))}
+        request = Request("PUT", object_path(*split(path2)), headers=source)
+        self._client()._transport.parsed(request, lambda body: xml_document(body, "CopyObjectResult"))
+
+    def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> None:
+        """Copies, and then deletes the source. It is not atomic."""
+        if path1 == path2:
+            return
+        if maxdepth is not None:
+            raise ValueError("mv does not support maxdepth: use copy and then rm")
+        if recursive and isinstance(path2, str | os.PathLike):
+            for source in self.expand_path(path1):
+                if (self._strip_protocol(path2) + "/").startswith(source + "/"):
+                    raise ValueError(f"cannot move {source} into itself")
+        super().mv(path1, path2, recursive=recursive)
+
+    def cat_file(self, path: str, start: int | None = None, end: int | None = None, **_: Any) -> bytes:
+        if start is None and end is None:
+            return self._client().get(*split(path))
+        with ObjectReader(self._client()._transport, object_path(*split(path))) as file:
+            span = range(file.size)[start:end]
+            file.seek(span.start)
+            return file.read(len(span)) or b""
+
+    def pipe_file(self, path: str, value: bytes, mode: str = "overwrite", **_: Any) -> None:
+        with self.open(path, "xb" if mode == "create" else "wb") as file:
+            file.write(value)
+
+    def put_file(
+        self, lpath: str, rpath: str, callback: Any = None, mode: str = "overwrite", **_: Any
+    ) -> None:
+        if os.path.isdir(lpath):
+            self.makedirs(rpath, exist_ok=True)
+            return
+        with open(lpath, "rb") as source, self.open(rpath, "xb" if mode == "create" else "wb") as target:
+            if callback is not None:
+                callback.set_size(os.fstat(source.fileno()).st_size)
+            while data := source.read(self.blocksize):
+                target.write(data)
+                if callback is not None:
+                    callback.relative_update(len(data))
+
+    def open(
+        self,
+        path: str,
+        mode: str = "rb",
+        block_size: int | None = None,
+        cache_options: Any = None,
+        compression: str | None = None,
+        **options: Any,
+    ) -> Any:
+        # fsspec's compressors do not close the file below them, and so would not store it.
+        if compression and "r" not in mode:
+            if name := import_module("fsspec.core").get_compression(os.fspath(path), compression):
+                options["compress"] = partial(import_module("fsspec.compression").compr[name], mode="w")
+            compression = None
+        return super().open(path, mode, block_size, cache_options, compression, **options)
+
+    def _open(
+        self, path: str, mode: str = "rb", autocommit: bool = True, compress: Any = None, **_: Any
+    ) -> io.IOBase:
+        transport, place = self._client()._transport, object_path(*split(path))
         if mode == "rb":
-            return io.BufferedReader(self._client().reader(*split(path)))
-        if mode == "wb" and autocommit:
-            return _SmallFile(self._client(), *split(path))
-        raise io.UnsupportedOperation(
-            f"cannot write {_URL}{path}: save checkpoints with plugins=[sandstore.lightning.CheckpointIO()], "
-            "and keep logs elsewhere"
-        )
+            return Download(ObjectReader(transport, place))
+        if mode not in ("wb", "xb", "ab"):
+            raise io.UnsupportedOperation(f"cannot open {_URL}{path} with the mode {mode!r}: use r, w, x or a")
+        if not autocommit:  # Lightning's default plugin would use one, and ignore a PermissionError.
+            raise io.UnsupportedOperation(
+                f"cannot write {_URL}{path} in a transaction: each file is atomic by itself; with Lightning, "
+                "save checkpoints with plugins=[sandstore.lightning.CheckpointIO()]"
+            )
+        if mode == "wb":
+            return Upload(ObjectWriter(transport, place), _URL + path, compress)
+        if not self.exists(path):
+            return Upload(_NewObject(transport, place, {"if-none-match": "*"}), _URL + path, compress)
+        if mode == "xb":
+            raise error_for("AlreadyExists", f"{_URL}{path} exists")
+        with ObjectReader(transport, place) as old:
+            writer = ObjectWriter(transport, place, {"if-match": old.etag})
+            try:
+                copyfileobj(old, writer, self.blocksize)
+            except BaseException:
+                writer.abort()
+                raise
+        return Upload(writer, _URL + path, compress)
 
 
-class _SmallFile(io.BytesIO):
-    """Stores its contents when it is closed."""
+class _NewObject(ObjectWriter):
+    """Raises `AlreadyExists` if another writer has created the object since it was opened."""
 
-    def __init__(self, client: Client, bucket: str, key: str) -> None:
-        super().__init__()
-        self._client = client
-        self._place = bucket, key
-
-    def close(self) -> None:
-        if not self.closed:
-            data = self.getvalue()
-            super().close()
-            self._client.put(*self._place, data)
+    def _complete(self) -> None:
+        try:
+            super()._complete()
+        except PreconditionFailed as e:
+            raise error_for("AlreadyExists", f"{self._path} was created by another writer") from e
 
 
-def _describe(bucket: str, child: Child) -> dict[str, Any]:
+def _describe(bucket: str, child: Child) -> _Info:
+    is_file = child.modified is not None and not child.key.endswith("/")
     return {
-        "name": f"{_LISTED}{bucket}/{child.key}".rstrip("/"),
+        "name": f"{bucket}/{child.key}".rstrip("/"),
         "size": child.size,
-        "type": "file" if child.modified and not child.key.endswith("/") else "directory",
+        "type": "file" if is_file else "directory",
         "modified": child.modified,
+        **({"ETag": child.etag} if is_file else {}),  # `checksum` and `ukey` must change with the contents.
     }
+
+
+def _raise_unless_absent(error: OSError) -> None:
+    if not (isinstance(error, SandstoreError) and error.code == "NoSuchKey"):
+        raise error
+
+
+def _called_by_lightning() -> bool:
+    return any(caller(f"{each}.callbacks.model_checkpoint") for each in ("lightning.pytorch", "pytorch_lightning"))
 
 
 fsspec.register_implementation(PROTOCOL, FileSystem, clobber=True)

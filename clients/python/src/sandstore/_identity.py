@@ -11,6 +11,7 @@ from ._batch_reads import Item, LocatedItem
 from ._client import Client
 from ._errors import DatasetChanged
 from ._frameworks import worker
+from ._pins import portable_etag
 
 # The fingerprints that this process has compared, in order, for each kind of loader.
 _compared: dict[str, list[str]] = {}
@@ -44,7 +45,7 @@ def identify(dataset: Any) -> Identity:
 
 
 def of_samples(client: Client, bucket: str, samples: Iterable[Any]) -> Identity:
-    """Identifies keys, `Item`s and dicts of them: by name, and by ETag if `Client.pin` has listed them."""
+    """Identifies keys, `Item`s and dicts of them: by name, and by contents if `Client.pin` listed them."""
     place = _Place(client, bucket)
 
     def describe(sample: Any) -> str:
@@ -123,11 +124,13 @@ class _Place:
         self._directory: str | None = None
 
     def describe(self, key: str, etag: str = "", bucket: str | None = None) -> str:
-        key, listed = self._client._listed_as(bucket or self._bucket, key)
+        version = portable_etag(etag)
+        if pin := self._client._pin_of(bucket or self._bucket, key):
+            key, version = pin.origin + key[len(pin.prefix) :], version or pin.version
         if self._directory is None or not key.startswith(self._directory):
             common = key if self._directory is None else os.path.commonprefix([key, self._directory])
             self._directory = common[: common.rfind("/") + 1]
-        return key + "\0" + (etag.strip('"') or listed)
+        return key + "\0" + version
 
     def location(self) -> str:
         return f"{self._bucket}/{self._directory or ''}"

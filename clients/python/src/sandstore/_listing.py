@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from datetime import datetime
 from typing import NamedTuple
-from urllib.parse import unquote_plus
-from xml.etree import ElementTree
+from xml.etree.ElementTree import Element
 
+from . import _pages
 from ._client import Client
 from ._errors import SandstoreError
 from ._transport import Request, bucket_path, object_path
@@ -16,6 +16,7 @@ class Child(NamedTuple):
     size: int = 0
     modified: datetime | None = None
     """None for a directory, whose key ends with a slash."""
+    etag: str = ""
 
 
 class Upload(NamedTuple):
@@ -23,23 +24,35 @@ class Upload(NamedTuple):
     id: str
 
 
-def children(client: Client, bucket: str, prefix: str) -> Iterator[Child]:
-    """Yields the objects and directories with a prefix, but not the contents of those directories."""
-    query = {"list-type": "2", "delimiter": "/", "prefix": prefix}
-    for page in _pages(client, bucket, query, {"continuation-token": "NextContinuationToken"}):
-        for entry in page.iterfind("{*}Contents"):
-            modified = datetime.fromisoformat(_text(entry, "LastModified").replace("Z", "+00:00"))
-            yield Child(_text(entry, "Key"), int(_text(entry, "Size")), modified)
-        for entry in page.iterfind("{*}CommonPrefixes"):
-            yield Child(_text(entry, "Prefix"))
+def children(
+    client: Client, bucket: str, prefix: str, *, recursive: bool = False, page_size: int = 1000
+) -> Iterator[Child]:
+    """Yields the objects and directories with a prefix, or else all objects at any depth."""
+    query = {"list-type": "2", "prefix": prefix, "max-keys": str(page_size)}
+    if not recursive:
+        query["delimiter"] = "/"
+    path = bucket_path(bucket)
+    return _pages.entries(client._transport, path, query, "ListBucketResult", _pages.OBJECT_MARKERS, _children)
+
+
+def _children(page: Element) -> list[Child]:
+    text = _pages.text
+    return [
+        Child(text(each, "Key"), int(text(each, "Size")), _pages.time(each, "LastModified"), text(each, "ETag", ""))
+        for each in page.iterfind("{*}Contents")
+    ] + [Child(text(each, "Prefix")) for each in page.iterfind("{*}CommonPrefixes")]
 
 
 def uploads(client: Client, bucket: str, prefix: str) -> Iterator[Upload]:
     """Yields the caller's incomplete multipart uploads of keys with a prefix."""
+    query = {"uploads": "", "prefix": prefix}
     markers = {"key-marker": "NextKeyMarker", "upload-id-marker": "NextUploadIdMarker"}
-    for page in _pages(client, bucket, {"uploads": "", "prefix": prefix}, markers):
-        for entry in page.iterfind("{*}Upload"):
-            yield Upload(_text(entry, "Key"), _text(entry, "UploadId"))
+    path = bucket_path(bucket)
+    return _pages.entries(client._transport, path, query, "ListMultipartUploadsResult", markers, _uploads)
+
+
+def _uploads(page: Element) -> list[Upload]:
+    return [Upload(_pages.text(each, "Key"), _pages.text(each, "UploadId")) for each in page.iterfind("{*}Upload")]
 
 
 def abort_upload(client: Client, bucket: str, upload: Upload) -> None:
@@ -61,21 +74,3 @@ def delete_tree(client: Client, bucket: str, directory: str) -> None:
         else:
             client.delete(bucket, child.key)
     client.delete(bucket, directory)
-
-
-def _pages(
-    client: Client, bucket: str, query: dict[str, str], markers: dict[str, str]
-) -> Iterator[ElementTree.Element]:
-    query = {**query, "encoding-type": "url"}
-    while True:
-        body, _ = client._transport.call(Request("GET", bucket_path(bucket), query=query))
-        page = ElementTree.fromstring(body)
-        yield page
-        if _text(page, "IsTruncated") != "true":
-            return
-        query = {**query, **{parameter: _text(page, element) for parameter, element in markers.items()}}
-
-
-def _text(parent: ElementTree.Element, name: str) -> str:
-    text = parent.findtext("{*}" + name, "")
-    return unquote_plus(text) if name in ("Key", "Prefix", "NextKeyMarker") else text

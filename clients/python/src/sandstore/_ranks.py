@@ -1,5 +1,6 @@
 """Collectives that return the same result, or raise the same exception, on every rank."""
 
+import pickle
 from collections.abc import Callable
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
@@ -67,15 +68,36 @@ class Ranks:
             )
 
 
-def _outcome(action: Callable[[], Any]) -> tuple[Any, Exception | None]:
+class _Failure:
+    """An exception on its way to other ranks. A plain pickle would lose its cause, or could fail."""
+
+    def __init__(self, error: BaseException, cause: BaseException | None = None) -> None:
+        self.error = error
+        if cause is not None:
+            error.__cause__ = cause
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        cause = self.error.__cause__
+        return _Failure, (_picklable(self.error), None if cause is None else _picklable(cause))
+
+
+def _picklable(error: BaseException) -> BaseException:
+    try:
+        pickle.loads(pickle.dumps(error))
+    except Exception:  # The other ranks would wait for this one.
+        return RuntimeError(f"{type(error).__name__}: {error}")
+    return error
+
+
+def _outcome(action: Callable[[], Any]) -> tuple[Any, _Failure | None]:
     try:
         return action(), None
     except Exception as e:
-        return None, e
+        return None, _Failure(e)
 
 
 def _unwrap(outcome: Any) -> Any:
-    result, error = outcome
-    if error is not None:
-        raise error
+    result, failure = outcome
+    if failure is not None:
+        raise failure.error
     return result

@@ -1,17 +1,17 @@
 """Objects of any size as binary files. Each request fails over to another gateway on its own."""
 
 import io
+import operator
 from collections import deque
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from functools import lru_cache
-from http.client import IncompleteRead
+from http.client import HTTPResponse, IncompleteRead
 from typing import Any
-from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 from ._errors import SandstoreError, error_for
-from ._transport import Backoff, Request, Transient, Transport
+from ._transport import Backoff, Malformed, Request, Transient, Transport, xml_document
 
 # Parts double in size after each thousand, because an upload has at most 10,000.
 PART_BYTES = 32 << 20
@@ -22,9 +22,14 @@ _PAGES = 8
 
 
 class ObjectWriter(io.RawIOBase):
-    """Uploads parts in the background. The object appears when the ``with`` block ends without an error."""
+    """Uploads parts in the background. The object appears when the ``with`` block ends without an error.
 
-    def __init__(self, transport: Transport, path: str) -> None:
+    Args:
+        conditions: Headers such as ``if-none-match``, which must hold when the object appears.
+    """
+
+    def __init__(self, transport: Transport, path: str, conditions: dict[str, str] | None = None) -> None:
+        self._conditions = conditions or {}
         self._transport = transport
         self._path = path
         self._upload: dict[str, str] = {}
@@ -63,15 +68,15 @@ class ObjectWriter(io.RawIOBase):
 
     def _send_part(self) -> None:
         if not self._upload:
-            body, _ = self._transport.call(Request("POST", self._path, query={"uploads": ""}))
-            self._upload = {"uploadId": ElementTree.fromstring(body).findtext("{*}UploadId", "")}
+            request = Request("POST", self._path, query={"uploads": ""})
+            self._upload = {"uploadId": self._transport.parsed(request, _upload_id)}
         query = {**self._upload, "partNumber": str(len(self._etags) + len(self._sending) + 1)}
         self._sending.append((self._threads.submit(self._put, self._buffer, query), self._buffer))
         self._buffer = self._await_part() if len(self._sending) == _BUFFERS else io.BytesIO()
 
     def _put(self, buffer: io.BytesIO, query: dict[str, str]) -> tuple[bytes, str]:
         buffer.truncate()
-        headers = {"x-sandstore-skip-md5": "true"} if query else {}
+        headers = {"x-sandstore-skip-md5": "true"} if query else self._conditions
         return self._transport.call(Request("PUT", self._path, buffer.getvalue(), query, headers))
 
     def _await_part(self) -> io.BytesIO:
@@ -94,7 +99,8 @@ class ObjectWriter(io.RawIOBase):
             for number, etag in enumerate(self._etags, 1)
         )
         body = f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>"
-        self._transport.call(Request("POST", self._path, body.encode(), self._upload))
+        request = Request("POST", self._path, body.encode(), self._upload, self._conditions)
+        self._transport.parsed(request, lambda result: xml_document(result, "CompleteMultipartUploadResult"))
         self._upload = {}
 
     def __exit__(self, error_type: object, *_: object) -> None:
@@ -102,12 +108,31 @@ class ObjectWriter(io.RawIOBase):
             if error_type is None:
                 self._complete()
         finally:
-            self.close()
-            self._threads.shutdown()
-            if self._upload:
-                abort = Request("DELETE", self._path, query=self._upload)
-                with suppress(SandstoreError, Transient), self._transport.attempt(abort):
-                    pass  # Otherwise the gateway expires it.
+            self.abort()
+
+    def abort(self) -> None:
+        """Closes the file, and frees the parts of an object that was not completed."""
+        self.close()
+        self._threads.shutdown()
+        if self._upload:
+            abort = Request("DELETE", self._path, query=self._upload)
+            with suppress(SandstoreError, Transient), self._transport.attempt(abort):
+                pass  # Otherwise the gateway expires it.
+
+
+def _upload_id(body: bytes) -> str:
+    found = xml_document(body, "InitiateMultipartUploadResult").findtext("{*}UploadId")
+    if not found:
+        raise ValueError("the element UploadId is missing")
+    return found
+
+
+def _size_and_etag(response: HTTPResponse) -> tuple[int, str]:
+    size, etag = response.headers.get("content-length", ""), response.headers.get("etag", "")
+    if not (size.isdecimal() and len(size) < 19 and etag):
+        raise Malformed("the response lacks a valid Content-Length or ETag")
+    response.read()
+    return int(size), etag
 
 
 class ObjectReader(io.RawIOBase):
@@ -118,8 +143,7 @@ class ObjectReader(io.RawIOBase):
         self._transport = transport
         self._path = path
         self._position = 0
-        _, headers = transport.exchange(Request("HEAD", path))
-        self._size, self._etag = int(headers["content-length"]), headers["etag"]
+        self.size, self.etag = transport.consume(Request("HEAD", path), _size_and_etag)
 
     def readable(self) -> bool:
         return True
@@ -128,14 +152,22 @@ class ObjectReader(io.RawIOBase):
         return True
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
-        position = (0, self._position, self._size)[whence] + offset
+        self._require_open()
+        if whence not in (io.SEEK_SET, io.SEEK_CUR, io.SEEK_END):
+            raise ValueError(f"invalid whence {whence!r}: expected 0, 1 or 2")
+        position = (0, self._position, self.size)[whence] + operator.index(offset)
         if position < 0:
             raise ValueError(f"negative position {position}")
         self._position = position
         return position
 
+    def _require_open(self) -> None:
+        if self.closed:
+            raise ValueError(f"cannot read {self._path}: the file is closed")
+
     def readinto(self, buffer: Any) -> int:
-        rest = memoryview(buffer).cast("B")[: max(0, self._size - self._position)]
+        self._require_open()
+        rest = memoryview(buffer).cast("B")[: max(0, self.size - self._position)]
         size = len(rest)
         while rest:
             number, start = divmod(self._position, _PAGE_BYTES)
@@ -150,10 +182,10 @@ class ObjectReader(io.RawIOBase):
         return size
 
     def readall(self) -> bytes:
-        return self.read(max(0, self._size - self._position)) or b""
+        return self.read(max(0, self.size - self._position)) or b""
 
     def _fetch_page(self, number: int) -> memoryview:
-        page = memoryview(bytearray(min(_PAGE_BYTES, self._size - number * _PAGE_BYTES)))
+        page = memoryview(bytearray(min(_PAGE_BYTES, self.size - number * _PAGE_BYTES)))
         self._fetch(number * _PAGE_BYTES, page)
         return page
 
@@ -161,9 +193,11 @@ class ObjectReader(io.RawIOBase):
         end = start + len(rest)
         backoff = Backoff(self._transport.timeout)
         while rest:
-            headers = {"range": f"bytes={end - len(rest)}-{end - 1}", "if-match": self._etag}
+            headers = {"range": f"bytes={end - len(rest)}-{end - 1}", "if-match": self.etag}
             try:
                 with self._transport.attempt(Request("GET", self._path, headers=headers)) as response:
+                    if response.length not in (None, len(rest)) or (response.status != 206 and len(rest) < self.size):
+                        raise Malformed(f"the response is not the range {headers['range']}")
                     while rest:
                         count = response.readinto(rest[: 4 << 20])
                         if not count:

@@ -2,6 +2,7 @@
 
 import os
 import random
+import re
 import ssl
 import time
 from base64 import b64encode
@@ -23,13 +24,17 @@ from urllib.parse import quote, urlencode, urlsplit
 from xml.etree import ElementTree
 from zlib import crc32
 
-from ._errors import OutcomeUnknown, SandstoreError, Unavailable, error_for
+from . import _secrets
+from ._errors import InvalidResponse, OutcomeUnknown, SandstoreError, Unavailable, error_for
 from ._signing import Credentials
 
 _IDLE_CONNECTIONS_MAX = 16
 _CONNECT_SECONDS = 3
 _ERROR_BYTES_MAX = 64 << 10
 _READ_BYTES_MAX = 1 << 30  # macOS fails a socket read of 2 GiB or more with EINVAL.
+
+# What the parsers of JSON and XML, and code that uses their results, raise for unexpected input.
+_PARSE_ERRORS = ValueError, LookupError, TypeError, AttributeError, SyntaxError, RecursionError
 
 _T = TypeVar("_T")
 
@@ -45,6 +50,10 @@ class _SlowDown(Transient):
     """The gateway answered SlowDown."""
 
 
+class Malformed(HTTPException):
+    """A response does not have the expected form. Raise it within an attempt, which is then repeated."""
+
+
 class Backoff:
     """Paces the attempts of one request, and ends them after a time without progress."""
 
@@ -58,7 +67,9 @@ class Backoff:
 
     def wait(self, failure: Transient) -> None:
         if time.monotonic() + self._pause > self._deadline:
-            raise Unavailable(f"Unavailable: no progress for {self._timeout:g} s; {failure}") from failure
+            kind = InvalidResponse if isinstance(failure.__cause__, Malformed) else Unavailable
+            message = f"{kind.__name__}: no progress for {self._timeout:g} s; {failure}"
+            raise kind(message) from _origin(failure)
         time.sleep(_random.uniform(self._pause / 2, self._pause))
         self._pause = min(2 * self._pause, 0.5)
 
@@ -92,7 +103,8 @@ class Transport:
         self, endpoints: Sequence[str], credentials: Credentials, ca_bundle: str | None, timeout: float
     ) -> None:
         self._endpoints = list(dict.fromkeys(map(_normalize, endpoints)))
-        self.credentials = credentials
+        self.owner = credentials.access_key, ",".join(self._endpoints)
+        self.credentials = Credentials(self.owner[0], _secrets.Secret.of(*self.owner, credentials.secret_key))
         self.ca_bundle = ca_bundle
         self.timeout = timeout
         self._tls = _tls(ca_bundle) if any(url.startswith("https:") for url in self._endpoints) else None
@@ -116,6 +128,10 @@ class Transport:
     def exchange(self, request: Request) -> tuple[bytes, HTTPMessage]:
         return self.consume(request, lambda response: (_read_all(response), response.headers))
 
+    def parsed(self, request: Request, parse: Callable[[bytes], _T]) -> _T:
+        """Returns what `parse` makes of the body. If it fails, the attempt has failed."""
+        return self.consume(request, lambda response: _parse_body(response, parse))
+
     def consume(self, request: Request, read: Callable[[HTTPResponse], _T]) -> _T:
         """Returns what `read` makes of the response. It starts again with each attempt."""
         backoff = Backoff(self.timeout)
@@ -126,7 +142,7 @@ class Transport:
             except Transient as failure:
                 backoff.wait(failure)
 
-    def call_at_most_once(self, request: Request) -> bytes:
+    def call_at_most_once(self, request: Request, parse: Callable[[bytes], _T]) -> _T:
         """Calls a workspace route, and retries only if the request cannot have taken effect."""
         backoff = Backoff(self.timeout)
         while True:
@@ -137,12 +153,12 @@ class Transport:
                     response.read()
                 sent = True
                 with self.attempt(request) as response:
-                    return response.read()
+                    return _parse_body(response, parse)
             except Transient as failure:
                 if sent and not isinstance(failure.__cause__, _SlowDown | ConnectionRefusedError):
                     raise OutcomeUnknown(
                         f"OutcomeUnknown: check whether {request.path} took effect; {failure}"
-                    ) from failure
+                    ) from _origin(failure)
                 backoff.wait(failure)
 
     @contextmanager
@@ -150,6 +166,8 @@ class Transport:
         """Sends a request once. A network failure, also within the block, raises `Transient`."""
         if self._pool.pid != os.getpid():
             self.reconnect()
+        if not self.credentials.secret_key:
+            self._find_secret()
         pool = self._pool
         connection = self._connection(pool)
         reusable = False
@@ -168,12 +186,22 @@ class Transport:
         except (OSError, HTTPException, Transient) as e:
             if self._pool is pool:
                 self._pool = _Pool(self._endpoints[self._endpoints.index(pool.endpoint) - 1])
-            raise Transient(f"{pool.endpoint}: {e!r}") from e
+            raise Transient(f"{request.method} {pool.endpoint}{quote(request.path)}: {e!r}") from e
         finally:
             if reusable and len(pool.idle) < _IDLE_CONNECTIONS_MAX:
                 pool.idle.append(connection)
             else:
                 connection.close()
+
+    def _find_secret(self) -> None:
+        self.credentials = Credentials(self.owner[0], _secrets.find(*self.owner))
+        if not self.credentials.secret_key:
+            raise error_for(
+                "MissingSecretKey",
+                f"this client was unpickled, and a pickle has no secret key: set AWS_ACCESS_KEY_ID to "
+                f"{self.owner[0]} and AWS_SECRET_ACCESS_KEY, or first create a Client with that key and "
+                f"the endpoints {self.owner[1]} in this process",
+            )
 
     def _connection(self, pool: _Pool) -> HTTPConnection:
         with suppress(IndexError):
@@ -208,6 +236,8 @@ class Transport:
 
 
 def bucket_path(bucket: str) -> str:
+    if bucket and not isinstance(bucket, str):
+        raise TypeError(f"a bucket must be a string, not {type(bucket).__name__}")
     if not bucket or "/" in bucket:
         raise ValueError(f"invalid bucket {bucket!r}: expected a name, not a URL or a path")
     return "/" + bucket
@@ -218,12 +248,44 @@ def object_path(bucket: str, key: str) -> str:
 
 
 def valid_key(key: str) -> str:
+    if key and not isinstance(key, str):
+        raise TypeError(f"a key must be a string, not {type(key).__name__}")
     if not key or "\0" in key:
         raise ValueError(f"invalid key {key!r}: it must not be empty or contain NUL")
     return key
 
 
+def xml_document(body: bytes, root: str) -> ElementTree.Element:
+    """Parses the body of a success, which in S3 can also be an error that occurred after the status."""
+    document = ElementTree.fromstring(body)
+    found = document.tag.rpartition("}")[2]
+    if found == "Error":
+        raise _failure(document.findtext("{*}Code", "InternalError"), document.findtext("{*}Message", ""))
+    if found != root:
+        raise ValueError(f"expected the element {root}, not {found[:100]!r}")
+    return document
+
+
+def _parse_body(response: HTTPResponse, parse: Callable[[bytes], _T]) -> _T:
+    body = _read_all(response)
+    try:
+        return parse(body)
+    except SandstoreError:
+        raise
+    except _PARSE_ERRORS as e:
+        raise Malformed(f"the response {body[:40]!r} is not a gateway's: {str(e)[:200]}") from e
+
+
+def _origin(failure: BaseException) -> BaseException:
+    """Skips the exceptions that only this package knows."""
+    while isinstance(failure, Transient | Malformed) and failure.__cause__:
+        failure = failure.__cause__
+    return failure
+
+
 def _read_all(response: HTTPResponse) -> bytes:
+    if response.length is None and not response.chunked:  # http.client accepts headers that break off.
+        raise HTTPException("the response has no length, so it may be truncated")
     if response.length is None or response.length <= _READ_BYTES_MAX:
         return response.read()
     body = BytesIO()  # Unlike joining the pieces, getvalue makes no second copy.
@@ -235,12 +297,15 @@ def _read_all(response: HTTPResponse) -> bytes:
 
 
 def _normalize(endpoint: str) -> str:
-    url = urlsplit(endpoint.strip())
-    extra = url.path.strip("/") or url.query or url.username or url.port == 0 or " " in url.netloc
-    if url.scheme not in ("http", "https") or not url.hostname or extra:
-        shown = endpoint.rpartition("@")[2]
-        raise ValueError(f"invalid endpoint {shown!r}: expected http://HOST:PORT or https://HOST:PORT")
-    return f"{url.scheme}://{url.netloc}"
+    if not isinstance(endpoint, str):
+        raise TypeError(f"an endpoint must be a string, not {type(endpoint).__name__}")
+    with suppress(ValueError):  # Its message may repeat a password.
+        url = urlsplit(endpoint.strip())
+        extra = url.path.strip("/") or url.query or url.port == 0 or re.search(r"[\0- \x7f@]", url.netloc)
+        if url.scheme in ("http", "https") and (url.hostname or "").encode("idna") and not extra:
+            return f"{url.scheme}://{url.netloc}"
+    shown = endpoint.rpartition("@")[2]
+    raise ValueError(f"invalid endpoint {shown!r}: expected http://HOST:PORT or https://HOST:PORT")
 
 
 def _tls(ca_bundle: str | None) -> ssl.SSLContext:
@@ -252,9 +317,13 @@ def _tls(ca_bundle: str | None) -> ssl.SSLContext:
 
 def _rejection(response: HTTPResponse) -> Exception:
     code, message = f"HTTP{response.status}", response.reason
-    with suppress(ElementTree.ParseError):
+    with suppress(*_PARSE_ERRORS):
         document = ElementTree.fromstring(response.read(_ERROR_BYTES_MAX))
         code, message = document.findtext("{*}Code", code), document.findtext("{*}Message", message)
-    if response.status in (500, 502, 503, 504) or code in ("OperationAborted", "RequestTimeout"):
+    return _failure(code, message, response.status in (500, 502, 503, 504))
+
+
+def _failure(code: str, message: str, transient: bool = False) -> Exception:
+    if transient or code in ("InternalError", "OperationAborted", "RequestTimeout", "SlowDown"):
         return (_SlowDown if code == "SlowDown" else Transient)(f"{code}: {message}")
     return error_for(code, message)

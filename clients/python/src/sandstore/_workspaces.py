@@ -1,7 +1,7 @@
 """Snapshots, clones and quotas. A directory is ``BUCKET`` or ``BUCKET/PREFIX``."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
 from typing import Any, Literal, NamedTuple, TypeVar
 
@@ -49,6 +49,7 @@ class Quota(NamedTuple):
     files: int
 
 
+_T = TypeVar("_T")
 _Record = TypeVar("_Record", Snapshot, Origin, Change, Quota)
 
 
@@ -63,14 +64,43 @@ class _Routes:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    def _call(self, method: str, route: str, **parameters: str | int | None) -> Any:
+    def _call(self, method: str, route: str, **parameters: str | int | None) -> None:
+        self._send(method, route, dict, parameters)
+
+    def _get(self, route: str, parse: Callable[[Any], _T], **parameters: str | int | None) -> _T:
+        return self._send("GET", route, parse, parameters)
+
+    def _send(
+        self, method: str, route: str, parse: Callable[[Any], _T], parameters: dict[str, str | int | None]
+    ) -> _T:
         query = {
             name.replace("_", "-"): str(value) for name, value in parameters.items() if value is not None
         }
         request = Request(method, "/v1/workspace/" + route, query=query)
-        if method in ("GET", "PUT"):
-            return json.loads(self._transport.call(request)[0])
-        return json.loads(self._transport.call_at_most_once(request))
+        send = self._transport.parsed if method in ("GET", "PUT") else self._transport.call_at_most_once
+        return send(request, lambda body: parse(json.loads(body)))
+
+
+def _milliseconds(ttl: timedelta) -> int:
+    if not isinstance(ttl, timedelta):
+        raise TypeError(f"ttl must be a datetime.timedelta, not {type(ttl).__name__}")
+    return ttl // timedelta(milliseconds=1)
+
+
+def _snapshots(result: Any) -> list[Snapshot]:
+    return [_parse(Snapshot, each) for each in result["snapshots"]]
+
+
+def _origin(result: Any) -> Origin | None:
+    return None if result["origin"] is None else _parse(Origin, result["origin"])
+
+
+def _changes(page: Any) -> tuple[list[tuple[Change, list[str]]], str | None]:
+    return [(_parse(Change, each), each.get("attributes", [])) for each in page["changes"]], page["next"]
+
+
+def _quotas(result: Any) -> list[Quota]:
+    return [_parse(Quota, each) for each in result["quotas"]]
 
 
 class Snapshots(_Routes):
@@ -78,13 +108,16 @@ class Snapshots(_Routes):
 
     def create(self, directory: str, name: str, *, ttl: timedelta | None = None) -> None:
         """Creates a snapshot, which the cluster deletes after `ttl`. Raises `AlreadyExists`."""
-        ttl_ms = None if ttl is None else ttl // timedelta(milliseconds=1)
+        ttl_ms = None if ttl is None else _milliseconds(ttl)
         self._call("POST", "snapshots", directory=directory, name=name, ttl_ms=ttl_ms)
+
+    def renew(self, directory: str, name: str, *, ttl: timedelta) -> None:
+        """Postpones a snapshot's expiry to at least `ttl` from now. Whoever may delete it may do this."""
+        self._call("PUT", "snapshots", directory=directory, name=name, ttl_ms=_milliseconds(ttl))
 
     def list(self, directory: str) -> list[Snapshot]:
         """Returns the snapshots of a directory, oldest first."""
-        found = self._call("GET", "snapshots", directory=directory)["snapshots"]
-        return [_parse(Snapshot, each) for each in found]
+        return self._get("snapshots", _snapshots, directory=directory)
 
     def restore(self, directory: str, name: str) -> None:
         """Makes a directory equal to its snapshot, which remains. Atomic up to 100,000 changes."""
@@ -104,12 +137,11 @@ class Workspaces(_Routes):
 
     def origin(self, directory: str) -> Origin | None:
         """Returns the origin of a clone, or None for any other directory."""
-        found = self._call("GET", "origin", directory=directory)["origin"]
-        return None if found is None else _parse(Origin, found)
+        return self._get("origin", _origin, directory=directory)
 
     def version(self, directory: str) -> str:
         """Returns a string that changes with any name, content or permission below a directory."""
-        return str(self._call("GET", "version", directory=directory)["version"])
+        return self._get("version", lambda result: str(result["version"]), directory=directory)
 
     def diff(self, directory: str, *, base: str | None = None, page_size: int = 1000) -> Iterator[Change]:
         """Yields how a directory differs from `base`, or else what a clone has changed since its start."""
@@ -122,11 +154,10 @@ class Workspaces(_Routes):
         """Like `diff`, with the attributes that differ, such as ``mode`` or ``xattr:NAME``."""
         token = None
         while True:
-            page = self._call(
-                "GET", "diff", directory=directory, base=base, max_entries=page_size, continuation_token=token
+            changes, token = self._get(
+                "diff", _changes, directory=directory, base=base, max_entries=page_size, continuation_token=token
             )
-            yield from ((_parse(Change, each), each.get("attributes", [])) for each in page["changes"])
-            token = page["next"]
+            yield from changes
             if token is None:
                 return
 
@@ -169,12 +200,11 @@ class Quotas(_Routes):
 
     def at(self, directory: str) -> list[Quota]:
         """Returns the quotas at and above a directory, nearest first, and then the caller's."""
-        return [_parse(Quota, each) for each in self._call("GET", "quota", directory=directory)["quotas"]]
+        return self._get("quota", _quotas, directory=directory)
 
     def of_user(self, user: str) -> Quota | None:
         """Returns the quota of a user, if it has one."""
-        found = self._call("GET", "user-quota", user=user)["quotas"]
-        return _parse(Quota, found[0]) if found else None
+        return next(iter(self._get("user-quota", _quotas, user=user)), None)
 
     def set(self, directory: str, *, max_bytes: int = 0, max_files: int = 0) -> None:
         """Replaces both limits of a directory. 0 means no limit."""
