@@ -18,9 +18,14 @@ from ._errors import (
     SandstoreError,
     Unavailable,
 )
+from ._files import Record
+from ._jsonl import JsonlDataset
 from ._loader import ResumableLoader
+from ._mixing import MixedDataset
+from ._parquet import ParquetDataset
 from ._sampler import ResumableSampler
 from ._streaming import StreamingDataset
+from ._tokens import TokenDataset
 from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Workspaces
 
 __all__ = [
@@ -35,20 +40,25 @@ __all__ = [
     "DatasetChanged",
     "InvalidData",
     "Item",
+    "JsonlDataset",
     "Member",
+    "MixedDataset",
     "NotFound",
     "Origin",
     "OutcomeUnknown",
+    "ParquetDataset",
     "PreconditionFailed",
     "Quota",
     "QuotaExceeded",
     "Quotas",
+    "Record",
     "ResumableLoader",
     "ResumableSampler",
     "SandstoreError",
     "Snapshot",
     "Snapshots",
     "StreamingDataset",
+    "TokenDataset",
     "Unavailable",
     "Workspaces",
 ]

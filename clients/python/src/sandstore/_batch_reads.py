@@ -87,20 +87,20 @@ def _encode(bucket: str | None, key: str, field: str, value: str | None, start: 
     return text + "}"
 
 
-def fetch(transport: Transport, bucket: str, reads: Sequence[Read]) -> Iterator[Any]:
+def fetch(transport: Transport, bucket: str, reads: Sequence[Read], route: str = "moss") -> Iterator[Any]:
     """Yields the result or the `SandstoreError` of each read. They must fit into one request."""
-    results = _stream(transport, bucket, [read for read in reads if read.json])
+    results = _stream(transport, bucket, [read for read in reads if read.json], route)
     for read in reads:
         yield next(results) if read.json else b""
     next(results, None)  # Reads the end of the response, so that the connection can be reused.
 
 
-def _stream(transport: Transport, bucket: str, reads: Sequence[Read]) -> Iterator[Any]:
+def _stream(transport: Transport, bucket: str, reads: Sequence[Read], route: str) -> Iterator[Any]:
     done = 0
     backoff = Backoff(transport.timeout)
     while done < len(reads):
         body = '{"strm":true,"coer":true,"in":[' + ",".join(read.json for read in reads[done:]) + "]}"
-        request = Request("POST", "/v1/ml/moss" + bucket_path(bucket), body.encode())
+        request = Request("POST", f"/v1/ml/{route}{bucket_path(bucket)}", body.encode())
         try:
             with transport.attempt(request) as response:
                 tar = _tar.Reader(response.read)
@@ -118,7 +118,7 @@ def _stream(transport: Transport, bucket: str, reads: Sequence[Read]) -> Iterato
                 if read.pinned:
                     yield _get(transport, bucket, read.pinned)
                 else:
-                    yield from _stream(transport, bucket, [read])
+                    yield from _stream(transport, bucket, [read], route)
             return
 
 

@@ -78,6 +78,11 @@ class Division:
             slots += self._slots(extra, extra + 1)
         return slots
 
+    def lane_starts(self) -> list[int]:
+        """Returns where the lanes of all ranks start within the unused slots, in order."""
+        ranks, lanes, _ = self._shape
+        return [self._extent(rank, lane)[0] for rank in range(ranks) for lane in range(lanes)]
+
     def _extent(self, rank: int, lane: int) -> tuple[int, int, bool]:
         """Returns a lane's range within the unused slots, and whether it ends with a repeated sample."""
         ranks, lanes, batch_size = self._shape

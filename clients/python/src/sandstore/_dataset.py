@@ -12,7 +12,9 @@ from typing import Any, NamedTuple
 from ._batch_reads import Item, PinnedRange
 from ._client import Client
 from ._errors import SandstoreError
+from ._identity import Identity, of_objects, of_parts, of_samples
 from ._sampler import ResumableSampler as ResumableSampler  # Samplers pickled by 0.3.0 name this module.
+from ._segments import Segment, concatenate
 from ._shards import ShardSamples, position
 
 _Pair = tuple[Any, Any]
@@ -203,6 +205,13 @@ class BatchDataset(_Dataset):
     def _stored_length(self) -> int:
         return len(self.samples)
 
+    def _identity(self) -> Identity:
+        if not all(hasattr(self, name) for name in ("client", "bucket", "samples")):
+            return Identity("", "")  # A subclass that reads its samples itself.
+        if isinstance(self.samples, ShardSamples) and self.samples.in_storage_order:
+            return of_objects(self.client, self.bucket, "shards", self.samples.versions())
+        return of_samples(self.client, self.bucket, self.samples)
+
     def _plan_stored(self, indices: list[int], requests: _Requests, defer: bool) -> Callable[[], list[_Pair]]:
         if isinstance(self.samples, ShardSamples) and self.samples.in_storage_order:
             ranges = list(self.samples.ranges(indices))
@@ -290,6 +299,12 @@ class ConcatDataset(_Dataset):
     def _stored_length(self) -> int:
         return self.cumulative_sizes[-1] if self.datasets else 0
 
+    def _identity(self) -> Identity:
+        return of_parts("concat", self.datasets)
+
+    def _segments(self) -> list[Segment] | None:
+        return concatenate(self.datasets)
+
     def _plan_stored(self, indices: list[int], requests: _Requests, defer: bool) -> Callable[[], list[_Pair]]:
         groups: dict[int, tuple[_Dataset, list[int], list[int]]] = {}
         for at, index in enumerate(indices):
@@ -314,6 +329,15 @@ class ConcatDataset(_Dataset):
         return part._decode_pair(inner, pair) if isinstance(part, _Dataset) else part[inner]
 
 
+class View:
+    """A part of a concatenation whose samples are those of another dataset, at computed indices."""
+
+    dataset: Any
+
+    def locate(self, index: int) -> int:
+        raise NotImplementedError
+
+
 def _locate(dataset: Any, index: int) -> tuple[Any, int]:
     """Returns the part of a concatenation that has a sample, and its index there."""
     kind = "ConcatDataset"
@@ -325,6 +349,8 @@ def _locate(dataset: Any, index: int) -> tuple[Any, int]:
             index = position(index, sizes[-1])
             number = bisect_right(sizes, index)
             dataset, index = dataset.datasets[number], index - (sizes[number - 1] if number else 0)
+        if isinstance(dataset, View):
+            dataset, index = dataset.dataset, dataset.locate(index)
         # Not subclasses, which may override `__getitem__`.
         kind = type(dataset).__name__ if type(dataset).__module__ == "torch.utils.data.dataset" else ""
     return dataset, index

@@ -1,13 +1,18 @@
 """A batch sampler for PyTorch's DataLoader. It does not need to import PyTorch."""
 
 import warnings
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence, Sized
 from functools import cached_property
-from typing import Any
+from typing import Any, cast
 
 from ._frameworks import EpochRequests, Ranks, caller, lightning_fit_loop
+from ._identity import Identity, compare_across_ranks, identify
 from ._position import Position, Shape, check_epoch, check_state, new_state
-from ._shuffle import permutation
+from ._segments import segments_of
+from ._shuffle import ComputedPermutation, permutation
+
+_TABLE_MAX = 1 << 20  # Of the datasets whose order may be computed. Changing it changes the order.
+_LARGE_TABLE = 1 << 27
 
 
 class ResumableSampler:
@@ -17,7 +22,8 @@ class ResumableSampler:
     number of minibatches; up to ``world_size - 1`` samples of an epoch are repeated to achieve that.
 
     Args:
-        size: The number of samples.
+        size: The dataset, or its number of samples. With the dataset, ranks and states compare its
+            fingerprint, and tokens, JSONL, Parquet and mixtures are shuffled without a table per sample.
         batch_size: Per rank.
         rank: Default: that of ``torch.distributed``, or else ``RANK``, or else 0.
         world_size: Likewise, with ``WORLD_SIZE`` and 1.
@@ -26,9 +32,13 @@ class ResumableSampler:
 
     # With public attributes `batch_size` and `drop_last`, Lightning would rebuild the sampler.
 
+    # Also for samplers that release 0.4.0 has pickled.
+    _data: Identity | None = None
+    _computed = False
+
     def __init__(
         self,
-        size: int,
+        size: int | Sized,
         batch_size: int,
         *,
         seed: int = 0,
@@ -39,6 +49,17 @@ class ResumableSampler:
     ) -> None:
         if batch_size < 1:
             raise ValueError(f"invalid batch size {batch_size}")
+        if isinstance(size, Sized) and not hasattr(size, "__index__"):  # Unlike a number in a tensor.
+            self._data = identify(size)
+            self._computed = len(size) > _TABLE_MAX and segments_of(size) is not None
+            size = len(size)
+        size = cast(int, size)
+        if shuffle and size > _LARGE_TABLE and not self._data:
+            warnings.warn(
+                f"shuffling {size} samples takes {4 * size >> 20} MiB in each rank: "
+                "pass the dataset to ResumableSampler in place of its length",
+                stacklevel=2,
+            )
         self._ranks = Ranks(rank, world_size)
         self._size = size
         self._batch_size = batch_size
@@ -92,12 +113,25 @@ class ResumableSampler:
         return shape.steps(self._size - self._tell().samples, self._drop_last)
 
     def __iter__(self) -> Iterator[list[int]]:
+        compare_across_ranks(self._order(), self._ranks.get()[1])
         return _Pass(self)
+
+    def _arrange(self, epoch: int) -> Sequence[int] | ComputedPermutation:
+        if not self._shuffle:
+            return range(self._size)
+        seed = f"{self._seed}/{epoch}"
+        return ComputedPermutation(self._size, seed) if self._computed else permutation(self._size, seed)
 
     # The following methods also serve `ResumableLoader`.
 
     def _order(self) -> dict[str, Any]:
-        return {"size": int(self._size), "seed": str(self._seed), "shuffle": bool(self._shuffle)}
+        return {
+            "size": int(self._size),
+            "seed": str(self._seed),
+            "shuffle": bool(self._shuffle),
+            **({"computed": True} if self._computed and self._shuffle else {}),
+            "data": self._data,
+        }
 
     def _shape(self, workers: int = 0) -> Shape:
         """Returns the shape, which does not depend on the workers, and updates `steps_per_epoch`."""
@@ -153,7 +187,7 @@ class _Pass:
     def __init__(self, sampler: ResumableSampler) -> None:
         self._sampler = sampler
         self._moves = sampler._moves
-        self._indices: Sequence[int] | None = None
+        self._indices: Sequence[int] | ComputedPermutation | None = None
         self._at: tuple[int, int] | None = None  # The epoch and its used samples, from the first `next` on.
         if steps := _steps_in_state_of_0_3():
             position = sampler._tell()
@@ -173,7 +207,7 @@ class _Pass:
         if steps == 1:
             sampler._finished_at = self._moves
         if self._indices is None:
-            self._indices = permutation(size, f"{sampler._seed}/{epoch}") if sampler._shuffle else range(size)
+            self._indices = sampler._arrange(epoch)
         stop = start + min(shape.ranks * shape.batch_size, size - start + (start - size) % shape.ranks)
         self._at = epoch, stop
         return [self._indices[at % size] for at in range(start + sampler._ranks.get()[0], stop, shape.ranks)]

@@ -118,6 +118,10 @@ class ShardSamples(MutableSequence[Sample]):
         """True if an index stands for a position in the shards, so that `ranges` applies."""
         return self._loaded is None
 
+    def versions(self) -> list[tuple[str, str]]:
+        """Returns the key and ETag of each shard."""
+        return [(shard.key, shard.etag) for shard in self._shards]
+
     def _load(self) -> list[Sample]:
         if self._loaded is None:
             self._loaded = list(self)

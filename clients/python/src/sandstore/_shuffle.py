@@ -1,11 +1,16 @@
-"""The permutation of `random.shuffle`, in four bytes per element and quickly for large sizes."""
+"""Permutations: that of `random.shuffle` in four bytes per element, and one that needs no memory."""
 
 import random
+import struct
 from array import array
+from collections.abc import Iterator
 from contextlib import suppress
+from hashlib import sha384
 
 _SMALL = 1 << 17
 _CHUNK = 1 << 14
+_COMPACT_TABLE_MAX = 1 << 12
+_WORD = (1 << 64) - 1
 
 
 def permutation(size: int, seed: str) -> "array[int]":
@@ -49,3 +54,52 @@ def _shuffle_tail(values: "array[int]", generator: random.Random) -> int:
             values[a], values[b] = values[b], values[a]
         left -= len(sources)
     return left
+
+
+def compact_permutation(size: int, seed: str) -> "array[int] | ComputedPermutation":
+    """Returns a permutation that takes little time and memory at any size."""
+    return permutation(size, seed) if size <= _COMPACT_TABLE_MAX else ComputedPermutation(size, seed)
+
+
+class ComputedPermutation:
+    """A shuffled ``range(size)`` whose elements are computed one at a time.
+
+    A Feistel network of six rounds permutes the numbers below the next power of two. It is applied again
+    until the result is below the size, which takes fewer than two times on average.
+    """
+
+    def __init__(self, size: int, seed: str) -> None:
+        bits = (size - 1).bit_length()
+        self._size = size
+        self._low_bits = bits // 2
+        self._masks = (1 << bits - self._low_bits) - 1, (1 << self._low_bits) - 1
+        self._keys = list(struct.iter_unpack("<QQ", sha384(seed.encode()).digest()))
+
+    def __iter__(self) -> Iterator[int]:
+        return map(self.__getitem__, range(self._size))
+
+    def __getitem__(self, at: int) -> int:
+        """The position must be from 0 to below the size."""
+        high_mask, low_mask = self._masks
+        high, low = at >> self._low_bits, at & low_mask
+        while True:
+            for first, second in self._keys:
+                high ^= _scramble(low ^ first) & high_mask
+                low ^= _scramble(high ^ second) & low_mask
+            if (value := high << self._low_bits | low) < self._size:
+                return value
+
+    def index(self, value: int) -> int:
+        high_mask, low_mask = self._masks
+        high, low = value >> self._low_bits, value & low_mask
+        while True:
+            for first, second in reversed(self._keys):
+                low ^= _scramble(high ^ second) & low_mask
+                high ^= _scramble(low ^ first) & high_mask
+            if (at := high << self._low_bits | low) < self._size:
+                return at
+
+
+def _scramble(word: int) -> int:
+    word = word * 0x9E3779B97F4A7C15 & _WORD
+    return (word ^ word >> 32) * 0x9E3779B97F4A7C15 >> 32

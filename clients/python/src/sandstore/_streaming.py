@@ -7,10 +7,12 @@ from importlib import import_module
 from typing import Any
 
 from ._blocks import BlockOrder, Division
-from ._dataset import BatchDataset, ConcatDataset
+from ._dataset import _Dataset
 from ._frameworks import EpochRequests, Ranks, worker
+from ._identity import Identity, compare_across_ranks, identify
 from ._position import Position, Shape, check_epoch, check_state, new_state
 from ._prefetch import Prefetcher
+from ._segments import Segment, SegmentOrder, segments_of, window_size
 from ._workers import SharedPosition
 
 
@@ -22,7 +24,8 @@ class StreamingDataset:
 
     Args:
         batch_size: That of the DataLoader, per rank.
-        block_size: The number of consecutive samples that are read together.
+        block_size: The number of consecutive samples that are read together. In Parquet files, the
+            blocks are row groups.
         shuffle_blocks: The number of blocks whose samples a worker mixes, and holds in memory.
         prefetch_bytes: A worker starts no read ahead while it holds this much. It does not change the order.
         rank: Default: that of ``torch.distributed``, or else ``RANK``, or else 0.
@@ -30,9 +33,13 @@ class StreamingDataset:
         drop_last: Omit an epoch's last step if it is incomplete. Do not set it on the DataLoader alone.
     """
 
+    # For streams that release 0.4.0 has pickled.
+    _data: Identity | None = None
+    _segments: list[Segment] | None = None
+
     def __init__(
         self,
-        dataset: BatchDataset | ConcatDataset,
+        dataset: _Dataset,
         batch_size: int,
         *,
         seed: int = 0,
@@ -44,10 +51,10 @@ class StreamingDataset:
         world_size: int | None = None,
         drop_last: bool = False,
     ) -> None:
-        if not isinstance(dataset, BatchDataset | ConcatDataset):
+        if not isinstance(dataset, _Dataset):
             raise TypeError(
                 f"StreamingDataset cannot read a {type(dataset).__name__}: "
-                "pass a BatchDataset, or sandstore.ConcatDataset([dataset])"
+                "pass a dataset of this package, such as a BatchDataset, or sandstore.ConcatDataset([dataset])"
             )
         for name, value in [
             ("batch_size", batch_size),
@@ -59,6 +66,8 @@ class StreamingDataset:
                 raise ValueError(f"{name} must be at least 1, not {value}")
         self.dataset = dataset
         self._size = len(dataset)
+        self._data = identify(dataset)
+        self._segments = segments_of(dataset)
         self._batch_size = int(batch_size)
         self._seed = seed
         self._shuffle = shuffle
@@ -70,6 +79,7 @@ class StreamingDataset:
         self._requests = EpochRequests()
         self._shared = SharedPosition(Position(0))
         self._shape()
+        self._compare()
         _register_with_pytorch()
 
     def __getstate__(self) -> dict[str, Any]:
@@ -87,6 +97,7 @@ class StreamingDataset:
             "wrap the DataLoader in sandstore.ResumableLoader before accelerator.prepare, "
             "or use sandstore.transformers.StreamingTrainer",
         )
+        self._compare()
         resolved = self._requests.resolve(check_epoch(epoch))
         self._move(self._tell() if resolved is None else Position(resolved))
 
@@ -96,7 +107,28 @@ class StreamingDataset:
         return sum(map(len, division.lane(self._ranks.get()[0], 0)))
 
     def __iter__(self) -> Iterator[Any]:
+        self._compare()
         return _Pass(self)
+
+    def _compare(self) -> None:
+        compare_across_ranks(self._order(), self._ranks.get()[1])
+
+    def _window_size(self) -> int:
+        if self._segments is None:
+            return self._block_size * self._shuffle_blocks
+        return window_size(self._segments, self._block_size, self._shuffle_blocks)
+
+    def _arrange(self, position: Position) -> BlockOrder | SegmentOrder:
+        """Returns the order of an epoch, which is the same for all of its legs."""
+        seed = f"{self._seed}/{position.epoch}"
+        if not self._shuffle:
+            return BlockOrder(self._size, self._window_size(), 1, None)
+        if self._segments is None:
+            return BlockOrder(self._size, self._block_size, self._shuffle_blocks, seed)
+        cuts = []
+        if any(segment.groups is not None for segment in self._segments):
+            cuts = Division([range(self._size)], position.legs[0][0], self._drop_last).lane_starts()
+        return SegmentOrder(self._segments, self._block_size, self._window_size(), seed, cuts)
 
     # The following methods also serve `ResumableLoader`.
 
@@ -108,6 +140,8 @@ class StreamingDataset:
             "block_size": self._block_size,
             "shuffle_blocks": self._shuffle_blocks,
             "drop_last": bool(self._drop_last),
+            **({} if self._segments is None else {"window": self._window_size()}),
+            "data": self._data,
         }
 
     def _shape(self, workers: int = 0) -> Shape:
@@ -169,11 +203,9 @@ class _Pass:
                     f"this pass would repeat epoch {epoch}: call set_epoch on the StreamingDataset before "
                     "each pass, or wrap the DataLoader in sandstore.ResumableLoader"
                 )
-            seed = f"{stream._seed}/{epoch}" if stream._shuffle else None
-            order = BlockOrder(stream._size, stream._block_size, stream._shuffle_blocks, seed)
-            window_size = stream._block_size * stream._shuffle_blocks
+            windows = stream._arrange(self._position).windows(slots)
             self._prefetcher = Prefetcher(
-                stream.dataset._fetch_pairs, order.windows(slots), window_size, stream._prefetch_bytes
+                stream.dataset._fetch_pairs, windows, stream._window_size(), stream._prefetch_bytes
             )
         self._left = sum(map(len, slots))
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.shard.LineScanner;
 import io.sandstore.client.internal.shard.ShardScanner;
 import io.sandstore.client.internal.shard.ShardTables;
 import io.sandstore.client.internal.shard.Table;
@@ -47,8 +48,8 @@ public final class ShardIndexStore {
   private static final Logger log = Logs.of(ShardIndexStore.class);
 
   private static final Pattern FILE_NAME =
-      Pattern.compile("[0-9a-f]{16}-file-([0-9]{1,18})-[0-9]+-[0-9]+");
-  private static final Pattern BLOCKS_NAME = Pattern.compile("[0-9a-f]{16}-blocks-[0-9a-f]{64}");
+      Pattern.compile("[0-9a-f]{16}-file-([0-9]{1,18})-[0-9]+-[0-9]+(-lines-[0-9]+|)");
+  private static final Pattern BLOCKS_NAME = Pattern.compile("[0-9a-f]{16}-blocks-[0-9a-f]{64}(-lines-[0-9]+|)");
 
   private static final Pattern EXTERNAL_NAME = Pattern.compile("external-[0-9a-f]{64}");
 
@@ -73,6 +74,24 @@ public final class ShardIndexStore {
 
   private interface Decoder<T> {
     Optional<T> decode(TarParser.Source file, long size) throws IOException;
+  }
+
+  /** The bytes on which an index depends, and the end of its names. */
+  private record Scope(long start, long end, String suffix) {
+    static Scope ofTar(FileVersion shard) {
+      return new Scope(0, shard.size(), "");
+    }
+
+    static Scope ofLines(long start, long size) throws PosixException {
+      if (start < 0 || start >= size || start % LineScanner.PART_BYTES != 0) {
+        throw new PosixException(
+            Errno.ERANGE,
+            "start must be a multiple of %d below %d, not %d"
+                .formatted(LineScanner.PART_BYTES, size, start));
+      }
+      return new Scope(
+          LineScanner.firstByte(start), LineScanner.endByte(start, size), "-lines-" + start);
+    }
   }
 
   private interface Liveness {
@@ -101,7 +120,7 @@ public final class ShardIndexStore {
    */
   public static ShardIndexStore attach(SandstoreClient client, String directory) {
     ShardIndexStore store = new ShardIndexStore(client, directory);
-    client.shardIndexes.loadWith(store::loadOrScan);
+    client.shardIndexes.loadWith(shard -> store.loadOrScan(shard, Scope.ofTar(shard.version()), () -> ShardIndex.scan(shard)));
     return store;
   }
 
@@ -120,7 +139,8 @@ public final class ShardIndexStore {
       }
       Optional<ShardIndex> cached = client.shardIndexes.find(pinned.version());
       if (cached.isPresent() && cached.get().sampleTable().remaining() <= UNCACHED_BYTES_MAX) {
-        write(pinned.version(), blocksName(pinned.version()), cached.get()); // It failed earlier.
+        Optional<String> blocks = blocksName(pinned.version(), Scope.ofTar(pinned.version()));
+        write(name(pinned.version()), blocks, cached.get()); // It failed earlier.
       }
     }
     return client.shardIndexes.get(pinned).sampleTable();
@@ -171,6 +191,54 @@ public final class ShardIndexStore {
     return stored.isPresent() ? Optional.of(stored.get().contents()) : Optional.empty();
   }
 
+  /**
+   * Returns where the lines of one part of a text file start, in the format of
+   * docs/reference/batches.md. The first two arguments are those of {@link #sampleTable}.
+   *
+   * @param start the part's offset
+   * @throws PosixException ERANGE if no part starts there, or EINVAL if it has too many lines
+   */
+  public ByteBuffer lineTable(SandFile file, long overwrites, long start) throws IOException {
+    PinnedFile text = PinnedFile.of(file, overwrites);
+    long size = text.version().size();
+    Scope scope = Scope.ofLines(start, size);
+    ShardIndexes.Scan scan =
+        () -> {
+          file.willRead(scope.start, scope.end);
+          return new ShardIndex(LineScanner.scan(text::read, size, start));
+        };
+    return client
+        .shardIndexes
+        .get(List.of(text.version(), start), () -> loadOrScan(text, scope, scan))
+        .sampleTable();
+  }
+
+  /**
+   * As {@link #lineTable(SandFile, long, long)}, for a file outside the cluster. Its index is
+   * stored for 30 days. The caller checks permissions.
+   *
+   * @param original as in {@link #keepFor}
+   */
+  public ByteBuffer lineTable(String original, TarReader.Source file, long size, long start)
+      throws IOException {
+    String name = name(original + "\n" + Scope.ofLines(start, size).suffix);
+    ShardIndexes.Scan loadOrScan =
+        () -> {
+          Optional<ShardIndex> stored = readIndex(name);
+          if (stored.isPresent()) {
+            return stored.get();
+          }
+          ShardIndex scanned = new ShardIndex(LineScanner.scan(file::read, size, start));
+          write(name, Optional.empty(), scanned);
+          return scanned;
+        };
+    return client.shardIndexes.get(name, loadOrScan).sampleTable();
+  }
+
+  private Optional<ShardIndex> readIndex(String name) {
+    return read(name, (file, size) -> Optional.of(new ShardIndex(ShardTables.decode(file, size))));
+  }
+
   private Optional<Table> readSamples(String name) {
     return read(name, (file, size) -> ShardTables.decodeSamples(file, size, UNCACHED_BYTES_MAX));
   }
@@ -180,25 +248,23 @@ public final class ShardIndexStore {
     return shard.version().size() > ShardScanner.BUFFER_BYTES && client.supportsBatches();
   }
 
-  private ShardIndex loadOrScan(PinnedFile shard) throws IOException {
+  private ShardIndex loadOrScan(PinnedFile shard, Scope scope, ShardIndexes.Scan scan) throws IOException {
     if (!isWorthStoring(shard)) {
-      return ShardIndex.scan(shard);
+      return scan.run();
     }
-    String name = name(shard.version());
-    Decoder<ShardIndex> whole =
-        (file, size) -> Optional.of(new ShardIndex(ShardTables.decode(file, size)));
-    Optional<ShardIndex> stored = read(name, whole);
+    String name = name(shard.version()) + scope.suffix;
+    Optional<ShardIndex> stored = readIndex(name);
     if (stored.isPresent()) {
       return stored.get();
     }
-    Optional<String> blocks = blocksName(shard.version());
-    Optional<ShardIndex> shared = blocks.flatMap(other -> read(other, whole));
+    Optional<String> blocks = blocksName(shard.version(), scope);
+    Optional<ShardIndex> shared = blocks.flatMap(this::readIndex);
     if (shared.isPresent()) {
       change(() -> replaceLink(blocks.orElseThrow(), name));
       return shared.get();
     }
-    ShardIndex scanned = ShardIndex.scan(shard);
-    write(shard.version(), blocks, scanned);
+    ShardIndex scanned = scan.run();
+    write(name, blocks, scanned);
     return scanned;
   }
 
@@ -214,7 +280,7 @@ public final class ShardIndexStore {
     }
   }
 
-  private void write(FileVersion version, Optional<String> blocks, ShardIndex index) {
+  private void write(String name, Optional<String> blocks, ShardIndex index) {
     change(
         () -> {
           if (verified == null) {
@@ -226,11 +292,11 @@ public final class ShardIndexStore {
                 file.write(part);
               }
             }
-            directory().publish(name(version), file, WholeFiles.ANYTHING);
+            directory().publish(name, file, WholeFiles.ANYTHING);
           }
           bytesSinceSweep.addAndGet(index.tables.storedBytes());
           if (blocks.isPresent()) {
-            replaceLink(name(version), blocks.get());
+            replaceLink(name, blocks.get());
           }
         });
   }
@@ -296,16 +362,16 @@ public final class ShardIndexStore {
   }
 
   /** Returns a name from a version's extents, or empty if the version is gone. */
-  private Optional<String> blocksName(FileVersion version) throws IOException {
+  private Optional<String> blocksName(FileVersion version, Scope scope) throws IOException {
     MessageDigest digest = sha256();
     ByteBuffer numbers = ByteBuffer.allocate(3 * Long.BYTES);
     digest.update(numbers.putLong(version.size()).flip());
-    for (long offset = 0; ; ) {
+    for (long offset = scope.start; ; ) {
       Layout op =
           Layout.newBuilder()
               .setInode(version.inode())
               .setOffset(offset)
-              .setLength(version.size() - offset)
+              .setLength(scope.end - offset)
               .build();
       Optional<Answer> page = query(Query.newBuilder().setLayout(op));
       if (page.isEmpty() || !FileVersion.of(page.get().getAttributes()).equals(version)) {
@@ -317,7 +383,8 @@ public final class ShardIndexStore {
         offset = extent.getOffset() + extent.getLength();
       }
       if (!page.get().getMore()) {
-        return Optional.of(prefix() + "blocks-" + HexFormat.of().formatHex(digest.digest()));
+        String hash = HexFormat.of().formatHex(digest.digest());
+        return Optional.of(prefix() + "blocks-" + hash + scope.suffix);
       }
     }
   }
@@ -363,7 +430,8 @@ public final class ShardIndexStore {
     Lookup.Builder op = Lookup.newBuilder();
     return name.matches()
         && query(Query.newBuilder().setLookup(op.setInode(Long.parseLong(name.group(1)))))
-            .filter(file -> name(FileVersion.of(file.getAttributes())).equals(entry.getName()))
+            .map(file -> name(FileVersion.of(file.getAttributes())) + name.group(2))
+            .filter(entry.getName()::equals)
             .isPresent();
   }
 

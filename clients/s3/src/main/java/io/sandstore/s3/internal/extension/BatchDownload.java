@@ -176,12 +176,12 @@ final class BatchDownload {
     }
   }
 
-  private static S3Exception changed(Item item) {
+  static S3Exception changed(Item item) {
     return S3Error.PRECONDITION_FAILED.with(
         "%s has changed: its ETag is no longer %s".formatted(item.key(), item.etag()));
   }
 
-  private static void addError(TarResponse tar, BatchRequest request, Item item, S3Exception error)
+  static void addError(TarResponse tar, BatchRequest request, Item item, S3Exception error)
       throws IOException {
     if (!request.continueOnError() || error.error().status >= 500) {
       throw error;

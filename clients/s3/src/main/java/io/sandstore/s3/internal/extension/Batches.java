@@ -32,7 +32,8 @@ public final class Batches {
     MEMBERS("ListMembers", 16 << 20),
     SAMPLES("ListSamples", 1 << 20),
     STORED_SAMPLES("ListStoredSamples", 8 << 20),
-    ENTRIES("ListEntries", 16 << 20);
+    ENTRIES("ListEntries", 16 << 20),
+    LINES("ListLines", 8 << 20);
 
     public final String title;
     private final int memoryBytes;
@@ -58,9 +59,10 @@ public final class Batches {
             case "GET samples key" -> Action.SAMPLES;
             case "POST samples" -> Action.STORED_SAMPLES;
             case "GET entries key" -> Action.ENTRIES;
+            case "POST lines" -> Action.LINES;
             default ->
                 throw S3Error.NOT_IMPLEMENTED.with(
-                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET, POST /v1/ml/samples/BUCKET or GET /v1/ml/{members,samples,entries}/BUCKET/KEY");
+                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET, POST /v1/ml/{samples,lines}/BUCKET or GET /v1/ml/{members,samples,entries}/BUCKET/KEY");
           };
       boolean needsBucket = action != Action.GET || !target.bucket().isEmpty();
       if (needsBucket && !Target.isBucketName(target.bucket())) {
@@ -95,6 +97,7 @@ public final class Batches {
         case SAMPLES -> new ShardRequests(view, attached, indexes).samples(exchange);
         case STORED_SAMPLES -> new StoredSamples(view, attached, indexes, buffers).send(exchange);
         case ENTRIES -> new ShardRequests(view, attached, indexes).entries(exchange);
+        case LINES -> new LineRequests(view, attached, indexes, buffers).send(exchange);
       }
     } catch (PosixException e) {
       if (e.errno() != Errno.EPROTO) {

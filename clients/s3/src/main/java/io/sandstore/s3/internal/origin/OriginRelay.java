@@ -2,12 +2,15 @@ package io.sandstore.s3.internal.origin;
 
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.ShardIndex;
+import io.sandstore.client.ShardIndexStore;
+import io.sandstore.client.TarReader;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.object.ObjectLists;
 import io.sandstore.s3.internal.object.Objects;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.Pace;
 import io.sandstore.s3.internal.protocol.Range;
+import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
@@ -118,8 +121,28 @@ public record OriginRelay(OriginBucket origin, ObjectStore store, String bucket)
   /** Returns the version that the origin has, or empty if it has no ETag. */
   public Optional<Current> current(String key) throws IOException {
     OriginVersion version = origin.head(key);
-    String id = origin.url() + key + "\n" + version.length() + "\n" + version.etag();
+    String id = id(key, version.length(), version.etag());
     return Optional.of(new Current(id, version.etag())).filter(found -> !found.etag.isEmpty());
+  }
+
+  private String id(String key, long size, String etag) {
+    return origin.url() + key + "\n" + size + "\n" + etag;
+  }
+
+  /** The table of lines for a part of an object, and the ETag of that version. */
+  public record Lines(ByteBuffer table, String etag) {}
+
+  /** Returns {@link ShardIndexStore#lineTable} for the version that the origin has. */
+  public Lines lines(String key, long start, ShardIndexStore indexes) throws IOException {
+    try (OriginReader reader = new OriginReader(origin, key, FIRST_BYTE)) {
+      String etag = reader.version().etag();
+      if (etag.isEmpty()) {
+        throw S3Error.ORIGIN_REJECTED.with("cannot index " + key + ": it has no ETag");
+      }
+      long size = reader.size();
+      TarReader.Source source = (into, at) -> reader.read(into, at, size);
+      return new Lines(indexes.lineTable(id(key, size, etag), source, size, start), etag);
+    }
   }
 
   /** The index of a shard, and the ETag of that version or an empty string. */

@@ -1,0 +1,209 @@
+"""The base of datasets whose samples are records in large files, which are read in place."""
+
+import os
+import re
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+from itertools import accumulate
+from typing import Any, NamedTuple
+
+from ._batch_reads import PinnedRange
+from ._client import Client
+from ._dataset import _NOT_FETCHED, _Dataset, _failed, _is_folder, _Pair, _Requests, _require_order
+from ._errors import AccessDenied, NotFound, SandstoreError, error_for
+from ._identity import Identity, of_objects
+from ._listing import _pages, _text
+from ._segments import Segment
+from ._transport import Request, object_path
+
+OPENING_THREADS = 4
+
+_RANGE_BYTES_MAX = 1 << 20  # Of merged records. The gateway fetches ranges up to this size together.
+_KEYS_PER_PAGE_MIN = 16  # With fewer, a page of a listing takes longer than a request for each.
+
+# Each is long enough not to occur by chance at the start of a token file.
+_COMPRESSIONS = {
+    "gzip": re.compile(rb"\x1f\x8b\x08[\x00\x08].{4}[\x00\x02\x04][\x00\x03\x0b\x13\xff]", re.DOTALL),
+    "zstd": re.compile(rb"\x28\xb5\x2f\xfd"),
+    "xz": re.compile(rb"\xfd7zXZ\x00"),
+    "bzip2": re.compile(rb"BZh[1-9]1AY&SY"),
+    "lz4": re.compile(rb"\x04\x22\x4d\x18"),
+    "zip": re.compile(rb"PK\x03\x04"),
+}
+_COMPRESSED_SUFFIXES = ".gz", ".zst", ".zstd", ".xz", ".bz2", ".lz4", ".zip", ".npz"
+_DECOMPRESS = "so it cannot be read in place: store it uncompressed"
+
+
+class Record(NamedTuple):
+    """A sample's file, and its number among that file's samples, from 0."""
+
+    key: str
+    number: int
+
+
+class File(NamedTuple):
+    """One version of an object."""
+
+    key: str
+    size: int
+    etag: str
+
+    def range(self, start: int, stop: int) -> PinnedRange:
+        return PinnedRange(None, self.key, self.etag, start, stop - start)
+
+
+class FileDataset(_Dataset):
+    """Numbers the records of files in order. Every read is pinned to the version that was opened."""
+
+    def __init__(
+        self, client: Client, bucket: str, keys: Iterable[str], transform: Callable[[Record, Any], Any] | None
+    ) -> None:
+        _require_order("keys", keys)
+        self.client = client
+        self.bucket = bucket
+        self.transform = transform
+        self._files = _open(client, bucket, [key for key in keys if not _is_folder(key)])
+        self._starts = [0]
+        self._layout = ""
+
+    def _set_records(self, layout: str, counts: Iterable[int]) -> None:
+        """Completes the construction. The layout is part of the fingerprint, so it must never change."""
+        self._layout = layout
+        self._starts = list(accumulate(counts, initial=0))
+
+    def _read_all(self, ranges: Iterable[PinnedRange]) -> Iterator[bytes]:
+        for result in self.client._read(self.bucket, ranges):
+            if isinstance(result, SandstoreError):
+                raise result
+            yield result
+
+    def __len__(self) -> int:
+        return self._starts[-1]
+
+    def _stored_length(self) -> int:
+        return self._starts[-1]
+
+    def _identity(self) -> Identity:
+        versions = ((file.key, file.etag) for file in self._files)
+        return of_objects(self.client, self.bucket, self._layout, versions)
+
+    def _segments(self) -> list[Segment]:
+        return [Segment(self._starts[-1])]
+
+    def _file_of(self, index: int) -> int:
+        return bisect_right(self._starts, index) - 1
+
+    def _parse(self, file: int, number: int, data: Any) -> Any:
+        """Returns the value of a record from what `_plan_stored` has fetched."""
+        raise NotImplementedError
+
+    def _transform_pair(self, index: int, pair: _Pair) -> Any:
+        record, data = pair
+        value = self._parse(self._file_of(index % self._starts[-1]), record.number, data)
+        return value if self.transform is None else self.transform(record, value)
+
+
+class _Run(NamedTuple):
+    """Records that are read as one range. Each has its position in the request, its number and its bounds."""
+
+    file: File
+    records: list[tuple[int, int, int, int]]
+
+    def range(self) -> PinnedRange:
+        return self.file.range(self.records[0][2], self.records[-1][3])
+
+
+class RangeDataset(FileDataset):
+    """Each record is a range of its file. Adjacent and overlapping ones are read together."""
+
+    def _bounds(self, file: int, number: int) -> tuple[int, int]:
+        raise NotImplementedError
+
+    def _plan_stored(self, indices: list[int], requests: _Requests, defer: bool) -> Callable[[], list[_Pair]]:
+        runs: list[_Run] = []
+        file = first = following = 0
+        end = limit = -1
+        for at in sorted(range(len(indices)), key=indices.__getitem__):
+            if indices[at] >= following:
+                file = self._file_of(indices[at])
+                first, following, end = self._starts[file], self._starts[file + 1], -1
+            number = indices[at] - first
+            start, stop = self._bounds(file, number)
+            if start > end or stop > limit:
+                runs.append(_Run(self._files[file], []))
+                limit = start + _RANGE_BYTES_MAX
+            runs[-1].records.append((at, number, start, stop))
+            end = stop
+        results = requests.add(self.client, self.bucket, [run.range() for run in runs])
+        return partial(_split, runs, results, len(indices), defer)
+
+
+def _split(runs: list[_Run], results: Callable[[], list[Any]], count: int, defer: bool) -> list[_Pair]:
+    pairs = [_NOT_FETCHED] * count
+    for (file, records), data in zip(runs, results(), strict=True):
+        if not _failed(data, defer):
+            base = records[0][2]
+            for at, number, start, stop in records:
+                pairs[at] = Record(file.key, number), data[start - base : stop - base]
+    return pairs
+
+
+def invalid(bucket: str, key: str, reason: str, position: str = "") -> SandstoreError:
+    return error_for("InvalidData", f"{bucket}/{key}{position and ', ' + position}: {reason}")
+
+
+def reject_compressed(bucket: str, key: str, head: bytes = b"") -> None:
+    """Raises if a file's first bytes show a compression, or without them its name."""
+    for name, magic in _COMPRESSIONS.items():
+        if magic.match(head):
+            raise invalid(bucket, key, f"the file is compressed with {name}, {_DECOMPRESS}")
+    if not head and key.lower().endswith(_COMPRESSED_SUFFIXES):
+        raise invalid(bucket, key, f"the file is compressed, {_DECOMPRESS}")
+
+
+def _open(client: Client, bucket: str, keys: list[str]) -> list[File]:
+    if not keys:
+        raise ValueError(f"keys has no file of the bucket {bucket!r}: check the prefix that you listed")
+    for key in keys:
+        if not isinstance(key, str):
+            raise TypeError(f"a key must be a str, not {type(key).__name__}")
+        reject_compressed(bucket, key)
+    files: dict[str, File] = {}
+    if len(keys) >= _KEYS_PER_PAGE_MIN:
+        with suppress(AccessDenied):  # A user may read files in a directory that it cannot list.
+            files.update((file.key, file) for file in _listed(client, bucket, set(keys)))
+    missing = [key for key in dict.fromkeys(keys) if key not in files]
+    with ThreadPoolExecutor(OPENING_THREADS) as threads:
+        files.update((file.key, file) for file in threads.map(partial(_stat, client, bucket), missing))
+    return [files[key] for key in keys]
+
+
+def _listed(client: Client, bucket: str, keys: set[str]) -> Iterator[File]:
+    """Yields those of the files that a listing finds, for as long as it finds many."""
+    first, last = min(keys), max(keys)
+    query = {"list-type": "2", "prefix": os.path.commonprefix([first, last]), "start-after": first[:-1]}
+    for page in _pages(client, bucket, query, {"continuation-token": "NextContinuationToken"}):
+        files = [
+            File(_text(entry, "Key"), int(_text(entry, "Size")), _text(entry, "ETag").strip('"'))
+            for entry in page.iterfind("{*}Contents")
+        ]
+        wanted = [file for file in files if file.key in keys and file.etag]
+        yield from wanted
+        if len(wanted) < _KEYS_PER_PAGE_MIN or files[-1].key >= last:
+            return
+
+
+def _stat(client: Client, bucket: str, key: str) -> File:
+    try:
+        _, headers = client._transport.exchange(Request("HEAD", object_path(bucket, key)))
+    except NotFound as e:  # A response to HEAD has no message.
+        raise error_for("NoSuchKey", f"{bucket}/{key} does not exist") from e
+    except AccessDenied as e:
+        raise error_for("AccessDenied", f"cannot read {bucket}/{key}") from e
+    etag = headers.get("etag", "").strip('"')
+    if not etag:
+        raise error_for("OriginRejected", f"cannot open {bucket}/{key}: it has no ETag to detect a change")
+    return File(key, int(headers["content-length"]), etag)
