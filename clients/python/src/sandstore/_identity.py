@@ -13,8 +13,8 @@ from ._errors import DatasetChanged
 from ._frameworks import worker
 from ._pins import portable_etag
 
-# The fingerprints that this process has compared, in order, for each kind of loader.
-_compared: dict[str, list[str]] = {}
+# What this process has compared for each kind of loader: an `Identity` by its address, or else a size.
+_compared: dict[str, dict[int, object]] = {}
 
 
 class Identity(NamedTuple):
@@ -57,6 +57,10 @@ def of_samples(client: Client, bucket: str, samples: Iterable[Any]) -> Identity:
             return f"{name}\0{sample.member}\0{offset}\0{sample.start}\0{sample.length}"
         if isinstance(sample, dict):
             return "\0".join(sorted(f"{field}\0{describe(each)}" for field, each in sample.items()))
+        if isinstance(sample, tuple | list):
+            return "\0".join(map(describe, sample))
+        if isinstance(sample, int):
+            return str(sample)
         return ""  # A subclass gives it a meaning. Its repr may differ between processes.
 
     return Identity(_digest(map(describe, samples)), place.location())
@@ -83,8 +87,9 @@ def compare_across_ranks(order: Mapping[str, Any], world_size: int) -> None:
     """Raises `DatasetChanged` if another rank divides other samples with the same arguments.
 
     The first rank leaves its fingerprint in the process group's key-value store, and the others compare
-    theirs. No rank waits for another, so any subset of them may call this, any number of times. It does
-    nothing in a DataLoader's worker, or without a process group.
+    theirs. No rank waits for another, so any subset of them may call this, any number of times. Loaders
+    correspond if they have the same directory and seed, in the order of their first calls. It does nothing
+    in a DataLoader's worker, or without a process group.
 
     Args:
         order: The arguments that define the order of samples, with "size" and optionally "data".
@@ -93,39 +98,37 @@ def compare_across_ranks(order: Mapping[str, Any], world_size: int) -> None:
     dist = sys.modules.get("torch.distributed")
     if world_size < 2 or worker() or not (dist and dist.is_available() and dist.is_initialized()):
         return
-    data = order.get("data") or Identity("", "")
-    arguments = sorted((name, value) for name, value in order.items() if name not in ("size", "data"))
-    # torchrun's store outlives a restart of the ranks.
-    attempt = os.environ.get("TORCHELASTIC_RESTART_COUNT")
-    kind = "sandstore/" + _digest([repr((attempt, world_size, data.location, arguments))])
-    own, compared = f"{order['size']} samples {data.fingerprint}".strip(), _compared.setdefault(kind, [])
-    if own in compared:
+    data, size = order.get("data"), int(order["size"])
+    location, arguments = data.location if data else "", [order.get(name) for name in ("seed", "shuffle")]
+    attempt = os.environ.get("TORCHELASTIC_RESTART_COUNT")  # torchrun's store outlives a restart.
+    kind = "sandstore/" + _digest([repr((attempt, world_size, bool(data), location, arguments))])
+    compared, token = _compared.setdefault(kind, {}), id(data) if data else size
+    if token in compared:
         return
+    own = f"{size} samples" + (f" (fingerprint {data.fingerprint})" if data else "")
     store = dist.distributed_c10d._get_default_store()
     first = store.compare_set(f"{kind}/{len(compared)}", "", f"{dist.get_rank()}:{own}").decode()
     rank, _, other = first.partition(":")
-    # The other rank may have used an additional dataset before this one.
-    if other != own and not store.add(f"{kind}/{own}", 0):
+    if other != own:
         raise DatasetChanged(
-            f"DatasetChanged: the ranks disagree on the dataset {data.location}".rstrip()
+            f"DatasetChanged: the ranks disagree on the dataset {location}".rstrip()
             + f": rank {dist.get_rank()} has {own}, but rank {rank} has {other}; list its files with "
             "Client.pin, or pass rank=0 and world_size=1 if each rank has a dataset of its own"
         )
-    store.add(f"{kind}/{own}", 1)
-    compared.append(own)
+    compared[token] = data
 
 
 class _Place:
     """Describes objects, and finds the directory that contains them all."""
 
     def __init__(self, client: Client, bucket: str) -> None:
-        self._client = client
+        self._client = client if isinstance(client, Client) and client._pins else None
         self._bucket = bucket
         self._directory: str | None = None
 
     def describe(self, key: str, etag: str = "", bucket: str | None = None) -> str:
         version = portable_etag(etag)
-        if pin := self._client._pin_of(bucket or self._bucket, key):
+        if self._client and (pin := self._client._pin_of(bucket or self._bucket, key)):
             key, version = pin.origin + key[len(pin.prefix) :], version or pin.version
         if self._directory is None or not key.startswith(self._directory):
             common = key if self._directory is None else os.path.commonprefix([key, self._directory])

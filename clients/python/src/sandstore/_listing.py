@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from datetime import datetime
+from itertools import chain
 from typing import NamedTuple
 from xml.etree.ElementTree import Element
 
@@ -32,7 +33,7 @@ def children(
     if not recursive:
         query["delimiter"] = "/"
     path = bucket_path(bucket)
-    return _pages.entries(client._transport, path, query, "ListBucketResult", _pages.OBJECT_MARKERS, _children)
+    return chain.from_iterable(_pages.pages(client._transport, path, query, "ListBucketResult", _pages.OBJECT_MARKERS, _children))
 
 
 def _children(page: Element) -> list[Child]:
@@ -48,7 +49,7 @@ def uploads(client: Client, bucket: str, prefix: str) -> Iterator[Upload]:
     query = {"uploads": "", "prefix": prefix}
     markers = {"key-marker": "NextKeyMarker", "upload-id-marker": "NextUploadIdMarker"}
     path = bucket_path(bucket)
-    return _pages.entries(client._transport, path, query, "ListMultipartUploadsResult", markers, _uploads)
+    return chain.from_iterable(_pages.pages(client._transport, path, query, "ListMultipartUploadsResult", markers, _uploads))
 
 
 def _uploads(page: Element) -> list[Upload]:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from datetime import datetime
+from itertools import chain
 from typing import NamedTuple, TypeVar
 from urllib.parse import unquote_plus
 from xml.etree.ElementTree import Element
@@ -15,28 +16,39 @@ OBJECT_MARKERS = {"continuation-token": "NextContinuationToken"}
 
 class Object(NamedTuple):
     key: str
+    size: int
     etag: str
 
 
 def objects(transport: Transport, path: str, prefix: str) -> Iterator[Object]:
     """Yields the objects with a prefix in a bucket, which is given by its path, in sorted order."""
-
-    def parse(page: Element) -> list[Object]:
-        entries = page.iterfind("{*}Contents")
-        return [Object(text(each, "Key"), each.findtext("{*}ETag", "").strip('"')) for each in entries]
-
-    query = {"list-type": "2", "prefix": prefix}
-    return entries(transport, path, query, "ListBucketResult", OBJECT_MARKERS, parse)
+    return chain.from_iterable(object_pages(transport, path, {"prefix": prefix}))
 
 
-def entries(
+def object_pages(transport: Transport, path: str, query: dict[str, str]) -> Iterator[list[Object]]:
+    return pages(transport, path, {**query, "list-type": "2"}, "ListBucketResult", OBJECT_MARKERS, _objects)
+
+
+def _objects(page: Element) -> list[Object]:
+    namespace = page.tag.removesuffix("ListBucketResult")  # A wildcard is much slower.
+    return [
+        Object(
+            unquote_plus(_required(each.findtext(namespace + "Key"), "Key")),
+            int(each.findtext(namespace + "Size", "0")),
+            each.findtext(namespace + "ETag", "").strip('"'),
+        )
+        for each in page.iterfind(namespace + "Contents")
+    ]
+
+
+def pages(
     transport: Transport,
     path: str,
     query: dict[str, str],
     root: str,
     markers: dict[str, str],
     parse: Callable[[Element], list[_T]],
-) -> Iterator[_T]:
+) -> Iterator[list[_T]]:
     """Yields what `parse` finds in each page.
 
     Args:
@@ -59,16 +71,20 @@ def entries(
     while True:
         request = Request("GET", path, query={**query, "encoding-type": "url", **position})
         found, position = transport.parsed(request, read)
-        yield from found
+        yield found
         if not position:
             return
 
 
 def text(parent: Element, name: str, default: str | None = None) -> str:
-    found = parent.findtext("{*}" + name, default)
+    found = _required(parent.findtext("{*}" + name, default), name)
+    return unquote_plus(found) if name in ("Key", "Prefix", "NextKeyMarker") else found
+
+
+def _required(found: str | None, name: str) -> str:
     if found is None:
         raise ValueError(f"the element {name} is missing")
-    return unquote_plus(found) if name in ("Key", "Prefix", "NextKeyMarker") else found
+    return found
 
 
 def time(parent: Element, name: str) -> datetime:
