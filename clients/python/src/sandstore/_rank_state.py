@@ -6,24 +6,24 @@ that contains no weights, or else the value itself. It is restored as a whole, b
 data loader changes its structure over time.
 """
 
-import copy
 import dataclasses
 import io
 import json
 import logging
-import warnings
+import zlib
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 import torch
 import torch.distributed.checkpoint as dcp
 
 from ._checkpoints import Checkpoint, Checkpoints
-from ._dcp_files import store
+from ._dcp_files import serialize
 from ._errors import NotFound, error_for
 from ._ranks import Ranks
-from ._state_dicts import Path, fingerprint, is_sharded, is_weight, leaves, locate, overwrite
+from ._sharing import successor
+from ._state_dicts import Path, fingerprint, is_sharded, is_weight, items_of, leaves, locate
 
 _VERSION = 1
 _MANIFEST = "ranks.json"
@@ -45,6 +45,7 @@ class _Leaf(NamedTuple):
     fingerprint: bytes
     entry: Path
     is_weight: bool
+    size: int
 
 
 class RankStateWriter:
@@ -61,22 +62,23 @@ class RankStateWriter:
             if shared:
                 self._owners, self._manifest = ranks.combine(lambda: self._describe(shared), _compare)
 
-    def _describe(self, paths: set[Path]) -> dict[Path, _Leaf]:
-        with_weights = _containers(path for path, value in leaves(self._state) if is_weight(value))
+    def _describe(self, paths: list[Path]) -> dict[Path, _Leaf]:
+        with_weights = containers(path for path, value in leaves(self._state) if is_weight(value))
         described = {}
-        for path in paths - with_weights:
-            if place := locate(self._state, path):
+        for path in paths:
+            if path not in with_weights and (place := locate(self._state, path)):
                 container, key = place
                 value = container[key]
                 if not is_sharded(value):
                     entry = next(each for each in _prefixes(path) if each not in with_weights)
-                    described[path] = _Leaf(fingerprint(value), entry, is_weight(value))
+                    size = value.numel() if isinstance(value, torch.Tensor) else 0
+                    described[path] = _Leaf(fingerprint(value), entry, is_weight(value), size)
         return described
 
     def planner(self) -> Any:
         return _SavePlanner({path for path, rank in self._owners.items() if rank != self._ranks.rank})
 
-    def write(self, checkpoints: Checkpoints, checkpoint: Checkpoint) -> None:
+    def write(self, checkpoints: Checkpoints, checkpoint: Checkpoint, previous: Checkpoint | None) -> None:
         def write_own() -> None:
             client, bucket, rank = checkpoints.client, checkpoints.bucket, self._ranks.rank
             own = {}
@@ -85,23 +87,28 @@ class RankStateWriter:
                     container, key = place
                     if not any(is_sharded(value) for _, value in leaves(container[key])):
                         own[path] = container[key]
-            store(client, bucket, _key(checkpoint, rank), own)
+            earlier = previous and _key(previous, rank)
+            serialize(own, successor(client, bucket, _key(checkpoint, rank), earlier))
             if rank == 0:
                 document = {"version": _VERSION, **self._manifest._asdict()}
                 client.put(bucket, checkpoint.prefix + _MANIFEST, json.dumps(document).encode())
 
-        if self._owners:
+        if self._manifest.entries:
             self._ranks.on_all(write_own)
 
 
-def _repeated(paths: list[list[Path]]) -> set[Path]:
+def _repeated(paths: list[list[Path]]) -> list[Path]:
     """Returns the leaves that another rank has too, be it as a container."""
     counts = Counter(each for own in paths for each in own)
-    containers = _containers(counts)
-    return {path for path, count in counts.items() if count > 1 or path in containers}
+    by_name: dict[str, Path] = {}
+    for path in counts:
+        if (other := by_name.setdefault(_names([path]), path)) != path:
+            raise ValueError(f"cannot save both {other} and {path}: their names are the same; rename one")
+    outer = containers(counts)
+    return [path for path, count in counts.items() if count > 1 or path in outer]
 
 
-def _containers(paths: Iterable[Path]) -> set[Path]:
+def containers(paths: Iterable[Path]) -> set[Path]:
     return {each for path in paths for each in _prefixes(path[:-1])}
 
 
@@ -110,14 +117,23 @@ def _prefixes(path: Path) -> list[Path]:
 
 
 def _compare(ranks: list[dict[Path, _Leaf]]) -> tuple[dict[Path, int], Manifest]:
-    """Returns the lowest rank that has each value that differs, and the entries around those values."""
+    """Returns the rank that writes each value, and the entries around the values that differ.
+
+    That is the lowest rank for those. The others are spread within their own dict, so that a change elsewhere
+    in the state does not move them to a rank whose previous file cannot be shared.
+    """
     versions: dict[Path, dict[int, _Leaf]] = defaultdict(dict)
     for rank, described in enumerate(ranks):
         for path, leaf in described.items():
             versions[path][rank] = leaf
     owners = {}
     manifest = Manifest(len(ranks), [], [], [])
+    loads: dict[Path, Counter[int]] = defaultdict(Counter)
     for path, by_rank in versions.items():
+        load, candidates = loads[path[:-1]], list(by_rank)
+        start = zlib.crc32(repr(path[:-1]).encode()) % len(candidates)
+        owners[path] = min(candidates[start:] + candidates[:start], key=load.__getitem__)
+        load[owners[path]] += by_rank[owners[path]].size
         if len({leaf.fingerprint for leaf in by_rank.values()}) > 1:
             owners[path] = min(by_rank)
             manifest.entries.extend({leaf.entry for leaf in by_rank.values()})
@@ -145,29 +161,34 @@ def read_manifest(checkpoints: Checkpoints, checkpoint: Checkpoint) -> Manifest:
 
 
 class RankStateReader:
-    """Holds this rank's entries until the rest of the state is loaded."""
+    """Reads the values that a rank does not get from the distributed checkpoint."""
 
-    def __init__(self, ranks: Ranks, manifest: Manifest, state: dict[str, Any]) -> None:
+    def __init__(self, ranks: Ranks, manifest: Manifest, state: dict[str, Any], subset: bool) -> None:
         self._ranks = ranks
         self._manifest = manifest
         self._state = state
-        self._own: dict[Path, Any] = {}
-        self._skipped: set[Path] = set()
+        self._subset = subset
+        self._kept: set[Path] = set()
+        self.values: dict[Path, Any] = {}
 
     def read(self, checkpoints: Checkpoints, checkpoint: Checkpoint, if_resized: str) -> None:
         """All ranks must call it together."""
         if self._manifest.entries:
             self._ranks.on_all(lambda: self._read(checkpoints, checkpoint, if_resized))
 
+    def keeps(self, path: Path) -> bool:
+        """Returns whether a container retains the keys that it has in the state."""
+        return _within(path, self._kept)
+
     def _read(self, checkpoints: Checkpoints, checkpoint: Checkpoint, if_resized: str) -> None:
         manifest, rank = self._manifest, self._ranks.rank
-        entries = self._present(manifest.entries)
+        entries = self._requested(manifest.entries)
         if manifest.ranks != self._ranks.size:
             resized = (
                 f"step {checkpoint.step} was saved by {manifest.ranks} ranks "
                 f"and is loaded by {self._ranks.size}"
             )
-            values, weights = self._present(manifest.values), self._present(manifest.weights)
+            values, weights = self._requested(manifest.values), self._requested(manifest.weights)
             if values and if_resized == "error":
                 raise ValueError(
                     f"cannot load per-rank state ({_names(values)}): {resized}; "
@@ -177,29 +198,28 @@ class RankStateReader:
             if copied and rank == 0:
                 _log.warning("%s: using the first rank's values of %s", resized, _names(copied))
             if if_resized == "keep":
-                # PyTorch replaces the objects that it does not know by None before it loads anything.
-                self._own = copy.deepcopy(values)
-                self._skipped = set(manifest.values)
+                self._kept = entries - weights
+                places = {path: locate(self._state, path) for path in values}
+                self.values = {path: place[0][place[1]] for path, place in places.items() if place}
             if if_resized != "first":
                 return
             rank = 0
         if entries:
             body = checkpoints.client.get(checkpoints.bucket, _key(checkpoint, rank))
             own = torch.load(io.BytesIO(body), map_location="cpu", weights_only=False)
-            self._own = {path: value for path, value in own.items() if path in entries}
-            self._skipped = set(self._own)
+            self.values = {path: value for path, value in own.items() if path in entries}
 
-    def _present(self, paths: list[Path]) -> dict[Path, Any]:
-        return {path: place[0][place[1]] for path in paths if (place := locate(self._state, path))}
+    def _requested(self, paths: list[Path]) -> set[Path]:
+        return {path for path in paths if self._is_requested(path)}
 
-    def planner(self) -> Any:
-        return _LoadPlanner(self._skipped)
-
-    def apply(self) -> None:
-        for path, value in self._own.items():
-            if place := locate(self._state, path):
-                container, key = place
-                container[key] = overwrite(container[key], value)
+    def _is_requested(self, path: Path) -> bool:
+        for prefix in _prefixes(path) if self._subset else [path[:1]]:
+            place = locate(self._state, prefix)
+            if not place:
+                return False
+            if not items_of(place[0][place[1]]):
+                break
+        return True
 
 
 class _SavePlanner(dcp.DefaultSavePlanner):  # type: ignore[misc]
@@ -210,34 +230,10 @@ class _SavePlanner(dcp.DefaultSavePlanner):  # type: ignore[misc]
     def create_local_plan(self) -> Any:
         plan = super().create_local_plan()
         items = [item for item in plan.items if not _within(self.mappings[item.index.fqn], self._skipped)]
+        # PyTorch assigns replicated shards in this order, and other items must not change the result.
+        items.sort(key=lambda item: item.type != dcp.planner.WriteItemType.SHARD)
         self.plan = dataclasses.replace(plan, items=items)
         return self.plan
-
-
-class _LoadPlanner(dcp.DefaultLoadPlanner):  # type: ignore[misc]
-    def __init__(self, skipped: set[Path]) -> None:
-        super().__init__()
-        self._skipped = skipped
-
-    def create_local_plan(self) -> Any:
-        saved = (path for path in self.metadata.planner_data.values() if not _within(path, self._skipped))
-        containers = _containers(saved)
-        if empty := [
-            path
-            for path, value in leaves(self.original_state_dict)
-            if isinstance(value, Mapping) and path in containers
-        ]:
-            warnings.warn(
-                f"not loading {_names(empty)}: the dict is empty, and only existing keys are filled; "
-                "create them first, for an optimizer with torch.distributed.checkpoint.state_dict",
-                stacklevel=1,
-            )
-        wanted = {
-            name: value
-            for name, value in self.state_dict.items()
-            if not _within(self.mappings[name], self._skipped)
-        }
-        return dcp.default_planner.create_default_local_load_plan(wanted, self.metadata)
 
 
 def _within(path: Path, outer: set[Path]) -> bool:

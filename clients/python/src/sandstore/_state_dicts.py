@@ -2,9 +2,11 @@
 
 import copy
 import hashlib
+import operator
 import pickle
+import reprlib
 import zlib
-from collections.abc import Iterator, Mapping, MutableMapping
+from collections.abc import Iterable, Iterator, Mapping, MutableMapping
 from typing import Any
 
 import torch
@@ -14,17 +16,59 @@ Path = tuple[str | int, ...]
 
 
 def is_stateful(value: Any) -> bool:
-    return hasattr(value, "state_dict") and hasattr(value, "load_state_dict")
+    methods = (getattr(value, name, None) for name in ("state_dict", "load_state_dict"))
+    return not isinstance(value, type) and all(map(callable, methods))
 
 
 def resolved(state: Mapping[str, Any]) -> dict[str, Any]:
-    """Replaces the top-level objects that have a state dict by it."""
-    return {key: value.state_dict() if is_stateful(value) else value for key, value in state.items()}
+    """Replaces the objects that have a state dict by it, also in dicts, lists and tuples."""
+    return {key: _resolved(value) for key, value in state.items()}
+
+
+def _resolved(value: Any) -> Any:
+    if is_stateful(value):
+        return value.state_dict()
+    if not _has_stateful(value):
+        return value
+    return resolved(value) if isinstance(value, Mapping) else _sequence_like(value, map(_resolved, value))
+
+
+def _has_stateful(value: Any) -> bool:
+    if value is None or isinstance(value, (int, float, str)):
+        return False
+    if is_stateful(value):
+        return True
+    if isinstance(value, Mapping):
+        return any(map(_has_stateful, value.values()))
+    return isinstance(value, (list, tuple)) and any(map(_has_stateful, value))
+
+
+def _sequence_like(model: Any, items: Iterable[Any]) -> Any:
+    if hasattr(model, "_make"):
+        return model._make(items)
+    return list(items) if isinstance(model, list) else tuple(items)
 
 
 def is_sharded(value: Any) -> bool:
     """Returns whether PyTorch saves each rank's part of a value, as of a DTensor or a ShardedTensor."""
     return hasattr(value, "__create_write_items__") or hasattr(value, "local_shards")
+
+
+def is_tensor(value: Any) -> bool:
+    return isinstance(value, torch.Tensor) or is_sharded(value)
+
+
+def is_container(value: Any) -> bool:
+    """Returns whether PyTorch stores the children of a value separately. It pickles other values whole."""
+    return isinstance(value, Mapping) or (isinstance(value, list) and _is_nested(value))
+
+
+def fits(tensor: Any, size: Any, dtype: Any) -> bool:
+    """Returns whether a tensor can receive another. Only floating-point types are converted."""
+    return bool(
+        tensor.shape == size
+        and (tensor.dtype == dtype or (tensor.dtype.is_floating_point and dtype.is_floating_point))
+    )
 
 
 def is_weight(value: Any) -> bool:
@@ -51,6 +95,13 @@ def _is_nested(value: Any) -> bool:
     return isinstance(value, (Mapping, torch.Tensor))
 
 
+def items_of(container: Any) -> dict[Any, Any]:
+    """Returns the children of a dict or list by key, and none for other values."""
+    if isinstance(container, Mapping):
+        return dict(container.items())
+    return dict(enumerate(container)) if isinstance(container, list) else {}
+
+
 def locate(state: Any, path: Path) -> tuple[Any, Any] | None:
     """Returns the container and the key of a path, or None if the state does not have it."""
     part = path[0]
@@ -65,21 +116,51 @@ def locate(state: Any, path: Path) -> tuple[Any, Any] | None:
     return locate(state[key], path[1:]) if path[1:] else (state, key)
 
 
-def overwrite(old: Any, new: Any) -> Any:
-    """Returns a value equal to `new`, which reuses the dicts and tensors of `old` where they fit."""
+def overwrite(old: Any, new: Any, used: set[int]) -> Any:
+    """Returns a value equal to `new`, which reuses the objects, containers and tensors of `old` where they fit.
+
+    Args:
+        used: The IDs of the values that have been filled. One that occurs twice is reused only once.
+    """
+    if is_stateful(old):
+        # Release 0.4.0 and earlier pickled the objects below the top level.
+        old.load_state_dict(new.state_dict() if is_stateful(new) else new)
+        return old
+    if old is new or id(old) in used:
+        return new
     if isinstance(old, torch.Tensor) and isinstance(new, torch.Tensor):
-        if old.shape != new.shape or old.is_meta:
+        if not fits(old, new.shape, new.dtype) or old.is_meta or not (_is_dense(old) and _is_dense(new)):
             return new
+        used.add(id(old))
         old.detach().copy_(new)
         return old
-    if isinstance(old, MutableMapping) and isinstance(new, Mapping):
-        merged = {key: overwrite(old.get(key), value) for key, value in new.items()}
-        old.clear()
-        old.update(merged)
-        return old
-    if type(old) is list and type(new) is list and len(old) == len(new):
-        return list(map(overwrite, old, new))
+    if isinstance(old, Mapping) and isinstance(new, MutableMapping):
+        _require_no_stateful([value for key, value in old.items() if key not in new])
+        for key in [key for key in new if key in old]:
+            new[key] = overwrite(old[key], new[key], used)
+        if not isinstance(old, MutableMapping):
+            return new
+        used.add(id(old))
+        if list(old) != list(new):
+            old.clear()
+        for key, value in new.items():
+            old[key] = value
+        return old if type(new) in (dict, type(old)) else new
+    if isinstance(old, (list, tuple)) and isinstance(new, (list, tuple)):
+        _require_no_stateful(old[len(new) :])
+        items = [overwrite(*pair, used) for pair in zip(old, new, strict=False)] + list(new[len(old) :])
+        if type(old) is list and type(new) is list:
+            used.add(id(old))
+            old[:] = items
+            return old
+        return new if all(map(operator.is_, items, new)) else _sequence_like(new, items)
+    _require_no_stateful(old)
     return new
+
+
+def _require_no_stateful(dropped: Any) -> None:
+    if _has_stateful(dropped):
+        raise ValueError(f"cannot load {reprlib.repr(dropped)}: the checkpoint has no state for it; omit it")
 
 
 class Snapshot:
@@ -124,7 +205,7 @@ def _contents(value: Any) -> Any:
     if isinstance(value, (set, frozenset)):
         return sorted(map(fingerprint, value))
     if isinstance(value, (list, tuple)):
-        return list(map(_contents, value))
+        return type(value).__name__, list(map(_contents, value))
     if value is None or isinstance(value, (int, float, str)):
         return value
     return hashlib.sha256(pickle.dumps(value)).digest()

@@ -48,23 +48,32 @@ class ObjectWriter(io.RawIOBase):
         size = len(rest)
         self._require_intact()
         self._torn = True
-        while rest:
-            free = (PART_BYTES << len(self._etags) // 1000) - self._buffer.tell()
-            rest = rest[self._buffer.write(rest[:free]) :]
-            if rest:
-                self._send_part()
+        self._append(rest)
         self._torn = False
         self._position += size
         return size
+
+    def _append(self, rest: memoryview) -> None:
+        while rest:
+            free = self._part_bytes() - self._buffer.tell()
+            rest = rest[self._buffer.write(rest[:free]) :]
+            if rest:
+                self._send_part()
+
+    def _part_bytes(self) -> int:
+        return PART_BYTES << len(self._etags) // 1000
 
     def _require_intact(self) -> None:
         if self._torn:
             raise error_for("IncompleteBody", f"cannot store {self._path}: an earlier write failed")
 
+    def _start_upload(self) -> None:
+        body, _ = self._transport.call(Request("POST", self._path, query={"uploads": ""}))
+        self._upload = {"uploadId": ElementTree.fromstring(body).findtext("{*}UploadId", "")}
+
     def _send_part(self) -> None:
         if not self._upload:
-            body, _ = self._transport.call(Request("POST", self._path, query={"uploads": ""}))
-            self._upload = {"uploadId": ElementTree.fromstring(body).findtext("{*}UploadId", "")}
+            self._start_upload()
         query = {**self._upload, "partNumber": str(len(self._etags) + len(self._sending) + 1)}
         self._sending.append((self._threads.submit(self._put, self._buffer, query), self._buffer))
         self._buffer = self._await_part() if len(self._sending) == _BUFFERS else io.BytesIO()
@@ -81,11 +90,11 @@ class ObjectWriter(io.RawIOBase):
         buffer.seek(0)
         return buffer
 
-    def _complete(self) -> None:
+    def _complete(self) -> str:
+        """Returns the object's ETag."""
         self._require_intact()
         if not self._upload:
-            self._put(self._buffer, {})
-            return
+            return self._put(self._buffer, {})[1]
         self._send_part()
         while self._sending:
             self._await_part()
@@ -94,8 +103,9 @@ class ObjectWriter(io.RawIOBase):
             for number, etag in enumerate(self._etags, 1)
         )
         body = f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>"
-        self._transport.call(Request("POST", self._path, body.encode(), self._upload))
+        result, _ = self._transport.call(Request("POST", self._path, body.encode(), self._upload))
         self._upload = {}
+        return ElementTree.fromstring(result).findtext("{*}ETag", "")
 
     def __exit__(self, error_type: object, *_: object) -> None:
         try:

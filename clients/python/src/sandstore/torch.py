@@ -14,11 +14,13 @@ import torch.distributed.checkpoint as dcp
 from . import _background
 from ._background import PendingSave
 from ._checkpoints import Checkpoint, Checkpoints, superseded
-from ._dcp_files import BucketFiles
+from ._dcp_files import BucketReader, BucketWriter, with_cause
 from ._errors import NotFound, SandstoreError, error_for
 from ._rank_state import Manifest, RankStateReader, RankStateWriter, read_manifest
 from ._ranks import Ranks
-from ._state_dicts import Snapshot, is_stateful, resolved
+from ._restore import Restore
+from ._state_dicts import Snapshot, overwrite, resolved
+from ._structure import StructureWriter, read_structure
 
 __all__ = ["PendingSave", "async_save", "load", "save"]
 
@@ -33,6 +35,7 @@ def save(checkpoints: Checkpoints, step: int, state: dict[str, Any]) -> None:
     """Stores a state dict durably and makes it the latest checkpoint.
 
     Values that differ between ranks, such as the state of a random generator, are stored for each rank.
+    Tensors that have not changed since the latest checkpoint share its blocks, and are not sent again.
 
     Raises:
         PreconditionFailed: The step is not after the latest one, or another job has begun to save. The
@@ -72,20 +75,21 @@ def async_save(checkpoints: Checkpoints, step: int, state: dict[str, Any]) -> Pe
     return _background.start(step, run)
 
 
+@with_cause()
 def _save(ranks: Ranks, checkpoints: Checkpoints, step: int, state: dict[str, Any], **options: Any) -> None:
-    def begin() -> Checkpoint:
-        latest = checkpoints.latest() if any(each.step == step for each in list(_loaded)) else None
-        return checkpoints.begin(step, replaces=latest if latest in list(_loaded) else None)
+    def begin() -> tuple[Checkpoint, Checkpoint | None]:
+        latest = checkpoints.latest()
+        return checkpoints.begin(step, replaces=latest if latest in list(_loaded) else None), latest
 
-    rank_state = RankStateWriter(ranks, state)
+    structure = StructureWriter(ranks, state)
+    rank_state = RankStateWriter(ranks, structure.state)
     for remaining in reversed(range(_ATTEMPTS)):
-        attempt = ranks.on_first(begin)
+        attempt, previous = ranks.on_first(begin)
         try:
-            rank_state.write(checkpoints, attempt)
-            writer = dcp.FileSystemWriter("", sync_files=False, **options)
+            rank_state.write(checkpoints, attempt, previous)
             dcp.save(
-                state,
-                storage_writer=_in_bucket(writer, checkpoints, attempt),
+                structure.state,
+                storage_writer=BucketWriter(checkpoints, attempt, previous, structure.add_to, **options),
                 planner=rank_state.planner(),
                 process_group=ranks.group,
                 no_dist=not ranks.distributed,
@@ -114,8 +118,12 @@ def load(
     step: int | None = None,
     *,
     if_resized: Literal["error", "keep", "first"] = "first",
+    subset: bool = False,
 ) -> int | None:
     """Loads a step, by default the latest, into a state dict in place.
+
+    Each top-level key of `state` gets all that was saved under it. The tensors, dicts, lists and stateful
+    objects that the state has are filled, and the rest is created, with tensors on the CPU.
 
     Returns the step, or None if the run has no checkpoint. If the checkpoint is deleted meanwhile, it
     starts again with the latest one. After an exception, the state may be partly loaded.
@@ -124,36 +132,42 @@ def load(
         if_resized: Applies to values that differed between ranks, if the number of ranks has changed:
             raise `ValueError`, keep the values that the state has, or load the first rank's with a warning.
             Floating-point tensors, such as batch norm's statistics, always get the first rank's.
+        subset: Adds nothing to the dicts and lists in `state` that are not empty, as for a part of a model.
+
+    Raises:
+        ValueError: The checkpoint lacks a top-level key, a tensor or an object of the state, or a tensor
+            has another shape.
     """
     if if_resized not in ("error", "keep", "first"):
         raise ValueError(f'if_resized must be "error", "keep" or "first", not {if_resized!r}')
     ranks = Ranks()
     _background.finish(ranks.on_any)
-    for _ in range(_ATTEMPTS - 1):
-        with suppress(dcp.CheckpointException, NotFound):  # Both are raised on every rank.
-            return _load(ranks, checkpoints, state, step, if_resized)
-    return _load(ranks, checkpoints, state, step, if_resized)
+    with with_cause():
+        for _ in range(_ATTEMPTS - 1):
+            with suppress(dcp.CheckpointException, NotFound):  # Both are raised on every rank.
+                return _load(ranks, checkpoints, state, step, if_resized, subset)
+        return _load(ranks, checkpoints, state, step, if_resized, subset)
 
 
 def _load(
-    ranks: Ranks, checkpoints: Checkpoints, state: dict[str, Any], step: int | None, if_resized: str
+    ranks: Ranks, checkpoints: Checkpoints, state: dict[str, Any], step: int | None, if_resized: str, subset: bool
 ) -> int | None:
     found = ranks.on_first(lambda: _find(checkpoints, step))
     if not found:
         return None
     checkpoint, manifest = found
     # The methods of stateful objects may run collectives, so all ranks call them in one order.
-    values = resolved({key: state[key] for key in sorted(state)})
-    rank_state = RankStateReader(ranks, manifest, values)
+    values = resolved({key: state[key] for key in sorted(state, key=str)})
+    reader = ranks.on_all(lambda: BucketReader(checkpoints, checkpoint))
+    structure = ranks.on_all(lambda: read_structure(reader.metadata, ranks, state))
+    rank_state = RankStateReader(ranks, manifest, values, subset)
     rank_state.read(checkpoints, checkpoint, if_resized)
-    reader = _in_bucket(dcp.FileSystemReader(""), checkpoints, checkpoint)
-    dcp.load(values, storage_reader=reader, planner=rank_state.planner(), no_dist=not ranks.distributed)
-    rank_state.apply()
-    for key in sorted(state):
-        if is_stateful(state[key]):
-            state[key].load_state_dict(values[key])
-        else:
-            state[key] = values[key]
+    restore = Restore(ranks, reader.metadata, structure, rank_state, subset)
+    restore.plan(state, values)
+    dcp.load(restore.items, storage_reader=reader, no_dist=not ranks.distributed)
+    used: set[int] = set()
+    for key, value in restore.result().items():
+        state[key] = overwrite(state[key], value, used)
     if checkpoint not in _loaded:
         _loaded.append(checkpoint)
     return checkpoint.step
@@ -165,10 +179,3 @@ def _find(checkpoints: Checkpoints, step: int | None) -> tuple[Checkpoint, Manif
     if not matching and step is not None:
         raise error_for("NoSuchKey", f"step {step} is not among {[each.step for each in committed]}")
     return (matching[-1], read_manifest(checkpoints, matching[-1])) if matching else None
-
-
-def _in_bucket(storage: Any, checkpoints: Checkpoints, checkpoint: Checkpoint) -> Any:
-    """Replaces the local file system of a reader or writer, as PyTorch's own fsspec classes do."""
-    storage.fs = BucketFiles(checkpoints.client, checkpoints.bucket)
-    storage.path = checkpoint.prefix
-    return storage

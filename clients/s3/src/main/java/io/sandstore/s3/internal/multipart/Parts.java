@@ -79,6 +79,10 @@ public final class Parts {
     new Staging(store, exchange.bucket(), exchange.key()).requireAccess();
     Set<Sum> wanted = EnumSet.of(Sum.MD5);
     UploadChecksums.of(upload).algorithm().ifPresent(wanted::add);
+    if (exchange.header("x-amz-copy-source-range").equals(PartPatch.RANGE)) {
+      patch(exchange, copies, upload, number);
+      return;
+    }
     if (!exchange.header("x-amz-copy-source").isEmpty()) {
       copy(exchange, copies, id, number, wanted);
       return;
@@ -116,7 +120,7 @@ public final class Parts {
       }
     }
     try (SandFile file = uploads.unnamed(exchange.bucket(), id)) {
-      copies.copyRange(from, range.start(), length, file);
+      copies.copyRange(from, range.start(), length, file, 0);
       sums.putAll(ObjectCopies.digests(file, missing));
       PrivateCopies.restrict(file, List.of(source.file()));
       Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);
@@ -124,6 +128,23 @@ public final class Parts {
       part.attributes().checksums().add(xml);
       exchange.answer(200, xml);
     }
+  }
+
+  /** Reads nothing of the source, so the part has no checksums of its own. */
+  private void patch(Exchange exchange, ObjectCopies copies, Uploads.Upload upload, int number)
+      throws IOException {
+    if (UploadChecksums.of(upload).algorithm().isPresent()) {
+      throw S3Error.INVALID_REQUEST.with(
+          "cannot patch a part of an upload that has a checksum algorithm");
+    }
+    ObjectCopies.Source from = copies.source(exchange);
+    try (SandFile file = uploads.unnamed(exchange.bucket(), upload.id())) {
+      PartPatch.apply(exchange.body(), copies, from, file);
+      PrivateCopies.restrict(file, List.of(from.object().file()));
+      Uploads.Part part = uploads.put(exchange.bucket(), upload.id(), number, file, Map.of());
+      exchange.set("ETag", '"' + part.etag() + '"');
+    }
+    exchange.answer(200);
   }
 
   public void complete(Exchange exchange) throws IOException {

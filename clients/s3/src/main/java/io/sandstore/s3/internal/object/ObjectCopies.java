@@ -155,7 +155,7 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
         from.publisher.isEmpty()
             ? store.unnamed()
             : new Staging(store, exchange.bucket(), exchange.key()).privateFile()) {
-      copyRange(from, 0, source.file().size(), file);
+      copyRange(from, 0, source.file().size(), file, 0);
       if (added.isPresent()) {
         attributes = attributes.withOnlyChecksums(digests(file, Set.of(added.get())));
       }
@@ -165,12 +165,12 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
   }
 
   /**
-   * Copies a range to the start of a file. It shares the blocks, but rewrites those of a public
+   * Copies a range to an offset of a file. It shares the blocks, but rewrites those of a public
    * source: sharing needs the caller's permission.
    *
    * @throws S3Exception OperationAborted if the source has changed since it was found
    */
-  public void copyRange(Source source, long start, long length, SandFile to) throws IOException {
+  public void copyRange(Source source, long start, long length, SandFile to, long offset) throws IOException {
     FileStat found = source.object.file();
     boolean shares = source.publisher.isEmpty() || found.isDirectory();
     if (shares && length == 0) {
@@ -178,7 +178,7 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
     }
     ObjectStore view = shares ? store : source.publisher.orElseThrow();
     try (SandFile file = view.client().open(found.inode(), Set.of(OpenFlag.O_RDONLY))) {
-      long copied = shares ? to.copyFrom(file, start, 0, length) : rewrite(file, start, length, to);
+      long copied = shares ? to.copyFrom(file, start, offset, length) : rewrite(file, start, length, to, offset);
       WholeFiles.Described now = view.files().describe(file, WholeFiles.OVERWRITES);
       if (copied != length
           || now.stat().size() != found.size()
@@ -189,7 +189,7 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
     }
   }
 
-  private static long rewrite(SandFile from, long start, long size, SandFile to)
+  private static long rewrite(SandFile from, long start, long size, SandFile to, long offset)
       throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(READ_BYTES);
     long copied = 0;
@@ -198,8 +198,7 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
       if (from.read(buffer, start + copied) <= 0) {
         break;
       }
-      copied += buffer.position();
-      to.write(buffer.flip());
+      copied += to.write(buffer.flip(), offset + copied);
     }
     return copied;
   }

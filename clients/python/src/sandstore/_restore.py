@@ -1,0 +1,214 @@
+"""Rebuilds a saved state around the tensors of the caller's state, which PyTorch then fills."""
+
+import ast
+import copy
+from collections.abc import Hashable, Mapping
+from typing import Any
+
+import torch
+
+from ._rank_state import RankStateReader, containers
+from ._ranks import Ranks
+from ._state_dicts import Path, fits, is_sharded, is_stateful, is_tensor, items_of, leaves
+from ._structure import Node, Structure, empty_like
+
+_ABSENT: Any = object()
+
+
+class Restore:
+    """Plans one load. It changes nothing in the caller's state.
+
+    The methods take the caller's value at a path twice: `old` has state dicts in place of stateful
+    objects, and `original` has the objects. Within an object's state dict, `original` is that object.
+    """
+
+    def __init__(
+        self, ranks: Ranks, metadata: Any, structure: Structure, rank_state: RankStateReader, subset: bool
+    ) -> None:
+        self._ranks = ranks
+        self._stored = metadata.state_dict_metadata
+        self._names = {tuple(path): name for name, path in metadata.planner_data.items()}
+        self._structure = structure
+        self._rank_state = rank_state
+        self._subset = subset
+        self._claimed: set[Path] = set()
+        self._parameters: dict[Path, Any] = {}
+        self._used: set[int] = set()
+        self._places: dict[str, tuple[Any, Any]] = {}
+        self._result: dict[Any, Any] = {}
+        self.items: dict[str, Any] = {}
+        """The flat state dict for PyTorch to load into."""
+
+    def plan(self, state: dict[str, Any], values: dict[str, Any]) -> None:
+        """All ranks must call it together.
+
+        Raises:
+            ValueError: The state does not fit the checkpoint.
+        """
+        if not self._structure.is_per_rank and self._ranks.size > 1:
+            self._claimed = self._ranks.combine(lambda: _paths(values), lambda each: set().union(*each))
+        self._ranks.on_all(lambda: self._plan(state, values))
+
+    def result(self) -> dict[Any, Any]:
+        """Returns the saved state, once `items` is loaded."""
+        for name, (container, key) in self._places.items():
+            container[key] = self.items[name]
+        return self._result
+
+    def _plan(self, state: dict[str, Any], values: dict[str, Any]) -> None:
+        nodes = self._structure.nodes
+        by_key = {node.key: name for name, node in reversed(nodes.items())}
+        for key, old in values.items():
+            name = by_key.get(key, str(key))
+            if name in nodes:
+                self._place(self._result, key, nodes[name], (name,), old, state[key])
+            elif self._is_lost(old):
+                self._result[key] = old
+            else:
+                raise ValueError(f"cannot load {key!r}: the checkpoint has no such key; omit it")
+
+    def _place(self, parent: Any, key: Any, node: Node, path: Path, old: Any, original: Any) -> None:
+        if path in self._rank_state.values:
+            parent[key] = self._rank_state.values[path]
+        elif node.children is not None:
+            parent[key] = self._container(node, path, old, original)
+        else:
+            self._require_no_tensor(path, old if items_of(old) else None, original, "is a single value")
+            name = self._names[path]
+            parent[key] = None
+            self._places[name] = parent, key
+            self.items[name] = self._destination(self._stored[name], path, old, is_stateful(original))
+
+    def _container(self, node: Node, path: Path, old: Any, original: Any) -> Any:
+        is_list = isinstance(node.empty, list)
+        if isinstance(old, list) != is_list or not isinstance(old, list | Mapping):
+            self._require_no_tensor(path, old, original, "is a list" if is_list else "is a dict")
+            old = [] if is_list else {}
+        unmatched = items_of(old)
+        originals = items_of(original)
+        self._note_parameters(path, old, original)
+        result: Any = next(each for each in (copy.copy(node.empty), empty_like(old), {}) if each is not None)
+        keeps = self._rank_state.keeps(path)
+        keys = {str(key): key for key in unmatched}
+        children = node.children or {}
+        for name in sorted(children) if is_list else children:
+            child, below = children[name], (*path, name)
+            key = child.key if self._structure.has_keys or is_list else keys.get(str(name), _ABSENT)
+            if not self._is_wanted(child, below, unmatched.get(key, _ABSENT), bool(old), keeps):
+                continue
+            if key is _ABSENT:
+                key = self._guess_key(below, old)
+            if is_list:
+                self._pad(result, int(name), path, unmatched)
+                result.append(None)
+            value = unmatched.pop(key, None)
+            self._place(result, key, child, below, value, original if is_stateful(original) else originals.get(key))
+        for key, value in unmatched.items():
+            if keeps or self._is_lost(value):
+                if is_list:
+                    result.append(value)
+                else:
+                    result[key] = value
+            else:
+                below = (*path, key if is_list else str(key))
+                self._require_no_tensor(below, value, original, "is missing")
+        return result
+
+    def _is_wanted(self, node: Node, path: Path, old: Any, has_siblings: bool, keeps: bool) -> bool:
+        if old is not _ABSENT:
+            # Another rank's tensors can be requested, but a mere placeholder does not receive its values.
+            return node.is_own or not self._structure.is_per_rank or _has_tensor(old)
+        if keeps or (self._subset and has_siblings):
+            return False
+        if self._structure.is_per_rank:
+            return node.is_own
+        return not has_siblings or path not in self._claimed or isinstance(path[-1], int)
+
+    def _is_lost(self, value: Any) -> bool:
+        """Returns whether a value consists of empty dicts, of which an old checkpoint has no trace."""
+        return not self._structure.has_keys and all(
+            isinstance(leaf, Mapping) for _, leaf in leaves(value, ("",))
+        )
+
+    def _pad(self, result: list[Any], length: int, path: Path, unmatched: dict[Any, Any]) -> None:
+        while len(result) < length:
+            value = unmatched.pop(len(result), {})
+            if not self._is_lost(value):
+                raise ValueError(f"cannot load {_name((*path, len(result)))}: the checkpoint has no such item")
+            result.append(value)
+
+    def _guess_key(self, path: Path, old: Any) -> Hashable:
+        """Returns the key that an old checkpoint has stored as a string."""
+        name = str(path[-1])
+        try:
+            literal: Hashable = ast.literal_eval(name)
+        except (ValueError, SyntaxError, TypeError):
+            return name
+        types = {int} if path in self._parameters else set(map(type, old))
+        if str(literal) != name or types == {str}:
+            return name
+        if types == {type(literal)}:
+            return literal
+        raise ValueError(
+            f"cannot load {_name(path)}: release 0.4.0 and earlier did not record whether the key is "
+            f"{literal!r} or {name!r}; put it into the dict, with the value None"
+        )
+
+    def _note_parameters(self, path: Path, old: Any, original: Any) -> None:
+        """Finds the parameter to which each entry of an optimizer's state belongs."""
+        if not (isinstance(old, Mapping) and "state" in old and isinstance(old.get("param_groups"), list)):
+            return
+        actual = getattr(original, "param_groups", None) or []
+        for index, group in enumerate(old["param_groups"]):
+            parameters = items_of(actual[index]["params"]) if index < len(actual) else {}
+            for position, number in items_of(items_of(group).get("params")).items():
+                if isinstance(number, int):
+                    self._parameters[(*path, "state", str(number))] = parameters.get(position)
+
+    def _destination(self, stored: Any, path: Path, old: Any, in_object: bool) -> Any:
+        if not hasattr(stored, "size"):
+            return None
+        size, dtype = stored.size, stored.properties.dtype
+        if is_sharded(old):
+            return old
+        if isinstance(old, torch.Tensor) and not torch.nn.parameter.is_lazy(old):
+            if not fits(old, size, dtype) and not in_object:
+                raise ValueError(
+                    f"cannot load {_name(path)}: it was saved as {dtype} {list(size)}, but the state has "
+                    f"{old.dtype} {list(old.shape)}; pass None to get the saved tensor"
+                )
+            if fits(old, size, dtype) and id(old) not in self._used:
+                self._used.add(id(old))
+                return old
+            return torch.empty(size, dtype=dtype)
+        parameter = self._parameters.get(path[:-1])
+        if is_sharded(parameter) and parameter.size() == size:
+            return torch.empty_like(parameter, dtype=dtype)
+        if len(stored.chunks) > 1 and self._ranks.size > 1 and (parameter is None or is_sharded(parameter)):
+            raise ValueError(
+                f"cannot load {_name(path)}: it was saved in shards, and the state has no tensor that says "
+                "how to shard it; create it first, for an optimizer with "
+                "torch.distributed.checkpoint.state_dict.get_state_dict"
+            )
+        return torch.empty(size, dtype=dtype)
+
+    def _require_no_tensor(self, path: Path, dropped: Any, original: Any, saved: str) -> None:
+        """A tensor may be a view of a weight, which would silently keep its value. Objects check their own."""
+        if not is_stateful(original) and _has_tensor(dropped):
+            raise ValueError(
+                f"cannot load {_name(path)}: the state has a tensor there, but in the checkpoint it {saved}; "
+                "omit it, or pass None"
+            )
+
+
+def _has_tensor(value: Any) -> bool:
+    return any(is_tensor(leaf) for _, leaf in leaves(value))
+
+
+def _paths(state: dict[str, Any]) -> set[Path]:
+    paths = {path for path, _ in leaves(state)}
+    return paths | containers(paths)
+
+
+def _name(path: Path) -> str:
+    return ".".join(map(str, path))
