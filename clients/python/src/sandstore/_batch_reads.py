@@ -114,6 +114,8 @@ def _stream(transport: Transport, bucket: str, reads: Sequence[Read], route: str
         except SandstoreError as e:
             if "the field 'etag' is not supported" not in str(e):
                 raise
+            if any(not read.pinned and ',"etag":' in read.json for read in reads):  # Of a pin without a snapshot.
+                raise
             for read in reads[done:]:  # A gateway of release 0.3.0.
                 if read.pinned:
                     yield _get(transport, bucket, read.pinned)
@@ -130,7 +132,7 @@ def _result(tar: _tar.Reader, pinned: PinnedRange | None) -> Any:
     if entry is None or not tar.has_magic:
         raise HTTPException("the response is not a tar archive with one member per item")
     if b"comment" in tar.pax:
-        code, _, message = tar.pax[b"comment"].decode().partition(": ")
+        code, _, message = tar.pax[b"comment"].decode(errors="replace").partition(": ")
         return error_for(code, message)
     if pinned is None:
         return tar.read(entry[2])

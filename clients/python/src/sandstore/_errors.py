@@ -60,6 +60,7 @@ class InvalidData(SandstoreError, ValueError):
 _BY_CODE: dict[str, type[SandstoreError]] = {
     "AlreadyExists": AlreadyExists,
     "InvalidData": InvalidData,
+    "InvalidResponse": InvalidResponse,
     "QuotaExceeded": QuotaExceeded,
     "NoSuchKey": NotFound,
     "NoSuchBucket": NotFound,

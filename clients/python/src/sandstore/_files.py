@@ -203,4 +203,6 @@ def _stat(client: Client, bucket: str, key: str) -> File:
     etag = headers.get("etag", "").strip('"')
     if not etag:
         raise error_for("OriginRejected", f"cannot open {bucket}/{key}: it has no ETag to detect a change")
+    if not headers.get("content-length", "").isdecimal():
+        raise error_for("InvalidResponse", f"cannot open {bucket}/{key}: the response has no valid length")
     return File(key, int(headers["content-length"]), etag)

@@ -320,9 +320,9 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
 class _NewObject(ObjectWriter):
     """Raises `AlreadyExists` if another writer has created the object since it was opened."""
 
-    def _complete(self) -> None:
+    def _complete(self) -> str:
         try:
-            super()._complete()
+            return super()._complete()
         except PreconditionFailed as e:
             raise error_for("AlreadyExists", f"{self._path} was created by another writer") from e
 
