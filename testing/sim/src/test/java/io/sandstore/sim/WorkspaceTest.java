@@ -23,6 +23,7 @@ import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
@@ -332,6 +333,45 @@ class WorkspaceTest {
             }
           }
           assertThat(namespace.blockFloor()).isGreaterThan(1);
+        });
+  }
+
+  @Test
+  void renewalPostponesExpiryAndNeverAdvancesIt() throws Exception {
+    run(
+        () -> {
+          snapshots.create("/src", "job", Duration.ofMinutes(1));
+          snapshots.create("/src", "kept");
+          sleep(30);
+          snapshots.renew("/src", "job", Duration.ofMinutes(3));
+          snapshots.renew("/src", "job", Duration.ofSeconds(1));
+          snapshots.renew("/src", "kept", Duration.ofSeconds(1));
+          Snapshots ofUser = new Snapshots(user("ann"));
+          admin.setAttributes("/src", new AttributeChange().mode(0777));
+          assertFails(Errno.EPERM, () -> ofUser.renew("/src", "job", Duration.ofDays(1)));
+          assertFails(Errno.EINVAL, () -> snapshots.renew("/src", "job", Duration.ZERO));
+          assertFails(Errno.EINVAL, () -> snapshots.renew("/src", "job", Duration.ofDays(36_526)));
+          cluster.restartAll();
+          sleep(120);
+          assertThat(read("/src/.snapshots/job/d/f")).isEqualTo("old");
+          sleep(120);
+          assertThat(snapshots.list("/src")).map(Snapshots.Snapshot::name).containsExactly("kept");
+          assertFails(Errno.ENOENT, () -> snapshots.renew("/src", "job", Duration.ofMinutes(1)));
+        });
+  }
+
+  @Test
+  void renewalBelowLevel12FailsAndKeepsTheSnapshot() throws Exception {
+    cluster = new CalmCluster(Map.of(), new Build(FeatureLevel.RELEASE_0_4, Duration.ofHours(1)));
+    cluster.run(
+        test -> {
+          cluster.awaitAll(test);
+          admin = CalmCluster.client(test);
+          snapshots = new Snapshots(admin);
+          admin.mkdirs("/src");
+          snapshots.create("/src", "job", Duration.ofMinutes(1));
+          assertFails(Errno.EPROTO, () -> snapshots.renew("/src", "job", Duration.ofDays(1)));
+          assertThat(snapshots.list("/src")).hasSize(1);
         });
   }
 
