@@ -25,6 +25,7 @@ import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
+import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
@@ -347,7 +348,7 @@ class WorkspaceTest {
           snapshots.renew("/src", "job", Duration.ofSeconds(1));
           snapshots.renew("/src", "kept", Duration.ofSeconds(1));
           Snapshots ofUser = new Snapshots(user("ann"));
-          admin.setAttributes("/src", new AttributeChange().mode(0777));
+          admin.setattr("/src", AttributeChange.NONE.withMode(0777));
           assertFails(Errno.EPERM, () -> ofUser.renew("/src", "job", Duration.ofDays(1)));
           assertFails(Errno.EINVAL, () -> snapshots.renew("/src", "job", Duration.ZERO));
           assertFails(Errno.EINVAL, () -> snapshots.renew("/src", "job", Duration.ofDays(36_526)));
