@@ -10,7 +10,7 @@ import pytest
 
 import origins
 from cluster import free_port
-from sandstore import AccessDenied, BatchDataset, Client, Item, NotFound, SandstoreError
+from sandstore import AccessDenied, BatchDataset, Client, Item, JsonlDataset, NotFound, SandstoreError
 from sandstore._tar import pack
 from sandstore._transport import Request, Transient
 
@@ -132,6 +132,19 @@ def test_dataset_of_an_attached_bucket_outlives_the_copy_of_its_shard(
         assert list(dataset) == [{"bin": bytes(300_000)}]
         client.delete(bucket, "0.tar")
         origin.put(bucket, "set/0.tar", pack([("1.bin", bytes(300_000))]))
+        with pytest.raises(SandstoreError, match="PreconditionFailed"):
+            dataset[0]
+
+
+def test_attached_jsonl_is_indexed_without_a_copy(cluster, client, bucket, endpoint, origin):
+    origin.put(bucket, "set/0.jsonl", b"1\n\n2\n")
+    with gateway(cluster, endpoint, "--attach", f"{bucket}=s3://{bucket}/set") as cache:
+        dataset = JsonlDataset(cache, bucket, ["0.jsonl"])
+        assert list(client.keys(bucket)) == []
+        assert list(dataset) == list(JsonlDataset(cache, bucket, ["0.jsonl"])) == [1, 2]
+        client.delete(bucket, "0.jsonl")
+        origin.put(bucket, "set/0.jsonl", b"1234\n")
+        assert list(JsonlDataset(cache, bucket, ["0.jsonl"])) == [1234]
         with pytest.raises(SandstoreError, match="PreconditionFailed"):
             dataset[0]
 

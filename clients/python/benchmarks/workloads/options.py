@@ -14,6 +14,8 @@ _MODULES = {
     "training": ["sandstore", "torch"],
     "epochs": ["sandstore", "torch"],
     "open-shards": ["sandstore", "s3fs"],
+    "llm-data": ["sandstore", "torch", "numpy", "pyarrow"],
+    "open-tokens": ["sandstore", "s3fs"],
     "checkpoint": ["sandstore", "torch", "numpy"],
     "model-load": ["torch", "numpy", "safetensors", "gguf"],
     "kvcache": [],
@@ -39,6 +41,8 @@ class Options(argparse.Namespace):
     cached: str | None
     order: str
     shards: int
+    data_mib: int
+    kinds: list[str]
     checkpoint_mib: int
     ranks: int
     model_mib: int
@@ -67,6 +71,8 @@ def parse(arguments: list[str]) -> Options:
     modules = _MODULES[options.workload] + (["s3fs"] if options.peer else [])
     if options.workload == "epochs" and (options.peer or options.peer_mount):
         modules.append("webdataset")
+    if options.workload == "llm-data" and options.peer:
+        modules.append("datasets")
     if missing := [name for name in modules if not importlib.util.find_spec(name)]:
         parser.error(f"{options.workload} needs {', '.join(missing)}, which {sys.executable} cannot import")
     if options.workload in ("model-load", "kvcache") and not options.mount and not options.check:
@@ -108,8 +114,13 @@ def _parser() -> argparse.ArgumentParser:
     add("--cached", metavar="URL", help="a second gateway with the same key and a disk cache")
     add("--peer-mount", type=Path, help="directory on another store's mount")
 
-    add = parser.add_argument_group("open-shards, with --samples").add_argument
-    add("--shards", type=int, default=100, help="number of tar shards")
+    add = parser.add_argument_group("open-shards, with --samples, and open-tokens").add_argument
+    add("--shards", type=int, default=100, help="number of tar shards or token files")
+
+    add = parser.add_argument_group("llm-data, with --workers and --peer").add_argument
+    kinds = ["tokens", "jsonl", "parquet"]
+    add("--data-mib", type=int, default=512, help="size of the tokens, and of the text")
+    add("--kinds", nargs="+", choices=kinds, default=kinds, help="datasets to read")
 
     add = parser.add_argument_group("checkpoint").add_argument
     add("--checkpoint-mib", type=int, default=1024, help="size of all ranks' state together")

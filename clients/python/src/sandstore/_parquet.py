@@ -132,14 +132,15 @@ class ParquetDataset(FileDataset):
                 self._check_columns(file, metadata.schema.to_arrow_schema().names)
                 rows = [metadata.row_group(group).num_rows for group in range(metadata.num_row_groups)]
                 if rows:
-                    sampled_rows += rows[0]
-                    sampled_bytes += sum(each.total_uncompressed_size for each in self._chunks(metadata, 0))
+                    largest = self._chunks(metadata, rows.index(max(rows)))
+                    sampled_rows += max(rows)
+                    sampled_bytes += sum(chunk.total_uncompressed_size for chunk in largest)
             group_rows.extend(rows)
             counts.append(sum(rows))
             self._first_groups.append(len(group_rows))
         self._group_starts = array("q", accumulate(group_rows, initial=0))
         self._set_records("parquet", counts)
-        usual = len(self._group_starts) > 1 and self._starts[-1] // len(group_rows)
+        usual = self._starts[-1] // max(1, len(group_rows))
         fitting = _BLOCK_BYTES_MAX * sampled_rows // max(1, sampled_bytes)
         self._block_rows = max(1, min(usual, fitting, _BLOCK_ROWS_MAX))
 
@@ -300,9 +301,9 @@ def _runs(indices: list[int]) -> Iterator[range]:
 
 def _python_bytes(column: Any) -> int:
     """Estimates the memory of a column as Python values. Each number in a list becomes an object."""
-    item = getattr(column.type, "value_type", None)
-    numbers = item is not None and _pyarrow().types.is_primitive(item)
-    return int(60 * len(column) + column.nbytes * (320 // item.bit_width if item and numbers else 1))
+    item, types = getattr(column.type, "value_type", column.type), _pyarrow().types
+    factor = 320 // item.bit_width if types.is_integer(item) or types.is_floating(item) else 1
+    return int(60 * len(column) + factor * column.nbytes)
 
 
 def _parse_footer(footer: bytes) -> Any:

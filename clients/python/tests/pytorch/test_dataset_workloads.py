@@ -31,3 +31,13 @@ def test_open_shards_reports_time_and_memory(cluster, tmp_path):
     metrics = run(cluster, tmp_path, "open-shards", "--samples", "1500", "--shards", "3")
     assert list(metrics) == ["first open", "later opens", "peak resident memory"]
     assert min(metrics.values()) > 0
+
+
+def test_llm_data_gets_the_same_samples_as_hugging_face_datasets(cluster, tmp_path):
+    metrics = run(cluster, tmp_path, "llm-data", "--data-mib", "2", "--workers", "1", "--peer", cluster.plain)
+    assert all(metrics[f"{kind} / datasets"] > 0 for kind in ("tokens", "jsonl", "parquet"))
+
+
+def test_open_tokens_resumes_a_billion_windows_in_100_mb(cluster, tmp_path):
+    metrics = run(cluster, tmp_path, "open-tokens")
+    assert all(0 < metrics[f"{order}: peak resident memory"] < 100 for order in ("streaming", "shuffled"))

@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.AttributeChange;
@@ -133,6 +134,40 @@ class ShardIndexStoreTest {
           assertThat(cluster.client.readdir(STORE))
               .hasSize(4)
               .allMatch(entry -> entry.stat().links() == 4 && entry.stat().mode() == 0600);
+        });
+  }
+
+  /** As {@link #restartAndOpen}, for the lines of a text file. */
+  private String restartAndIndexLines(String path) throws IOException {
+    restart();
+    bytesRead = 0;
+    WholeFiles.Opened opened = new WholeFiles(process).open(path, WholeFiles.OVERWRITES);
+    try (SandFile file = opened.file()) {
+      int bytes = store.lineTable(file, WholeFiles.overwrites(opened.xattrs()), 0).remaining();
+      return (bytes / 4 - 4) + (bytesRead > MEMBER_BYTES ? " scanned" : " loaded");
+    }
+  }
+
+  @Test
+  void linesAreScannedOncePerVersionAndSweptWithIt() throws Exception {
+    run(
+        () -> {
+          byte[] text = ("x".repeat(MEMBER_BYTES) + "\n").repeat(3).getBytes(UTF_8);
+          cluster.write("/d/text", 0, text);
+          new Snapshots(cluster.client).create("/d", "s");
+          assertThat(restartAndIndexLines("/d/text")).isEqualTo("3 scanned");
+          assertThat(restartAndIndexLines("/d/text")).isEqualTo("3 loaded");
+          assertThat(restartAndIndexLines("/d/.snapshots/s/text")).isEqualTo("3 loaded");
+          cluster.write("/d/text", 5, new byte[] {'\n'});
+          assertThat(restartAndIndexLines("/d/text")).isEqualTo("4 scanned");
+          new Snapshots(cluster.client).delete("/d", "s");
+          assertThat(stored()).hasSize(5);
+          sweep();
+          assertThat(stored()).hasSize(2);
+          assertThat(restartAndIndexLines("/d/text")).isEqualTo("4 loaded");
+
+          assertThat(restartAndIndexLines(SHARD)).isEqualTo("1 scanned");
+          assertThat(restartAndOpen(SHARD)).isEqualTo("4 scanned");
         });
   }
 
