@@ -70,7 +70,9 @@ def server(reply, timeout=30, scheme="http"):
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as mock:
         threading.Thread(target=mock.serve_forever, args=(0.005,), daemon=True).start()
         try:
-            yield Client(f"{scheme}://127.0.0.1:{mock.server_port}", access_key="k", secret_key="s", timeout=timeout)
+            yield Client(
+                f"{scheme}://127.0.0.1:{mock.server_port}", access_key="k", secret_key="s", timeout=timeout
+            )
         finally:
             stopped.set()
             mock.shutdown()
@@ -149,7 +151,9 @@ def test_broken_response_raises_a_documented_error(reply, monkeypatch):
 def test_malformed_body_raises_a_documented_error(body, monkeypatch):
     monkeypatch.setattr(_streams, "PART_BYTES", 10)
     with server(response(MALFORMED[body])) as client:
-        calls = {name: call for name, call in PARSING.items() if (name, body) != ("get_batch", "other archive")}
+        calls = {
+            name: call for name, call in PARSING.items() if (name, body) != ("get_batch", "other archive")
+        }
         assert failures(client, calls) == {}
 
 
@@ -165,7 +169,10 @@ def test_malformed_body_raises_a_documented_error(body, monkeypatch):
     ids=["silent", "stalled", "truncated", "malformed", "no TLS"],
 )
 def test_error_names_the_request_and_has_the_original_cause(reply, options, kind, cause):
-    with server(reply, **options) as client, pytest.raises(kind, match=r"GET https?://127.0.0.1:\d+/b:") as caught:
+    with (
+        server(reply, **options) as client,
+        pytest.raises(kind, match=r"GET https?://127.0.0.1:\d+/b:") as caught,
+    ):
         list(client.keys("b"))
     assert isinstance(caught.value.__cause__, cause)
 
@@ -187,7 +194,9 @@ def test_server_that_ignores_a_range_does_not_supply_wrong_bytes():
 def test_error_in_the_body_of_a_completed_upload_is_raised(monkeypatch):
     def reply(request):
         if request.path.endswith("uploads="):
-            return response(b"<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
+            return response(
+                b"<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>"
+            )
         return response(b"<Error><Code>QuotaExceeded</Code></Error>")
 
     monkeypatch.setattr(_streams, "PART_BYTES", 10)
@@ -197,8 +206,12 @@ def test_error_in_the_body_of_a_completed_upload_is_raised(monkeypatch):
 
 def test_every_exception_is_documented_and_survives_pickling():
     reference = (ROOT / "docs/reference/python.md").read_text()
-    kinds = [each for each in vars(sandstore).values() if isinstance(each, type) and issubclass(each, Exception)]
-    assert {each.__name__ for each in kinds} == {name for name in vars(sandstore._errors) if name[0].isupper()}
+    kinds = [
+        each for each in vars(sandstore).values() if isinstance(each, type) and issubclass(each, Exception)
+    ]
+    assert {each.__name__ for each in kinds} == {
+        name for name in vars(sandstore._errors) if name[0].isupper()
+    }
     for kind in kinds:
         assert f"| `{kind.__name__}` |" in reference
         copy = pickle.loads(pickle.dumps(kind("Code: text")))

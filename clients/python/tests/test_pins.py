@@ -169,7 +169,12 @@ def test_misspelled_directory_and_invalid_arguments_are_rejected(client, bucket,
     for directory in (f"{bucket}/trian", "absent"):
         with pytest.raises(NotFound):
             client.pin(directory, "job")
-    for directory, name, days in [(train, "", 1), (train, "a/b", 1), (train, "a", 0), (f"s3://{train}", "a", 1)]:
+    for directory, name, days in [
+        (train, "", 1),
+        (train, "a/b", 1),
+        (train, "a", 0),
+        (f"s3://{train}", "a", 1),
+    ]:
         with pytest.raises(ValueError):
             client.pin(directory, name, ttl=timedelta(days))
     with pytest.raises(TypeError, match="timedelta"):

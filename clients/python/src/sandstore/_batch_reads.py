@@ -114,7 +114,9 @@ def _stream(transport: Transport, bucket: str, reads: Sequence[Read], route: str
         except SandstoreError as e:
             if "the field 'etag' is not supported" not in str(e):
                 raise
-            if any(not read.pinned and ',"etag":' in read.json for read in reads):  # Of a pin without a snapshot.
+            if any(
+                not read.pinned and ',"etag":' in read.json for read in reads
+            ):  # Of a pin without a snapshot.
                 raise
             for read in reads[done:]:  # A gateway of release 0.3.0.
                 if read.pinned:

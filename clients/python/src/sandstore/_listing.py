@@ -33,13 +33,20 @@ def children(
     if not recursive:
         query["delimiter"] = "/"
     path = bucket_path(bucket)
-    return chain.from_iterable(_pages.pages(client._transport, path, query, "ListBucketResult", _pages.OBJECT_MARKERS, _children))
+    return chain.from_iterable(
+        _pages.pages(client._transport, path, query, "ListBucketResult", _pages.OBJECT_MARKERS, _children)
+    )
 
 
 def _children(page: Element) -> list[Child]:
     text = _pages.text
     return [
-        Child(text(each, "Key"), int(text(each, "Size")), _pages.time(each, "LastModified"), text(each, "ETag", ""))
+        Child(
+            text(each, "Key"),
+            int(text(each, "Size")),
+            _pages.time(each, "LastModified"),
+            text(each, "ETag", ""),
+        )
         for each in page.iterfind("{*}Contents")
     ] + [Child(text(each, "Prefix")) for each in page.iterfind("{*}CommonPrefixes")]
 
@@ -49,11 +56,15 @@ def uploads(client: Client, bucket: str, prefix: str) -> Iterator[Upload]:
     query = {"uploads": "", "prefix": prefix}
     markers = {"key-marker": "NextKeyMarker", "upload-id-marker": "NextUploadIdMarker"}
     path = bucket_path(bucket)
-    return chain.from_iterable(_pages.pages(client._transport, path, query, "ListMultipartUploadsResult", markers, _uploads))
+    return chain.from_iterable(
+        _pages.pages(client._transport, path, query, "ListMultipartUploadsResult", markers, _uploads)
+    )
 
 
 def _uploads(page: Element) -> list[Upload]:
-    return [Upload(_pages.text(each, "Key"), _pages.text(each, "UploadId")) for each in page.iterfind("{*}Upload")]
+    return [
+        Upload(_pages.text(each, "Key"), _pages.text(each, "UploadId")) for each in page.iterfind("{*}Upload")
+    ]
 
 
 def abort_upload(client: Client, bucket: str, upload: Upload) -> None:

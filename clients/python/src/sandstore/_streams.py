@@ -109,7 +109,9 @@ class ObjectWriter(io.RawIOBase):
         )
         body = f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>"
         request = Request("POST", self._path, body.encode(), self._upload, self._conditions)
-        result = self._transport.parsed(request, lambda xml: xml_document(xml, "CompleteMultipartUploadResult"))
+        result = self._transport.parsed(
+            request, lambda xml: xml_document(xml, "CompleteMultipartUploadResult")
+        )
         self._upload = {}
         return result.findtext("{*}ETag", "")
 
@@ -206,7 +208,9 @@ class ObjectReader(io.RawIOBase):
             headers = {"range": f"bytes={end - len(rest)}-{end - 1}", "if-match": self.etag}
             try:
                 with self._transport.attempt(Request("GET", self._path, headers=headers)) as response:
-                    if response.length not in (None, len(rest)) or (response.status != 206 and len(rest) < self.size):
+                    if response.length not in (None, len(rest)) or (
+                        response.status != 206 and len(rest) < self.size
+                    ):
                         raise Malformed(f"the response is not the range {headers['range']}")
                     while rest:
                         count = response.readinto(rest[: 4 << 20])

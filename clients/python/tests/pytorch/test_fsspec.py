@@ -67,7 +67,9 @@ def test_glob_and_listings_find_objects_that_have_no_directory_marker(fs, client
     with pytest.raises(NotFound):
         fs.ls(f"{bucket}/absent")
     fs.mv(f"{bucket}/d", f"{bucket}/moved", recursive=True)
-    assert fs.find(bucket) == [f"{bucket}/{key}" for key in ["d-1", "moved/a.txt", "moved/b ü+.bin", "moved/e/c.txt"]]
+    assert fs.find(bucket) == [
+        f"{bucket}/{key}" for key in ["d-1", "moved/a.txt", "moved/b ü+.bin", "moved/e/c.txt"]
+    ]
     fs.rm(bucket, recursive=True)
     assert not fs.exists(bucket)
 
@@ -181,5 +183,7 @@ def test_installed_package_needs_no_import(cluster, client, bucket, tmp_path):
     target = declared["project"]["entry-points"]["fsspec.specs"]["sandstore"]
     (info / "entry_points.txt").write_text(f"[fsspec.specs]\nsandstore = {target}\n")
     program = f"import fsspec; print(fsspec.open('sandstore://{bucket}/file', 'r').open().read())"
-    output = subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path, env=cluster.variables(), timeout=60)
+    output = subprocess.check_output(
+        [sys.executable, "-c", program], cwd=tmp_path, env=cluster.variables(), timeout=60
+    )
     assert output == b"data\n"

@@ -53,7 +53,9 @@ class Model(lightning.LightningModule):
 
 def fit(model, dataset, directory, **options):
     logger = lightning.loggers.CSVLogger(directory)
-    trainer = lightning.Trainer(accelerator="cpu", max_epochs=1, logger=logger, enable_progress_bar=False, **options)
+    trainer = lightning.Trainer(
+        accelerator="cpu", max_epochs=1, logger=logger, enable_progress_bar=False, **options
+    )
     trainer.fit(model, DataLoader(dataset, batch_size=2))
     (checkpoint,) = directory.rglob("*.ckpt")
     (hparams,) = directory.rglob("hparams.yaml")
@@ -75,7 +77,9 @@ def test_ddp_spawn_trains_and_writes_no_secret(cluster, client, dataset, tmp_pat
 def test_checkpoint_with_storage_options_loads_with_weights_only(cluster, client, dataset, tmp_path):
     checkpoint, *written = fit(Model(options=client.storage_options()), dataset, tmp_path)
     assert cluster.secret.encode() not in b"".join(written)
-    assert torch.load(checkpoint, weights_only=True)["hyper_parameters"]["options"]["secret"] == cluster.secret
+    assert (
+        torch.load(checkpoint, weights_only=True)["hyper_parameters"]["options"]["secret"] == cluster.secret
+    )
 
 
 def test_fingerprint_covers_subsets_and_concatenations(dataset):
@@ -107,7 +111,9 @@ def as_rank(rank, meeting, dataset):
             raise error from TimeoutError()
 
     if rank == 0:
-        list(DataLoader(StreamingDataset(dataset, 2, seed=7), 2, num_workers=1, multiprocessing_context="fork"))
+        list(
+            DataLoader(StreamingDataset(dataset, 2, seed=7), 2, num_workers=1, multiprocessing_context="fork")
+        )
     attempt(lambda: list(DataLoader(dataset, batch_sampler=ResumableSampler(dataset, 2))))
     for turn in range(2):
         if turn == rank:
