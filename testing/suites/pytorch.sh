@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Python package with PyTorch and other data libraries, its guides, and checkpoints under random kills (KILLS=100)
+# The Python package with PyTorch and other data libraries, its guides, and checkpoints and training under random kills (KILLS=100, RECIPE_KILLS=3)
 # Needs: root micromamba curl etcd
 . testing/suites/lib.sh
 

@@ -1,11 +1,16 @@
 """Finds the rank, the worker and the calling framework without importing PyTorch."""
 
 import os
+import re
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from hashlib import sha256
 from types import FrameType
 from typing import Any
 
 _ACCELERATE = "accelerate.data_loader"
+_URL = re.compile(r"[a-z][a-z0-9+.-]+:[/:]")  # Also after `pathlib` has removed a slash.
 
 
 class Ranks:
@@ -73,10 +78,52 @@ class EpochRequests:
         return None if epoch == self._count else epoch + self._offset
 
 
-def lightning_fit_loop() -> Any:
-    """Returns the loop of Lightning's ``fit`` if that is the caller, or else None."""
-    frame = caller("lightning.pytorch.loops.fit_loop") or caller("pytorch_lightning.loops.fit_loop")
-    return frame.f_locals.get("self") if frame else None
+def lightning_fit_loop(method: str | None = None) -> Any:
+    """Returns the loop of Lightning's ``fit`` if that, or this method of it, is the caller, or else None."""
+    frame = _lightning_caller("fit_loop")
+    return frame.f_locals.get("self") if frame and method in (None, frame.f_code.co_name) else None
+
+
+def lightning_evaluates() -> bool:
+    """Returns whether the caller is Lightning's loop for validation, testing or prediction."""
+    return bool(_lightning_caller("evaluation_loop") or _lightning_caller("prediction_loop"))
+
+
+def _lightning_caller(loop: str) -> FrameType | None:
+    return caller(f"lightning.pytorch.loops.{loop}") or caller(f"pytorch_lightning.loops.{loop}")
+
+
+def evaluating() -> bool:
+    """Returns whether gradients are disabled, as in validation. A forked worker inherits that."""
+    torch = sys.modules.get("torch")
+    return bool(torch and not torch.is_grad_enabled())
+
+
+@contextmanager
+def own_generator(loader: Any, *seed: int) -> Iterator[None]:
+    """Makes a DataLoader that has no generator seed its workers from these numbers and PyTorch's seed.
+
+    Otherwise each pass draws from the global generator, and a resumed run has one pass more.
+    """
+    torch = sys.modules.get("torch")
+    if not torch or getattr(loader, "generator", True) is not None:
+        yield
+        return
+    digest = sha256(repr((torch.initial_seed(), *seed)).encode()).digest()
+    loader.generator = torch.Generator().manual_seed(int.from_bytes(digest[:8], "big"))
+    try:
+        yield
+    finally:
+        loader.generator = None
+
+
+def require_directory(name: str, value: Any) -> None:
+    """Rejects a URL, for which Trainer and Accelerate would create a local directory."""
+    if isinstance(value, str | os.PathLike) and _URL.match(os.fspath(value)):
+        raise ValueError(
+            f"{name} is the URL {os.fspath(value)!r}, but must be a directory: pass a local one, "
+            "or one in a mount of the cluster (see 'sandstore mount --help')"
+        )
 
 
 def caller(module: str) -> FrameType | None:

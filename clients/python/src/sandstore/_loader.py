@@ -3,7 +3,9 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ._frameworks import lightning_fit_loop
+from . import _lightning_loop
+from ._frameworks import caller, lightning_evaluates, lightning_fit_loop, own_generator, require_directory
+from ._identity import Identity, compare_across_ranks, identify
 from ._position import Position, Shape, check_epoch, check_state, new_state
 from ._sampler import ResumableSampler
 from ._streaming import StreamingDataset
@@ -19,9 +21,14 @@ class ResumableLoader:
     batch size. The class is no DataLoader, so that frameworks neither rebuild it nor split it again.
     """
 
+    _data: Identity | None = None  # Of the dataset, if the source knows only its length.
+    _pass: tuple[Position, int] | None = None  # The start of the last pass, and its minibatches so far.
+
     def __init__(self, loader: Any) -> None:
         self.loader = loader
         self._source = _source_of(loader)
+        if not self._source._order().get("data") and hasattr(loader, "dataset"):
+            self._data = identify(loader.dataset)
         self._moves = -1  # The source's count of moves, unless the program has moved it since.
         self._start = Position(0)  # Of the next pass.
         self._position = Position(0)  # After the last minibatch that was delivered.
@@ -49,20 +56,25 @@ class ResumableLoader:
 
     def __len__(self) -> int:
         """Returns the number of steps in a complete epoch."""
+        if loop := lightning_fit_loop("setup_data"):  # Its first use of a loader.
+            _lightning_loop.set_up(loop, self)
         return self._steps_left(Position(0))
 
     def __iter__(self) -> Iterator[Any]:
         self._current()
-        self._position = position = self._start = self._next_step(self._start)
+        self._position = position = start = self._start = self._next_step(self._start)
         shape, steps = self._shape(), self._steps_left(position)
+        compare_across_ranks(self._order(), shape.ranks)
         self._source._move(position)
         self._moves = self._source._moves
-        for count, batch in enumerate(self.loader):
+        with own_generator(self.loader, self._source._ranks.get()[0], start.epoch, start.samples):
+            batches = iter(self.loader)
+        for count, batch in enumerate(batches):
             if not steps:
                 raise RuntimeError(f"the DataLoader has more minibatches than epoch {position.epoch}")
             steps -= 1
             position = position.continued(shape, 1)
-            self._position, self._loaded = position, False
+            self._position, self._loaded, self._pass = position, False, (start, count + 1)
             if not steps:  # Lightning does not ask for more, and may save a checkpoint now.
                 self._position = self._start = Position(position.epoch + 1)
             elif count:
@@ -73,13 +85,33 @@ class ResumableLoader:
 
     def state_dict(self) -> dict[str, Any]:
         """Returns the position after the minibatches delivered so far, as values that JSON can store."""
-        return new_state(self._source._order(), **self._current().encode())
+        if frame := caller("accelerate.checkpointing"):
+            require_directory("the argument of save_state", frame.f_locals.get("path"))
+        if loop := lightning_fit_loop("on_save_checkpoint"):
+            return _lightning_loop.saved_state(loop, self)
+        return self._state_at(self._current())
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:
-        check_state(state, self._source._order())
+        check_state(state, self._order())
         self._moves = self._source._moves
         self._start = self._position = Position.decode(state)
-        self._loaded = True
+        self._loaded, self._pass = True, None
+
+    def _order(self) -> dict[str, Any]:
+        order = self._source._order()
+        return {**order, "data": self._data} if self._data else order
+
+    def _state_at(self, position: Position) -> dict[str, Any]:
+        return new_state(self._order(), **position.encode())
+
+    def _before(self, minibatches: int) -> tuple[Position, int]:
+        """Returns the position before up to this many of the last pass's minibatches, and their number."""
+        if not minibatches or not self._pass:
+            return self._current(), 0
+        start, count = self._pass
+        if minibatches >= count:
+            return start, count
+        return start.continued(self._shape(), count - minibatches), minibatches
 
     def _current(self) -> Position:
         """Returns the position, after following any `seek` or `set_epoch` on the sampler or dataset."""
@@ -120,26 +152,13 @@ class _LightningHook:
     def set_epoch(self, epoch: int) -> None:
         loader = self._loader
         position = loader._current()
-        if epoch > position.epoch:
+        if epoch > position.epoch or lightning_evaluates():
             loader._jump(Position(epoch))
         elif epoch == self._epoch and position.epoch == self._start.epoch and not loader._loaded:
-            loader._jump(self._start)  # Validation follows its sanity check.
+            loader._jump(self._start)  # A trial, as of Lightning's tuner, does not count.
         self._epoch, self._start = epoch, loader._start
-        loop = lightning_fit_loop()
-        if getattr(loop, "restarted_mid_epoch", False) and loop.trainer.training:
-            self._correct_progress(loop, epoch, position)
-
-    def _correct_progress(self, loop: Any, epoch: int, position: Position) -> None:
-        # After a checkpoint of an epoch's last step, Lightning does not count the next epoch as started.
-        # It would then take checkpoints within later epochs for ends of epochs, and not restore the loader.
-        if loop.epoch_progress.current.ready == epoch:
-            loop.epoch_progress.increment_ready()
-            loop.epoch_progress.increment_started()
-        # Lightning ends an epoch after `len` steps, and includes those of a run with another shape.
-        loader = self._loader
-        if position.legs and position.epoch == epoch and loop.max_batches == len(loader):
-            steps = loop.epoch_loop.batch_progress.current
-            steps.increment_by(len(loader) - loader._steps_left(position) - steps.processed)
+        if (loop := lightning_fit_loop("on_advance_start")) and loop.trainer.training:
+            _lightning_loop.start_epoch(loop, loader, epoch)
 
 
 def _source_of(loader: Any) -> StreamingDataset | ResumableSampler:

@@ -7,7 +7,7 @@ from multiprocessing.sharedctypes import RawArray
 from typing import Any
 from weakref import WeakSet
 
-from ._frameworks import worker
+from ._frameworks import evaluating, worker
 from ._position import LEGS_MAX, Position
 
 _WORKERS_MAX = 1024
@@ -26,6 +26,8 @@ class SharedPosition:
     a pass starts, and the owner moves it between passes.
     """
 
+    _spawned_to_evaluate = False
+
     def __init__(self, position: Position, moves: int = 1) -> None:
         self.position = position
         self.moves = moves
@@ -39,7 +41,8 @@ class SharedPosition:
         if get_spawning_popen() is None:  # An ordinary pickle or copy is independent.
             return SharedPosition, arguments
         self._own()
-        return SharedPosition, arguments, {"_owner": self._owner, "_memory": self._memory}
+        shared = {"_owner": self._owner, "_memory": self._memory, "_spawned_to_evaluate": evaluating()}
+        return SharedPosition, arguments, shared
 
     def move(self, position: Position) -> None:
         self._own()
@@ -60,8 +63,11 @@ class SharedPosition:
         return self.position, self.moves
 
     def mark(self, worker_index: int, move: int) -> bool:
-        """Records that a worker delivers samples for a move, and returns whether it did so before."""
-        if worker_index >= _WORKERS_MAX:
+        """Records that a worker delivers samples for a move, and returns whether it did so before.
+
+        Validation may repeat an epoch, so its passes are not recorded.
+        """
+        if worker_index >= _WORKERS_MAX or evaluating() or (self._spawned_to_evaluate and worker()):
             return False
         repeated: bool = self._memory[_MARKS + worker_index] == move
         self._memory[_MARKS + worker_index] = move

@@ -1,22 +1,71 @@
-"""Trains on a `StreamingDataset` with Hugging Face's Trainer. See docs/guides/frameworks.md."""
+"""Subclasses of Hugging Face's Trainer that resume exactly after a kill. See docs/guides/frameworks.md."""
 
+import json
+import os
+import re
+import warnings
 from collections.abc import Iterator
 from functools import partial
 from typing import Any
 
+import transformers
 from torch.utils.data import DataLoader
-from transformers import Trainer, TrainerCallback
+from transformers import TrainerCallback
 from transformers.trainer_utils import seed_worker
 
+from ._frameworks import require_directory
+from ._identity import compare_across_ranks, identify
 from ._loader import ResumableLoader
+from ._position import check_state, new_state
+from ._ranks import Ranks
 from ._streaming import StreamingDataset
 
-__all__ = ["StreamingTrainer"]
+__all__ = ["StreamingTrainer", "Trainer"]
 
 _STATE = "sandstore.ResumableLoader"
+_DATASET = "sandstore.dataset"
+_CHECKPOINT = re.compile(r"checkpoint-([0-9]+)")
 
 
-class StreamingTrainer(Trainer):  # type: ignore[misc]
+class Trainer(transformers.Trainer):  # type: ignore[misc]
+    """A Trainer that skips a checkpoint whose save was killed, and rejects a dataset that has changed.
+
+    Its directories must be local or mounted. It evaluates a `StreamingDataset` in the dataset's order.
+    """
+
+    def __init__(self, model: Any = None, args: Any = None, *arguments: Any, **options: Any) -> None:
+        require_directory("output_dir", getattr(args, "output_dir", None))
+        super().__init__(model, args, *arguments, **options)
+
+    def train(self, resume_from_checkpoint: Any = None, *arguments: Any, **options: Any) -> Any:
+        """Resumes from the checkpoint before the latest one if that is incomplete."""
+        require_directory("output_dir", self.args.output_dir)
+        require_directory("resume_from_checkpoint", resume_from_checkpoint)
+        checkpoint = _intact(resume_from_checkpoint, self.args.output_dir)
+        name = checkpoint if isinstance(checkpoint, bool | None) else os.path.basename(checkpoint)
+        Ranks().combine(lambda: name, _require_one_checkpoint)
+        self.remove_callback(_DatasetCheck)
+        if self.train_dataset is not None and not isinstance(self.train_dataset, StreamingDataset):
+            self.add_callback(_DatasetCheck(self.train_dataset))
+        return super().train(checkpoint, *arguments, **options)
+
+    def save_model(self, output_dir: Any = None, *arguments: Any, **options: Any) -> None:
+        require_directory("output_dir", output_dir)
+        super().save_model(output_dir, *arguments, **options)
+
+    def _save_rng_state(self, output_dir: str) -> None:
+        super()._save_rng_state(output_dir)
+        # Next, rank 0 writes trainer_state.json, which completes the checkpoint, and deletes old ones.
+        self.accelerator.wait_for_everyone()
+
+    def _get_dataloader(self, dataset: Any, *arguments: Any, **options: Any) -> Any:
+        # Trainer splits the samples across ranks itself, and removes the repeated ones from its metrics.
+        if isinstance(dataset, StreamingDataset) and not options.get("is_training"):
+            dataset = dataset.dataset
+        return super()._get_dataloader(dataset, *arguments, **options)
+
+
+class StreamingTrainer(Trainer):
     """A Trainer in which each rank reads its own samples, and checkpoints store the position.
 
     It runs epoch after epoch for ``max_steps``, which Trainer sees as one epoch. A run resumes without
@@ -60,9 +109,10 @@ class _Epochs(TrainerCallback):  # type: ignore[misc]
 
     def __init__(self, loader: ResumableLoader) -> None:
         self._loader = loader
+        self._finished = False
 
     def __iter__(self) -> Iterator[Any]:
-        while True:
+        while not self._finished:
             yield from self._loader
 
     def on_train_begin(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
@@ -74,6 +124,49 @@ class _Epochs(TrainerCallback):  # type: ignore[misc]
             )
         else:
             self._loader.set_epoch(0)
+        # Trainer checks its limit only after a step.
+        control.should_training_stop = self._finished = state.global_step >= state.max_steps
 
     def on_step_end(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
         state.stateful_callbacks[_STATE] = self._loader.state_dict()
+
+
+class _DatasetCheck(TrainerCallback):  # type: ignore[misc]
+    """Compares a dataset's identity across ranks, and with the one in ``trainer_state.json``."""
+
+    def __init__(self, dataset: Any) -> None:
+        self._order = (
+            {"size": len(dataset), "data": identify(dataset)} if hasattr(dataset, "__len__") else None
+        )
+
+    def on_train_begin(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
+        if self._order:
+            compare_across_ranks(self._order, args.world_size)
+            if _DATASET in state.stateful_callbacks and not args.ignore_data_skip:
+                check_state(state.stateful_callbacks[_DATASET], self._order)
+            state.stateful_callbacks[_DATASET] = new_state(self._order)
+
+
+def _intact(requested: Any, output_dir: str) -> Any:
+    """Replaces a request for the latest checkpoint in a directory by the latest complete one, or by None."""
+    names = os.listdir(output_dir) if requested and os.path.isdir(output_dir) else []
+    steps = {int(match[1]): name for name in names if (match := _CHECKPOINT.fullmatch(name))}
+    paths = [os.path.join(output_dir, steps[step]) for step in sorted(steps, reverse=True)]
+    if not paths or (requested is not True and os.path.realpath(requested) != os.path.realpath(paths[0])):
+        return requested or None
+    for path in paths:
+        try:
+            with open(os.path.join(path, "trainer_state.json"), "rb") as file:
+                json.load(file)
+            return path
+        except (FileNotFoundError, ValueError):
+            warnings.warn(f"skipping {path}: its save did not finish", stacklevel=3)
+    return None
+
+
+def _require_one_checkpoint(names: list[Any]) -> None:
+    if len(set(names)) > 1:
+        raise ValueError(
+            f"cannot resume: the ranks have found different checkpoints, {sorted(set(map(str, names)))}; "
+            "pass one that is complete on every node as resume_from_checkpoint"
+        )

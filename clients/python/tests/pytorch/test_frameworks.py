@@ -1,29 +1,8 @@
-"""Runs the recipes of docs/guides/frameworks.md, and the setups that it warns of."""
+"""Resizes the recipes of docs/guides/frameworks.md, and runs the setups that it warns of."""
 
 import pytest
 
-from jobs import Job, features, recipes
-from sandstore import BatchDataset
-
-# Seven steps on two ranks, of which the last is incomplete.
-SIZE = 6 * 64 + 22
-
-ORDERS = dict(zip(["stream", "sampler"], recipes("Choosing an order"), strict=True))
-(LIGHTNING,) = recipes("Lightning")
-(ACCELERATE,) = recipes("Accelerate")
-*TRAINERS, ON_CPU = recipes("Hugging Face's Trainer")
-STREAMING_TRAINER, TRAINER = (ON_CPU + recipe for recipe in TRAINERS)
-(STATEFUL,) = recipes("StatefulDataLoader")
-
-DDP = """
-from torchdata.stateful_dataloader import StatefulDataLoader
-torch.distributed.init_process_group("gloo")
-model = torch.nn.parallel.DistributedDataParallel(model)
-def train_step(batch):
-    model(**batch)["loss"].backward()
-    optimizer.step()
-    optimizer.zero_grad()
-"""
+from jobs import ACCELERATE, DDP, LIGHTNING, ORDERS, PLAIN, SIZE, STREAMING_TRAINER, Job, edited, numbers, stateful
 
 PLAIN_LIGHTNING = LIGHTNING.replace("sandstore.ResumableLoader(loader)", "loader").replace(
     "devices=devices", "devices=devices, use_distributed_sampler=False"
@@ -38,63 +17,42 @@ for epoch in range(epochs):
         model(**batch)
 """
 
-both_orders = pytest.mark.parametrize("order", ORDERS)
-
 
 @pytest.fixture
-def new_job(client, bucket, tmp_path):
+def new_job(cluster, client, bucket, tmp_path):
     def new_job(launcher="torchrun", size=SIZE):
-        client.put_batch(bucket, {f"{i:03}": str(i).encode() for i in range(size)})
-        return Job(tmp_path, BatchDataset(client, bucket, client.keys(bucket), features), launcher)
+        datasets = numbers(client, bucket, "train/", size), numbers(client, bucket, "held-out/", 4)
+        return Job(cluster, tmp_path, *datasets, launcher)
 
     return new_job
-
-
-def kill_twice_and_finish(job, code, checkpoints, **variables):
-    """Kills the job two steps after each of two checkpoints, which are given as steps."""
-    job.run(code, kill_at=checkpoints[0] + 2, **variables)
-    job.run(code, kill_at=checkpoints[1] + 2, **variables)
-    assert job.first_step == checkpoints[0]
-    job.run(code, **variables)
-    assert job.first_step == checkpoints[1]
-    assert job.epochs() == 3
-
-
-@both_orders
-@pytest.mark.parametrize("save_steps", [5, 7], ids=["mid-epoch", "last-step"])
-def test_lightning_resumes(new_job, order, save_steps):
-    checkpoints = save_steps, 2 * save_steps
-    kill_twice_and_finish(new_job("lightning"), ORDERS[order] + LIGHTNING, checkpoints, save_steps=save_steps)
-
-
-@both_orders
-def test_accelerate_resumes(new_job, order):
-    kill_twice_and_finish(new_job(), ORDERS[order] + ACCELERATE, (4, 11), save_steps=4)
-
-
-def test_streaming_trainer_resumes(new_job):
-    kill_twice_and_finish(new_job(), STREAMING_TRAINER, (7, 14), save_steps=7, steps=21)
-
-
-def test_trainer_resumes(new_job):
-    kill_twice_and_finish(new_job(size=7 * 64), TRAINER, (5, 10), save_steps=5)
-
-
-@both_orders
-@pytest.mark.parametrize(("save_steps", "checkpoints"), [(4, (4, 11)), (7, (7, 14))])
-def test_stateful_data_loader_resumes(new_job, order, save_steps, checkpoints):
-    code = DDP + ORDERS[order].replace("torch.utils.data.DataLoader", "StatefulDataLoader") + STATEFUL
-    kill_twice_and_finish(new_job(), code, checkpoints, save_steps=save_steps)
 
 
 @pytest.mark.parametrize(
     ("launcher", "code"),
     [
         ("lightning", ORDERS["stream"] + LIGHTNING),
+        ("torchrun", STREAMING_TRAINER),
+        ("torchrun", stateful("stream")),
+        ("torchrun", stateful("sampler")),
+    ],
+    ids=["lightning", "trainer", "stateful-stream", "stateful-sampler"],
+)
+def test_checkpoint_of_an_epochs_last_step_resumes(new_job, launcher, code):
+    job = new_job(launcher)
+    job.run(code, kill_at=9, save_steps=7)
+    job.run(code, save_steps=7)
+    assert (job.first_step, job.epochs()) == (7, 3)
+
+
+@pytest.mark.parametrize(
+    ("launcher", "code"),
+    [
+        ("lightning", ORDERS["stream"] + LIGHTNING),
+        ("torchrun", DDP + ORDERS["stream"] + PLAIN),
         ("torchrun", ORDERS["stream"] + ACCELERATE),
         ("torchrun", STREAMING_TRAINER),
     ],
-    ids=["lightning", "accelerate", "trainer"],
+    ids=["lightning", "plain", "accelerate", "trainer"],
 )
 def test_two_ranks_resume_as_one_with_other_workers(new_job, launcher, code):
     job = new_job(launcher)
@@ -184,3 +142,17 @@ def test_prepared_loader_counts_epochs_from_the_programs_position(new_job, order
     expected = list(job.steps.values())[step:]
     job.run(f"{ORDERS[order]}source.{move}\n{PREPARED}", ranks=1, configuration={}, epochs=2)
     assert list(job.steps.values()) == expected
+
+
+def test_accelerate_does_not_take_a_url_for_a_directory(new_job):
+    job = new_job()
+    code = edited(ACCELERATE, 'save_state("checkpoints/partial")', 'save_state("sandstore://models/run")')
+    job.run(ORDERS["stream"] + code, fails=True, save_steps=1)
+    assert "save_state is the URL" in job.output
+
+
+def test_trainer_rejects_ranks_with_different_checkpoints(new_job):
+    job = new_job()
+    code = edited(STREAMING_TRAINER, 'get_last_checkpoint("checkpoints")', '[None, "a"][args.process_index]')
+    job.run(code, fails=True, save_steps=1)
+    assert "the ranks have found different checkpoints" in job.output

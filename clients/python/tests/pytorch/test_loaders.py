@@ -4,6 +4,7 @@ import sys
 from itertools import islice
 
 import pytest
+import torch
 from torch.utils.data import DataLoader
 from torchdata.stateful_dataloader import StatefulDataLoader
 
@@ -47,6 +48,31 @@ def test_workers_follow_set_epoch_and_a_loaded_state(dataset, start_method, pers
     resumable.load_state_dict(other.state_dict())
     assert sorted(seen + indices(resumable)) == list(range(101))
     assert indices(resumable) == epochs[1]
+
+
+@pytest.mark.parametrize(("workers", "start_method"), [(0, None), (1, "fork"), (1, "forkserver")])
+def test_validation_may_repeat_an_epoch(dataset, workers, start_method):
+    loader = DataLoader(new_stream(dataset), 8, num_workers=workers, multiprocessing_context=start_method)
+    with torch.no_grad():
+        assert sorted(indices(loader)) == sorted(indices(loader)) == list(range(101))
+
+
+class Noise:
+    def __getitem__(self, index):
+        return torch.rand(1).item()
+
+
+def test_workers_get_new_seeds_without_the_global_generator():
+    def noise(rank):
+        sampler = ResumableSampler(2, 1, rank=rank, world_size=2)
+        loader = ResumableLoader(DataLoader(Noise(), batch_sampler=sampler, num_workers=1))
+        return [batch.item() for _ in range(2) for batch in loader]
+
+    before = torch.get_rng_state()
+    first = noise(0)
+    assert len({*first, *noise(1)}) == 4
+    assert noise(0) == first
+    assert torch.equal(torch.get_rng_state(), before)
 
 
 def test_read_error_of_a_streaming_worker_keeps_its_type(client, bucket):
