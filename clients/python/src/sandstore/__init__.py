@@ -11,6 +11,7 @@ from ._errors import (
     AlreadyExists,
     DatasetChanged,
     InvalidData,
+    InvalidResponse,
     NotFound,
     OutcomeUnknown,
     PreconditionFailed,
@@ -18,9 +19,15 @@ from ._errors import (
     SandstoreError,
     Unavailable,
 )
+from ._files import Record
+from ._jsonl import JsonlDataset
 from ._loader import ResumableLoader
+from ._mixing import MixedDataset
+from ._parquet import ParquetDataset
+from ._pins import Pin
 from ._sampler import ResumableSampler
 from ._streaming import StreamingDataset
+from ._tokens import TokenDataset
 from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Workspaces
 
 __all__ = [
@@ -34,21 +41,28 @@ __all__ = [
     "ConcatDataset",
     "DatasetChanged",
     "InvalidData",
+    "InvalidResponse",
     "Item",
+    "JsonlDataset",
     "Member",
+    "MixedDataset",
     "NotFound",
     "Origin",
     "OutcomeUnknown",
+    "ParquetDataset",
+    "Pin",
     "PreconditionFailed",
     "Quota",
     "QuotaExceeded",
     "Quotas",
+    "Record",
     "ResumableLoader",
     "ResumableSampler",
     "SandstoreError",
     "Snapshot",
     "Snapshots",
     "StreamingDataset",
+    "TokenDataset",
     "Unavailable",
     "Workspaces",
 ]
