@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence, Sized
 from functools import cached_property
 from typing import Any, cast
 
-from ._frameworks import EpochRequests, Ranks, caller, lightning_fit_loop
+from ._frameworks import EpochRequests, Ranks, caller, evaluating, lightning_fit_loop
 from ._identity import Identity, compare_across_ranks, identify
 from ._position import Position, Shape, check_epoch, check_state, new_state
 from ._segments import segments_of
@@ -215,7 +215,7 @@ class _Pass:
     def _start(self) -> tuple[int, int]:
         sampler = self._sampler
         position = sampler._tell()
-        if sampler._shuffle and sampler._finished_at == sampler._moves:
+        if sampler._shuffle and sampler._finished_at == sampler._moves and not evaluating():
             message = f"this pass repeats epoch {position.epoch}: call seek or set_epoch before each pass"
             warnings.warn(message, stacklevel=3)
         self._moves, sampler._started_epoch = sampler._moves, position.epoch

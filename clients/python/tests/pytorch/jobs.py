@@ -41,7 +41,9 @@ model = torch.nn.parallel.DistributedDataParallel(model)
 """
 
 (VALIDATION,) = recipes("Validation")
-ORDERS = dict(zip(["stream", "sampler"], (VALIDATION + each for each in recipes("Choosing an order")), strict=True))
+ORDERS = dict(
+    zip(["stream", "sampler"], (VALIDATION + each for each in recipes("Choosing an order")), strict=True)
+)
 (PLAIN,) = recipes("Plain PyTorch")
 (LIGHTNING,) = recipes("Lightning")
 (ACCELERATE,) = recipes("Accelerate")

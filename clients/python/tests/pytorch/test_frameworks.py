@@ -2,7 +2,19 @@
 
 import pytest
 
-from jobs import ACCELERATE, DDP, LIGHTNING, ORDERS, PLAIN, SIZE, STREAMING_TRAINER, Job, edited, numbers, stateful
+from jobs import (
+    ACCELERATE,
+    DDP,
+    LIGHTNING,
+    ORDERS,
+    PLAIN,
+    SIZE,
+    STREAMING_TRAINER,
+    Job,
+    edited,
+    numbers,
+    stateful,
+)
 
 PLAIN_LIGHTNING = LIGHTNING.replace("sandstore.ResumableLoader(loader)", "loader").replace(
     "devices=devices", "devices=devices, use_distributed_sampler=False"
