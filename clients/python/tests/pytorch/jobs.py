@@ -14,6 +14,7 @@ from multiprocessing.connection import wait
 from pathlib import Path
 
 import kills
+
 import sandstore
 from cluster import ROOT, free_port
 
@@ -90,7 +91,7 @@ class Job:
 
         Args:
             kill_at: The minibatch before which all ranks die.
-            kill: The event at which one rank dies, if the run gets there. The others follow, as with torchrun.
+            kill: The event at which one rank dies, if the run gets there. The others are killed then.
         """
         context = multiprocessing.get_context("forkserver")
         variables = {

@@ -11,6 +11,7 @@ from array import array
 from itertools import count
 
 import pytest
+from kills import Kill
 
 from cluster import ROOT
 from jobs import (
@@ -29,7 +30,6 @@ from jobs import (
     numbers,
     stateful,
 )
-from kills import Kill
 
 KILLS = int(os.environ.get("RECIPE_KILLS", 3))
 SEED = os.environ.get("SEED", "1")
@@ -38,12 +38,14 @@ SEED = os.environ.get("SEED", "1")
 EPOCHS, STEPS, STEPS_BY_EPOCH = 4, 14, 16
 
 TRAINER_OPTIONS = f"""report_to="none", learning_rate={RATE}, lr_scheduler_type="cosine", save_total_limit=1,
-    gradient_accumulation_steps=accumulate, eval_strategy="steps", eval_steps=3, per_device_eval_batch_size=32"""
+    gradient_accumulation_steps=accumulate, eval_strategy="steps", eval_steps=3,
+    per_device_eval_batch_size=32"""
 
 EXAMPLE = f"""
 import runpy
 del model
-sys.argv[1:] = ["--bucket", bucket, "--run", run.bucket, f"--steps={{steps}}", f"--save-steps={{save_steps}}"]
+sys.argv[1:] = ["--bucket", bucket, "--run", run.bucket]
+sys.argv += [f"--steps={{steps}}", f"--save-steps={{save_steps}}"]
 runpy.run_path("{ROOT}/examples/train.py", run_name="__main__")
 """
 

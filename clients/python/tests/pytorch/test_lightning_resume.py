@@ -1,4 +1,4 @@
-"""Ends a run of Lightning at each minibatch, in each way, and compares the resumed run with a complete one."""
+"""Ends Lightning at each minibatch, in each way, and compares the resumed run with a complete one."""
 
 import importlib
 from contextlib import suppress
