@@ -22,7 +22,8 @@ from .result import Result
 from .space import require_space
 
 _PREFIX = "checkpoints/"
-_TENSORS_PER_RANK = 8
+_LAYERS_PER_RANK = 8
+_TRAINED = 0.05
 
 
 def run(options: Options) -> Result:
@@ -40,6 +41,8 @@ def run(options: Options) -> Result:
     result = Result(f"{options.checkpoint_mib} MiB, {options.ranks} ranks")
     for operation in ("save", "load"):
         result.add_throughput(operation, "MB/s", rates[operation][1:], rates["local " + operation][1:])
+    result.add("save, 95% frozen", "MB/s", rates["frozen save"][1:])
+    result.add("sent, 95% frozen", "%", rates["frozen sent"][1:])
     blocking, pauses = (
         [options.checkpoint_mib * MIB / 1e6 / rate for rate in rates[name][1:]] for name in ("save", "async")
     )
@@ -59,12 +62,24 @@ def _rank(rank: int, options: Options, directory: Path) -> None:
     store = dist.FileStore(str(directory / "rendezvous"), options.ranks)
     dist.init_process_group("gloo", store=store, rank=rank, world_size=options.ranks)
     size = options.checkpoint_mib * MIB
-    elements = size // (options.ranks * _TENSORS_PER_RANK * torch.float32.itemsize)
+    elements = size // (options.ranks * _LAYERS_PER_RANK * torch.float32.itemsize)
+    sizes = {"frozen": elements - int(elements * _TRAINED), "trained": int(elements * _TRAINED)}
     # Tensors with the same name on several ranks would be saved only once.
-    state = {f"rank{rank}.layer{i}": torch.rand(elements) for i in range(_TENSORS_PER_RANK)}
+    state = {
+        f"rank{rank}.layer{i}.{kind}": torch.rand(count)
+        for i in range(_LAYERS_PER_RANK)
+        for kind, count in sizes.items()
+    }
     loaded = {name: torch.zeros_like(tensor) for name, tensor in state.items()}
     checkpoints = sandstore.Checkpoints(sandstore.Client(), BUCKET, _PREFIX, keep=1)
     rates: dict[str, list[float]] = defaultdict(list)
+
+    sent = _count_bytes(checkpoints.client)
+
+    def train(suffix: str = "") -> None:
+        for name, tensor in state.items():
+            if name.endswith(suffix):
+                tensor.uniform_()
 
     def timed(name: str, action: Callable[..., object], *arguments: Any, **keywords: Any) -> Any:
         dist.barrier()
@@ -75,8 +90,16 @@ def _rank(rank: int, options: Options, directory: Path) -> None:
         return result
 
     for step in range(1 + options.rounds):  # Step 0 is the warm-up.
-        timed("save", sandstore.torch.save, checkpoints, 2 * step, state)
-        timed("async", sandstore.torch.async_save, checkpoints, 2 * step + 1, state).result()
+        train()
+        timed("async", sandstore.torch.async_save, checkpoints, 3 * step, state).result()
+        train()
+        timed("save", sandstore.torch.save, checkpoints, 3 * step + 1, state)
+        train("trained")
+        sent.clear()
+        timed("frozen save", sandstore.torch.save, checkpoints, 3 * step + 2, state)
+        total = torch.tensor(sum(sent))
+        dist.all_reduce(total)
+        rates["frozen sent"].append(100 * total.item() / size)
         timed("load", sandstore.torch.load, checkpoints, loaded)
         _verify_and_clear(loaded, state)
         local = directory / f"step-{step}"
@@ -88,6 +111,20 @@ def _rank(rank: int, options: Options, directory: Path) -> None:
     if rank == 0:
         (directory / "rates.json").write_text(json.dumps(rates))
     dist.destroy_process_group()
+
+
+def _count_bytes(client: sandstore.Client) -> list[int]:
+    """Returns a list that receives the size of each request's body."""
+    sizes: list[int] = []
+    transport: Any = client._transport
+    attempt = transport.attempt
+
+    def counted(request: Any) -> Any:
+        sizes.append(len(request.body))
+        return attempt(request)
+
+    transport.attempt = counted
+    return sizes
 
 
 def _verify_and_clear(loaded: dict[str, Any], saved: dict[str, Any]) -> None:

@@ -25,36 +25,8 @@ def store(client: Client, bucket: str, key: str, value: Any) -> None:
     It shares unchanged tensors with the object that was stored last in the same directory.
     """
     digests = key[: key.rfind("/") + 1] + _DIRECTORY_DIGESTS
-    serialize(value, SharingWriter(client, bucket, key, digests=digests, previous=digests))
-
-
-def serialize(value: Any, writer: SharingWriter) -> None:
-    with writer as file:
-        recorder = _ErrorRecorder(file)
-        try:
-            torch.save(value, recorder)
-        except Exception:
-            if recorder.error:
-                raise recorder.error from None
-            raise
-
-
-class _ErrorRecorder:
-    """Records the first error of a file, which PyTorch replaces by one about its archive."""
-
-    def __init__(self, file: io.RawIOBase) -> None:
-        self._file = file
-        self.error: SandstoreError | None = None
-
-    def write(self, data: Any) -> int | None:
-        try:
-            return self._file.write(data)
-        except SandstoreError as e:
-            self.error = self.error or e
-            raise
-
-    def flush(self) -> None:
-        """The object is stored when its writer is closed."""
+    with SharingWriter(client, bucket, key, digests=digests, previous=digests) as file:
+        torch.save(value, file)
 
 
 class BucketWriter(dcp.FileSystemWriter):  # type: ignore[misc]
@@ -135,19 +107,18 @@ class _BucketFiles:
 
 @contextmanager
 def with_cause() -> Iterator[None]:
-    """Raises PyTorch's ``CheckpointException`` as the package's exception that has caused it, if any."""
+    """Turns PyTorch's ``CheckpointException``, which is no `Exception`, into the error that has caused it."""
     try:
         yield
     except dcp.CheckpointException as e:
-        for failure, _ in e.failures.values():
-            cause: BaseException | None = failure
-            while cause and not isinstance(cause, SandstoreError):
-                cause = cause.__cause__ or cause.__context__
-            if cause:
-                error = _also_checkpoint_exception(type(cause))(str(cause))
-                error._failures = e.failures
-                raise error from e
-        raise
+        causes = [cause for cause, _ in e.failures.values()]
+        if not all(isinstance(cause, Exception) for cause in causes):
+            raise
+        ours = (cause for cause in causes if isinstance(cause, SandstoreError))
+        cause = next(ours, error_for("CheckpointFailed", repr(causes[0])))
+        error = _also_checkpoint_exception(type(cause))(str(cause))
+        error._failures = e.failures
+        raise error from e
 
 
 @cache

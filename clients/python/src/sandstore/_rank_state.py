@@ -6,6 +6,7 @@ that contains no weights, or else the value itself. It is restored as a whole, b
 data loader changes its structure over time.
 """
 
+import copy
 import dataclasses
 import io
 import json
@@ -19,11 +20,11 @@ import torch
 import torch.distributed.checkpoint as dcp
 
 from ._checkpoints import Checkpoint, Checkpoints
-from ._dcp_files import serialize
 from ._errors import NotFound, error_for
 from ._ranks import Ranks
 from ._sharing import successor
 from ._state_dicts import Path, fingerprint, is_sharded, is_weight, items_of, leaves, locate
+from ._structure import StructureWriter
 
 _VERSION = 1
 _MANIFEST = "ranks.json"
@@ -51,9 +52,11 @@ class _Leaf(NamedTuple):
 class RankStateWriter:
     """Compares the ranks' states. All ranks must create it and call `write` together."""
 
-    def __init__(self, ranks: Ranks, state: dict[str, Any]) -> None:
+    def __init__(self, ranks: Ranks, structure: StructureWriter) -> None:
         self._ranks = ranks
-        self._state = state
+        self._structure = structure
+        self._state = state = structure.state
+        self._described: dict[Path, _Leaf] = {}
         self._owners: dict[Path, int] = {}
         self._manifest = Manifest(ranks.size, [], [], [])
         if ranks.size > 1:
@@ -64,7 +67,7 @@ class RankStateWriter:
 
     def _describe(self, paths: list[Path]) -> dict[Path, _Leaf]:
         with_weights = containers(path for path, value in leaves(self._state) if is_weight(value))
-        described = {}
+        described = self._described
         for path in paths:
             if path not in with_weights and (place := locate(self._state, path)):
                 container, key = place
@@ -76,7 +79,7 @@ class RankStateWriter:
         return described
 
     def planner(self) -> Any:
-        return _SavePlanner({path for path, rank in self._owners.items() if rank != self._ranks.rank})
+        return _SavePlanner({path for path in self._described if self._owners[path] != self._ranks.rank})
 
     def write(self, checkpoints: Checkpoints, checkpoint: Checkpoint, previous: Checkpoint | None) -> None:
         def write_own() -> None:
@@ -86,9 +89,10 @@ class RankStateWriter:
                 if place := locate(self._state, path):
                     container, key = place
                     if not any(is_sharded(value) for _, value in leaves(container[key])):
-                        own[path] = container[key]
+                        own[path] = self._structure.original(container[key])
             earlier = previous and _key(previous, rank)
-            serialize(own, successor(client, bucket, _key(checkpoint, rank), earlier))
+            with successor(client, bucket, _key(checkpoint, rank), earlier) as file:
+                torch.save(own, file)
             if rank == 0:
                 document = {"version": _VERSION, **self._manifest._asdict()}
                 client.put(bucket, checkpoint.prefix + _MANIFEST, json.dumps(document).encode())
@@ -200,7 +204,7 @@ class RankStateReader:
             if if_resized == "keep":
                 self._kept = entries - weights
                 places = {path: locate(self._state, path) for path in values}
-                self.values = {path: place[0][place[1]] for path, place in places.items() if place}
+                self.values = copy.deepcopy({path: at[0][at[1]] for path, at in places.items() if at})
             if if_resized != "first":
                 return
             rank = 0

@@ -2,6 +2,7 @@
 
 import ast
 import copy
+import re
 from collections.abc import Hashable, Mapping
 from typing import Any
 
@@ -13,6 +14,7 @@ from ._state_dicts import Path, fits, is_sharded, is_stateful, is_tensor, items_
 from ._structure import Node, Structure, empty_like
 
 _ABSENT: Any = object()
+_LITERAL = re.compile(r"-?\d+(\.\d+)?|None|True|False|\(.*,.*\)")
 
 
 class Restore:
@@ -33,9 +35,10 @@ class Restore:
         self._subset = subset
         self._claimed: set[Path] = set()
         self._parameters: dict[Path, Any] = {}
-        self._used: set[int] = set()
         self._places: dict[str, tuple[Any, Any]] = {}
         self._result: dict[Any, Any] = {}
+        self.used: set[int] = set()
+        """The IDs of the caller's tensors that are loaded in place."""
         self.items: dict[str, Any] = {}
         """The flat state dict for PyTorch to load into."""
 
@@ -65,7 +68,7 @@ class Restore:
             elif self._is_lost(old):
                 self._result[key] = old
             else:
-                raise ValueError(f"cannot load {key!r}: the checkpoint has no such key; omit it")
+                raise _missing((name,))
 
     def _place(self, parent: Any, key: Any, node: Node, path: Path, old: Any, original: Any) -> None:
         if path in self._rank_state.values:
@@ -73,8 +76,10 @@ class Restore:
         elif node.children is not None:
             parent[key] = self._container(node, path, old, original)
         else:
-            self._require_no_tensor(path, old if items_of(old) else None, original, "is a single value")
-            name = self._names[path]
+            self._require_no_tensor(path, old if items_of(old) else None, original, "has none")
+            name = self._names.get(path, "")
+            if name not in self._stored:
+                raise ValueError(f"cannot load {_name(path)}: it is another rank's own value; omit it")
             parent[key] = None
             self._places[name] = parent, key
             self.items[name] = self._destination(self._stored[name], path, old, is_stateful(original))
@@ -88,13 +93,12 @@ class Restore:
         originals = items_of(original)
         self._note_parameters(path, old, original)
         result: Any = next(each for each in (copy.copy(node.empty), empty_like(old), {}) if each is not None)
-        keeps = self._rank_state.keeps(path)
         keys = {str(key): key for key in unmatched}
         children = node.children or {}
         for name in sorted(children) if is_list else children:
             child, below = children[name], (*path, name)
             key = child.key if self._structure.has_keys or is_list else keys.get(str(name), _ABSENT)
-            if not self._is_wanted(child, below, unmatched.get(key, _ABSENT), bool(old), keeps):
+            if not self._is_wanted(node, child, below, unmatched.get(key, _ABSENT), bool(old)):
                 continue
             if key is _ABSENT:
                 key = self._guess_key(below, old)
@@ -104,25 +108,29 @@ class Restore:
             value = unmatched.pop(key, None)
             self._place(result, key, child, below, value, original if is_stateful(original) else originals.get(key))
         for key, value in unmatched.items():
-            if keeps or self._is_lost(value):
+            below = (*path, key if is_list else str(key))
+            if self._rank_state.keeps(path) or self._is_lost(value):
                 if is_list:
                     result.append(value)
                 else:
                     result[key] = value
-            else:
-                below = (*path, key if is_list else str(key))
+            elif self._structure.has_keys:
                 self._require_no_tensor(below, value, original, "is missing")
+            else:  # It may have been saved as an empty dict.
+                raise _missing(below)
         return result
 
-    def _is_wanted(self, node: Node, path: Path, old: Any, has_siblings: bool, keeps: bool) -> bool:
+    def _is_wanted(self, parent: Node, node: Node, path: Path, old: Any, has_siblings: bool) -> bool:
+        is_item = isinstance(path[-1], int)
+        is_per_rank = self._structure.is_per_rank and parent.is_own
         if old is not _ABSENT:
             # Another rank's tensors can be requested, but a mere placeholder does not receive its values.
-            return node.is_own or not self._structure.is_per_rank or _has_tensor(old)
-        if keeps or (self._subset and has_siblings):
+            return node.is_own or not is_per_rank or (_has_tensor(old) and not is_item)
+        if self._rank_state.keeps(path[:-1]) or (self._subset and has_siblings):
             return False
-        if self._structure.is_per_rank:
+        if is_per_rank:
             return node.is_own
-        return not has_siblings or path not in self._claimed or isinstance(path[-1], int)
+        return is_item or not has_siblings or path not in self._claimed
 
     def _is_lost(self, value: Any) -> bool:
         """Returns whether a value consists of empty dicts, of which an old checkpoint has no trace."""
@@ -134,18 +142,18 @@ class Restore:
         while len(result) < length:
             value = unmatched.pop(len(result), {})
             if not self._is_lost(value):
-                raise ValueError(f"cannot load {_name((*path, len(result)))}: the checkpoint has no such item")
+                raise _missing((*path, len(result)))
             result.append(value)
 
     def _guess_key(self, path: Path, old: Any) -> Hashable:
         """Returns the key that an old checkpoint has stored as a string."""
         name = str(path[-1])
+        types = {int} if path in self._parameters else set(map(type, old))
+        if types == {str} or not _LITERAL.fullmatch(name):
+            return name
         try:
             literal: Hashable = ast.literal_eval(name)
-        except (ValueError, SyntaxError, TypeError):
-            return name
-        types = {int} if path in self._parameters else set(map(type, old))
-        if str(literal) != name or types == {str}:
+        except (ValueError, SyntaxError):
             return name
         if types == {type(literal)}:
             return literal
@@ -169,17 +177,18 @@ class Restore:
         if not hasattr(stored, "size"):
             return None
         size, dtype = stored.size, stored.properties.dtype
-        if is_sharded(old):
+        is_present = is_tensor(old) and not torch.nn.parameter.is_lazy(old)
+        if is_present and not isinstance(old, torch.Tensor):
             return old
-        if isinstance(old, torch.Tensor) and not torch.nn.parameter.is_lazy(old):
-            if not fits(old, size, dtype) and not in_object:
+        if is_present:
+            if fits(old, size, dtype) and (is_sharded(old) or id(old) not in self.used):
+                self.used.add(id(old))
+                return old
+            if not fits(old, size, dtype) and (is_sharded(old) or not in_object):
                 raise ValueError(
                     f"cannot load {_name(path)}: it was saved as {dtype} {list(size)}, but the state has "
                     f"{old.dtype} {list(old.shape)}; pass None to get the saved tensor"
                 )
-            if fits(old, size, dtype) and id(old) not in self._used:
-                self._used.add(id(old))
-                return old
             return torch.empty(size, dtype=dtype)
         parameter = self._parameters.get(path[:-1])
         if is_sharded(parameter) and parameter.size() == size:
@@ -208,6 +217,10 @@ def _has_tensor(value: Any) -> bool:
 def _paths(state: dict[str, Any]) -> set[Path]:
     paths = {path for path, _ in leaves(state)}
     return paths | containers(paths)
+
+
+def _missing(path: Path) -> ValueError:
+    return ValueError(f"cannot load {_name(path)}: the checkpoint has no such key; omit it")
 
 
 def _name(path: Path) -> str:

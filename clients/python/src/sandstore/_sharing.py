@@ -59,6 +59,7 @@ class SharingWriter(ObjectWriter):
         self._previous = previous or ""
         self._earlier: Future[Digests | None] | None = None
         self._shares = bool(previous)
+        self._error: SandstoreError | None = None
 
     def flush(self) -> None:
         """Ends a chunk."""
@@ -92,7 +93,11 @@ class SharingWriter(ObjectWriter):
 
     def _send_part(self) -> None:
         self.flush()
-        super()._send_part()
+        try:
+            super()._send_part()
+        except SandstoreError as e:
+            self._error = e
+            raise
 
     def _plan(self, part: _Part, buffer: io.BytesIO) -> tuple[Digests, Patch] | None:
         if not part.chunks:
@@ -135,6 +140,11 @@ class SharingWriter(ObjectWriter):
         except SandstoreError as e:
             _log.warning("cannot store %s, so the next save will send all tensors: %s", self._digests, e)
         return etag
+
+    def __exit__(self, error_type: object, *details: object) -> None:
+        super().__exit__(error_type, *details)
+        if self._error:  # PyTorch replaces it by an error about its archive.
+            raise self._error from self._error.__cause__
 
 
 def _body(patch: Patch, buffer: io.BytesIO) -> bytes:

@@ -10,7 +10,7 @@ from typing import Any
 
 from ._errors import error_for
 from ._ranks import Ranks
-from ._state_dicts import Path, is_container
+from ._state_dicts import Path, is_container, items_of
 
 # An attribute of PyTorch's pickled metadata, which other readers ignore.
 _ATTRIBUTE = "sandstore_structure"
@@ -61,6 +61,7 @@ class StructureWriter:
     def __init__(self, ranks: Ranks, state: dict[str, Any]) -> None:
         self.state: dict[Any, Any] = {}
         """The state, in which keys are renamed where PyTorch would give two values the same name."""
+        self._originals: dict[int, Any] = {}
         self._document: dict[str, Any] = {}
         self._names: set[str] = set()
         ranks.combine(lambda: self._describe(state), self._merge)
@@ -71,8 +72,10 @@ class StructureWriter:
 
     def _split(self, value: Any, name: str) -> tuple[Any, _Record]:
         if not is_container(value):
+            self._names.add(name)
             return value, None
         renamed, children = self._split_children(value, name + ".")
+        self._originals[id(renamed)] = value
         empty = None
         with suppress(pickle.PicklingError, AttributeError):  # The factory of a defaultdict may be local.
             empty = pickle.dumps(empty_like(value))
@@ -80,12 +83,14 @@ class StructureWriter:
 
     def _split_children(self, container: Any, prefix: str) -> tuple[Any, list[Any]]:
         is_list = isinstance(container, list)
-        renamed, children, changed = {}, [], False
-        for key, child in enumerate(container) if is_list else container.items():
+        renamed: dict[Hashable, Any] = {}
+        siblings: set[str] = set()
+        children, changed = [], False
+        for key, child in items_of(container).items():
             name = str(key)
-            while not is_list and self._is_taken(prefix + name, child):
+            while not is_list and (name in siblings or self._is_taken(prefix + name, child)):
                 name += "~"
-            self._names.add(prefix + name)
+            siblings.add(name)
             value, record = self._split(child, prefix + name)
             renamed[key if name == str(key) else name] = value
             children.append((key, key if is_list else name, record))
@@ -95,11 +100,15 @@ class StructureWriter:
         return list(renamed.values()) if is_list else renamed, children
 
     def _is_taken(self, name: str, value: Any) -> bool:
-        """Indexes cannot be renamed, so a list needs the names of everything in it."""
-        if name in self._names:
-            return True
-        nested = enumerate(value) if isinstance(value, list) and is_container(value) else ()
-        return any(self._is_taken(f"{name}.{index}", child) for index, child in nested)
+        """A dict can rename its keys later, but a list needs the names of all its items."""
+        if not is_container(value):
+            return name in self._names
+        items = value if isinstance(value, list) else []
+        return any(self._is_taken(f"{name}.{index}", child) for index, child in enumerate(items))
+
+    def original(self, value: Any) -> Any:
+        """Returns a value of `state` with the caller's keys."""
+        return self._originals.get(id(value), value)
 
     def _merge(self, ranks: list[list[tuple[Hashable, str | int, bytes]]]) -> None:
         """Runs on the first rank. Records that several ranks have are pickled once."""

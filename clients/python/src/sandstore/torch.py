@@ -82,7 +82,7 @@ def _save(ranks: Ranks, checkpoints: Checkpoints, step: int, state: dict[str, An
         return checkpoints.begin(step, replaces=latest if latest in list(_loaded) else None), latest
 
     structure = StructureWriter(ranks, state)
-    rank_state = RankStateWriter(ranks, structure.state)
+    rank_state = RankStateWriter(ranks, structure)
     for remaining in reversed(range(_ATTEMPTS)):
         attempt, previous = ranks.on_first(begin)
         try:
@@ -165,9 +165,8 @@ def _load(
     restore = Restore(ranks, reader.metadata, structure, rank_state, subset)
     restore.plan(state, values)
     dcp.load(restore.items, storage_reader=reader, no_dist=not ranks.distributed)
-    used: set[int] = set()
     for key, value in restore.result().items():
-        state[key] = overwrite(state[key], value, used)
+        state[key] = overwrite(state[key], value, restore.used)
     if checkpoint not in _loaded:
         _loaded.append(checkpoint)
     return checkpoint.step

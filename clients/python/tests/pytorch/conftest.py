@@ -1,8 +1,13 @@
+import multiprocessing
 import os
+import sys
 from multiprocessing import forkserver
 from unittest import mock
 
 import pytest
+import torch.distributed as dist
+
+from sandstore import Checkpoints
 
 _PRELOAD = [
     "lightning.pytorch",
@@ -19,3 +24,38 @@ def fork_server():
     forkserver.set_forkserver_preload(_PRELOAD)
     with mock.patch.dict(os.environ, HF_HUB_OFFLINE="1", OMP_NUM_THREADS="1", GLOO_SOCKET_IFNAME="lo"):
         forkserver.ensure_running()
+
+
+processes = multiprocessing.get_context("forkserver")
+
+
+@pytest.fixture
+def run(client, bucket):
+    return Checkpoints(client, bucket, "run")
+
+
+@pytest.fixture
+def on_two_ranks(cluster, tmp_path_factory, monkeypatch):
+    monkeypatch.setenv("OMP_NUM_THREADS", "1")
+    monkeypatch.setenv("PYTHONPATH", cluster.variables()["PYTHONPATH"])
+
+    def start(function, *arguments, status=0):
+        rendezvous = (tmp_path_factory.mktemp("ranks") / "store").as_uri()
+        ranks = [processes.Process(target=as_rank, args=(i, rendezvous, function, arguments)) for i in (0, 1)]
+        try:
+            for rank in ranks:
+                rank.start()
+            for rank in ranks:
+                rank.join(90)
+            assert [rank.exitcode for rank in ranks] == [status] * 2
+        finally:
+            for rank in ranks:
+                rank.kill()
+
+    return start
+
+
+def as_rank(rank, rendezvous, function, arguments):
+    os.environ["GLOO_SOCKET_IFNAME"] = "lo0" if sys.platform == "darwin" else "lo"
+    dist.init_process_group("gloo", init_method=rendezvous, rank=rank, world_size=2)
+    function(rank, *arguments)

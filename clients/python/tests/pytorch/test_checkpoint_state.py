@@ -1,10 +1,7 @@
 """What `save`, `async_save` and `load` do with the state of one rank and of two."""
 
 import importlib
-import multiprocessing
-import os
 import random
-import sys
 import threading
 import weakref
 from collections import deque
@@ -26,41 +23,6 @@ from sandstore._rank_state import RankStateWriter
 from sandstore.torch import async_save, load, save
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is disabled")
-
-processes = multiprocessing.get_context("forkserver")
-
-
-@pytest.fixture
-def run(client, bucket):
-    return Checkpoints(client, bucket, "run")
-
-
-@pytest.fixture
-def on_two_ranks(cluster, tmp_path_factory, monkeypatch):
-    monkeypatch.setenv("OMP_NUM_THREADS", "1")
-    monkeypatch.setenv("PYTHONPATH", cluster.variables()["PYTHONPATH"])
-
-    def start(function, *arguments, status=0):
-        rendezvous = (tmp_path_factory.mktemp("ranks") / "store").as_uri()
-        ranks = [processes.Process(target=as_rank, args=(i, rendezvous, function, arguments)) for i in (0, 1)]
-        try:
-            for rank in ranks:
-                rank.start()
-            for rank in ranks:
-                rank.join(90)
-            assert [rank.exitcode for rank in ranks] == [status] * 2
-        finally:
-            for rank in ranks:
-                rank.kill()
-
-    return start
-
-
-def as_rank(rank, rendezvous, function, arguments):
-    os.environ["GLOO_SOCKET_IFNAME"] = "lo0" if sys.platform == "darwin" else "lo"
-    dist.init_process_group("gloo", init_method=rendezvous, rank=rank, world_size=2)
-    function(rank, *arguments)
-
 
 @contextmanager
 def stalled(client):
@@ -119,16 +81,6 @@ def test_async_save_works_in_inference_mode(run):
     with torch.inference_mode():
         async_save(run, 1, {"x": torch.ones(2)}).result()
     assert run.latest().step == 1
-
-
-def test_optimizer_without_state_is_not_left_empty_silently(run):
-    model = torch.nn.Linear(2, 1)
-    optimizer = torch.optim.Adam(model.parameters())
-    model(torch.ones(2)).backward()
-    optimizer.step()
-    save(run, 1, {"optimizer": optimizer})
-    with pytest.warns(UserWarning, match=r"optimizer\.state: the dict is empty"):
-        load(run, {"optimizer": torch.optim.Adam(model.parameters())})
 
 
 def test_save_is_repeated_if_the_file_of_a_rank_is_lost(run):

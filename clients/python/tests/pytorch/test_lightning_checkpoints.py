@@ -205,7 +205,7 @@ def test_save_is_repeated_if_another_job_aborts_its_upload(cluster, client, buck
 
     monkeypatch.setattr(client._transport, "attempt", disturbed)
     CheckpointIO(client).save_checkpoint({"x": torch.zeros(PART // 4)}, f"sandstore://{bucket}/a.ckpt")
-    assert list(client.keys(bucket)) == ["a.ckpt", "b.ckpt"]
+    assert list(client.keys(bucket)) == [".sandstore-digests", "a.ckpt", "b.ckpt"]
 
 
 def test_local_path_goes_to_the_local_disk_with_a_warning(client, tmp_path):

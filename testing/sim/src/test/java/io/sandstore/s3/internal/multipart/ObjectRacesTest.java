@@ -146,7 +146,7 @@ class ObjectRacesTest {
             assertThatThrownBy(
                     () ->
                         copies.copyRange(
-                            new ObjectCopies.Source(source, Optional.empty()), 0, 6, copy))
+                            new ObjectCopies.Source(source, Optional.empty()), 0, 6, copy, 0))
                 .isInstanceOf(S3Exception.class);
           }
         });
