@@ -95,7 +95,9 @@ def test_many_files_open_in_few_requests_and_adjacent_windows_are_one_range(clie
     client.put_many(bucket, {f"{i:03}.bin": array("H", range(i * 10, i * 10 + 10)) for i in range(100)})
     keys = list(client.keys(bucket))[::-1]
     requests = record_requests(client, monkeypatch)
-    dataset = TokenDataset(client, bucket, keys, 4, stride=3, dtype="uint16", transform=lambda r, t: (r, t[0]))
+    dataset = TokenDataset(
+        client, bucket, keys, 4, stride=3, dtype="uint16", transform=lambda r, t: (r, t[0])
+    )
     assert (len(dataset), len(requests)) == (300, 2)
     assert dataset.__getitems__([2, -1, 0, 1, 0]) == [
         (Record("099.bin", 2), 996),

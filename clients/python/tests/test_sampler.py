@@ -77,6 +77,7 @@ def test_process_group_that_is_created_later_gives_the_rank(monkeypatch):
         is_available=lambda: True, is_initialized=lambda: True, get_rank=lambda: 1, get_world_size=lambda: 2
     )
     monkeypatch.setitem(sys.modules, "torch.distributed", group)
+    monkeypatch.setattr("sandstore._sampler.compare_across_ranks", lambda order, ranks: None)
     assert list(sampler) == [[1, 3], [5]]
     assert len(sampler) == sampler.steps_per_epoch == 2
 

@@ -21,7 +21,9 @@ class Source(_Dataset):
         self.name = name
         self.segment = Segment(size)
         if isinstance(size, list):
-            self.segment = Segment(sum(size), list(accumulate(size, initial=0)), max(1, sum(size) // len(size)))
+            self.segment = Segment(
+                sum(size), list(accumulate(size, initial=0)), max(1, sum(size) // len(size))
+            )
 
     def __len__(self):
         return self.segment.size
@@ -82,7 +84,9 @@ def test_mixture_has_each_of_its_samples_once_across_runs_of_other_shapes(kind, 
         for rank in range(ranks):
             options = {"seed": seed, "rank": rank, "world_size": ranks}
             if kind == "stream":
-                loader = streaming_loader(mixture, batch_size, workers, block_size=4, shuffle_blocks=2, **options)
+                loader = streaming_loader(
+                    mixture, batch_size, workers, block_size=4, shuffle_blocks=2, **options
+                )
             else:
                 loader = ResumableLoader(SamplerLoader(ResumableSampler(mixture, batch_size, **options)))
             if saved:
@@ -185,5 +189,11 @@ def test_sampler_keeps_its_released_order_for_released_datasets_and_for_a_number
 
 def test_orders_of_a_seed_stay_the_same_across_releases():
     mixture = MixedDataset([Source("a", 10**9), Source("b", [40, 10**6, 7])], [1, 1], size=3 * 10**9)
-    assert list(islice(StreamingDataset(mixture, 2, seed=7), 5)) == []
-    assert next(iter(ResumableSampler(mixture, 4, seed=7))) == []
+    expected = [("b", 601430), ("b", 172733), ("a", 74223361), ("b", 952593), ("b", 172657)]
+    assert list(islice(StreamingDataset(mixture, 2, seed=7), 5)) == expected
+    assert next(iter(ResumableSampler(mixture, 4, seed=7))) == [
+        1470265468,
+        1616212980,
+        2236128419,
+        1591873721,
+    ]

@@ -67,7 +67,9 @@ class JsonlDataset(RangeDataset):
         starts = [range(0, file.size, _PART_BYTES) for file in self._files]
         parts = [(file, start) for file, each in zip(self._files, starts, strict=True) for start in each]
         count = min(_PARTS_PER_REQUEST, -(-len(parts) // OPENING_THREADS))
-        groups = _groups(parts, count, _batch_reads.JSON_BYTES_MAX, lambda part: len(_request(*part).json) + 1)
+        groups = _groups(
+            parts, count, _batch_reads.JSON_BYTES_MAX, lambda part: len(_request(*part).json) + 1
+        )
         with ThreadPoolExecutor(OPENING_THREADS) as threads:
             tables = (table for group in threads.map(self._tables, groups) for table in group)
             self._lines = [

@@ -196,7 +196,9 @@ class ParquetDataset(FileDataset):
         for at, index in enumerate(indices):
             positions.setdefault(bisect_right(self._group_starts, index) - 1, []).append(at)
         pairs = [_NOT_FETCHED] * len(indices)
-        tables = groups.get({group: len(ats) for group, ats in positions.items()}, partial(self._load, groups))
+        tables = groups.get(
+            {group: len(ats) for group, ats in positions.items()}, partial(self._load, groups)
+        )
         try:
             for group, table in tables:
                 ats = positions[group]
@@ -217,7 +219,9 @@ class ParquetDataset(FileDataset):
             parts = [table.slice(run.start - start, len(run)) for run in _runs(indices)]
             rows = [row for part in parts for row in part.to_pylist()]
         size = 200 + sum(map(_python_bytes, table.columns)) // table.num_rows
-        return [(Record(key, index - first), _Row(row, size)) for index, row in zip(indices, rows, strict=True)]
+        return [
+            (Record(key, index - first), _Row(row, size)) for index, row in zip(indices, rows, strict=True)
+        ]
 
     def _locate(self, group: int) -> tuple[int, int, str]:
         """Returns a row group's file, its number there, and its position for errors."""
@@ -263,6 +267,12 @@ class _Chunks(io.RawIOBase):
         self._size = size
         self._ranges = ranges
         self._position = 0
+
+    def readable(self) -> bool:
+        return True
+
+    def seekable(self) -> bool:
+        return True
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
         self._position = (0, self._position, self._size)[whence] + offset

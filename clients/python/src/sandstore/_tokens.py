@@ -70,7 +70,9 @@ class TokenDataset(RangeDataset):
         super().__init__(client, bucket, keys, transform)
         heads = list(self._read_all(file.range(0, min(file.size, _HEAD_BYTES)) for file in self._files))
         self._tokens = [
-            self._npy(file, head, code) if head.startswith(_NPY_MAGIC) else self._raw(file, head, code, offset)
+            self._npy(file, head, code)
+            if head.startswith(_NPY_MAGIC)
+            else self._raw(file, head, code, offset)
             for file, head in zip(self._files, heads, strict=True)
         ]
         counts = [max(0, (tokens.length - self._length) // self._stride + 1) for tokens in self._tokens]
