@@ -1,4 +1,4 @@
-"""Weighted mixtures. A mixture is a fixed sequence of samples, so it is divided and resumed like any other."""
+"""Weighted mixtures. Each is a fixed sequence of samples, so it is divided and resumed like any other."""
 
 import math
 import operator

@@ -1,4 +1,4 @@
-"""The rows of Parquet files. Batch reads fetch the selected columns of row groups, and pyarrow decodes them."""
+"""The rows of Parquet files. Batch reads fetch the columns of row groups, and pyarrow decodes them."""
 
 import io
 import os

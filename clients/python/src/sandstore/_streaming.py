@@ -54,7 +54,7 @@ class StreamingDataset:
         if not isinstance(dataset, _Dataset):
             raise TypeError(
                 f"StreamingDataset cannot read a {type(dataset).__name__}: "
-                "pass a dataset of this package, such as a BatchDataset, or sandstore.ConcatDataset([dataset])"
+                "pass a BatchDataset or another of this package, or sandstore.ConcatDataset([dataset])"
             )
         for name, value in [
             ("batch_size", batch_size),
