@@ -6,6 +6,6 @@
 python=$(.ci/python-env pytorch)
 make --no-print-directory build
 PATH=$(dirname "$python"):$PATH PYTHONPATH=$PWD/clients/python/src \
-  .ci/documented-commands docs/guides/{python,training,checkpoints,remote-buckets,disk-cache,models,kv-cache}.md
+  .ci/documented-commands docs/guides/{python,training,llm-data,checkpoints,remote-buckets,disk-cache,models,kv-cache}.md
 testing/python.sh -m long
 "$python" -m pytest -rP clients/python/tests/pytorch

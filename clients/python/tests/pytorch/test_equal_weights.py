@@ -50,7 +50,8 @@ runpy.run_path("{ROOT}/examples/train.py", run_name="__main__")
 """
 
 PINNED = """
-dataset = sandstore.BatchDataset(dataset.client, dataset.bucket, dataset.client.pin(pinned, "job").keys(), transform)
+pin = dataset.client.pin(pinned, "job")
+dataset = sandstore.BatchDataset(dataset.client, dataset.bucket, pin.keys(), transform)
 
 def validate(loader, evaluate=validate, other=sandstore.Client()):
     evaluate(loader)
