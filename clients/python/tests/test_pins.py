@@ -56,7 +56,7 @@ def test_job_resumes_with_its_samples_after_files_are_added_replaced_and_deleted
     assert sorted(data for batch in expected for data in batch) == sorted(FILES.values())
 
 
-@pytest.mark.parametrize("through_the_cli", [False, True])
+@pytest.mark.parametrize("through_the_cli", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_state_fits_a_new_snapshot_only_if_it_has_the_same_files(
     cluster, client, bucket, train, tmp_path, through_the_cli
 ):
@@ -187,7 +187,7 @@ def test_fingerprint_is_fixed_and_depends_on_names_order_and_ranges():
 
     variants = [("x", "y"), ("y", "x"), ("x", "z"), ("x", Item("y", start=1)), ("x", {"label": "y"}), ("x",)]
     assert len({fingerprint(*samples) for samples in variants}) == len(variants)
-    assert fingerprint("x", "y") == fingerprint("x", "y", bucket="copy") == "FINGERPRINT"
+    assert fingerprint("x", "y") == fingerprint("x", "y", bucket="copy") == "ab0058f1b3f695043283d1b4ae11922b"
 
 
 @pytest.fixture

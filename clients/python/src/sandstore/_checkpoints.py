@@ -201,17 +201,18 @@ class Checkpoints:
             if e.code == "NoSuchKey":
                 return _Pointer([], [], 0), None
             raise
+        cause = None
         try:
             document = json.loads(body)
             if document["version"] == _VERSION:
                 committed, attempts = document["checkpoints"], document.get("attempts", [])
                 sequence = operator.index(document.get("sequence", 0))
                 return _Pointer(self._parse(committed), self._parse(attempts), sequence), etag
-        except (ValueError, KeyError, TypeError):
-            pass
+        except (ValueError, KeyError, TypeError, RecursionError) as e:
+            cause = e
         raise error_for(
             "InvalidPointer", f"{self._pointer} is not a checkpoint pointer of version {_VERSION}"
-        )
+        ) from cause
 
     def _parse(self, directories: list[str]) -> list[Checkpoint]:
         parsed = [each for name in directories if (each := self._containing(self._prefix + name))]

@@ -88,6 +88,8 @@ class JsonlDataset(RangeDataset):
         for (file, start), table in zip(parts, tables, strict=True):
             if isinstance(table, SandstoreError):
                 raise table
+            if len(table) < _HEADER.size:
+                raise error_for("InvalidResponse", f"the index of {self.bucket}/{file.key} is malformed")
             if not start:
                 self._check_head(file.key, _HEADER.unpack_from(table)[1][: file.size])
         return tables

@@ -318,11 +318,14 @@ def _open_stored(client: Client, bucket: str, keys: list[str]) -> list[_Shard]:
     body = json.dumps({"strm": True, "in": [{"objname": key} for key in keys]})
     request = Request("POST", "/v1/ml/samples" + bucket_path(bucket), body.encode())
     shards = []
-    with client._transport.attempt(request) as response, suppress(_tar.InvalidArchive):
+    with (
+        client._transport.attempt(request) as response,
+        suppress(_tar.InvalidArchive, ValueError, IndexError),
+    ):
         tar = _tar.Reader(response.read)
         while entry := tar.next():
             number, _, etag = entry[0].decode().partition("/")
-            shards.append(_Shard(keys[int(number)], etag, tar.read(entry[2])))
+            shards.append(_checked(keys[int(number)], etag, tar.read(entry[2])))
         response.read()
     return shards
 
@@ -334,7 +337,13 @@ def _open(client: Client, bucket: str, key: str) -> _Shard:
         if e.code != "NotImplemented":  # A gateway of release 0.3.0.
             raise
         return _scan(client, bucket, key)[0]
-    return _Shard(key, etag.strip('"'), table)
+    return _checked(key, etag.strip('"'), table)
+
+
+def _checked(key: str, etag: str, table: bytes) -> _Shard:
+    if len(table) < _COUNTS.size + _NUMBER.size or len(table) % _NUMBER.size:
+        raise error_for("InvalidResponse", f"the index of {key} is malformed")
+    return _Shard(key, etag, table)
 
 
 def _list(client: Client, bucket: str, shard: _Shard) -> list[Sample]:
@@ -351,6 +360,8 @@ def _list(client: Client, bucket: str, shard: _Shard) -> list[Sample]:
         grouper = _Grouper(shard.key, shard.etag)
         at = 0
         while at < len(table):
+            if at + _ENTRY.size > len(table):
+                raise error_for("InvalidResponse", f"the list of the entries of {shard.key} is malformed")
             kind, offset, size, name_bytes, link_bytes = _ENTRY.unpack_from(table, at)
             at += _ENTRY.size
             if kind in _tar.FILE_TYPES:
