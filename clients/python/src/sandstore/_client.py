@@ -149,8 +149,12 @@ class Client:
             yield from _batch_reads.fetch(self._transport, bucket, group)
 
     def _prepare(self, bucket: str, item: str | Item | PinnedRange) -> _batch_reads.Read:
-        if not isinstance(item, str) and not (isinstance(item, Item | PinnedRange) and isinstance(item.key, str)):
-            raise TypeError(f"an item must be a string or an Item with a string as its key, not {item!r:.100}")
+        if not isinstance(item, str) and not (
+            isinstance(item, Item | PinnedRange) and isinstance(item.key, str)
+        ):
+            raise TypeError(
+                f"an item must be a string or an Item with a string as its key, not {item!r:.100}"
+            )
         read = _batch_reads.prepare(item)
         if self._pins and read.json and not read.pinned:
             bucket, key = (bucket, item) if isinstance(item, str) else (item.bucket or bucket, item.key)
@@ -160,7 +164,9 @@ class Client:
 
     def _pin_of(self, bucket: str, key: str) -> Listed | None:
         for each in list(self._pins.values()):
-            if each.bucket == bucket and (key.startswith(each.prefix) if each.etags is None else key in each.etags):
+            if each.bucket == bucket and (
+                key.startswith(each.prefix) if each.etags is None else key in each.etags
+            ):
                 return each
         return None
 

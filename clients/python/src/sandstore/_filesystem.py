@@ -143,14 +143,21 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
         return [start + entry["name"] for entry in entries]
 
     def walk(
-        self, path: str, maxdepth: int | None = None, topdown: bool = True, on_error: Any = None, **options: Any
+        self,
+        path: str,
+        maxdepth: int | None = None,
+        topdown: bool = True,
+        on_error: Any = None,
+        **options: Any,
     ) -> Any:
         return super().walk(path, maxdepth, topdown, on_error or _raise_unless_absent, **options)
 
     def find(
         self, path: str, maxdepth: int | None = None, withdirs: bool = False, detail: bool = False, **_: Any
     ) -> Any:
-        found = {each["name"]: each for each in self._tree(path, maxdepth) if withdirs or each["type"] == "file"}
+        found = {
+            each["name"]: each for each in self._tree(path, maxdepth) if withdirs or each["type"] == "file"
+        }
         return dict(sorted(found.items())) if detail else sorted(found)
 
     def _tree(self, path: str, maxdepth: int | None) -> list[_Info]:
@@ -234,7 +241,9 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
         request = Request("PUT", object_path(*split(path2)), headers=source)
         self._client()._transport.parsed(request, lambda body: xml_document(body, "CopyObjectResult"))
 
-    def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> None:
+    def mv(
+        self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any
+    ) -> None:
         """Copies, and then deletes the source. It is not atomic."""
         if path1 == path2:
             return
@@ -295,7 +304,9 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
         if mode == "rb":
             return Download(ObjectReader(transport, place))
         if mode not in ("wb", "xb", "ab"):
-            raise io.UnsupportedOperation(f"cannot open {_URL}{path} with the mode {mode!r}: use r, w, x or a")
+            raise io.UnsupportedOperation(
+                f"cannot open {_URL}{path} with the mode {mode!r}: use r, w, x or a"
+            )
         if not autocommit:  # Lightning's default plugin would use one, and ignore a PermissionError.
             raise io.UnsupportedOperation(
                 f"cannot write {_URL}{path} in a transaction: each file is atomic by itself; with Lightning, "
@@ -344,7 +355,9 @@ def _raise_unless_absent(error: OSError) -> None:
 
 
 def _called_by_lightning() -> bool:
-    return any(caller(f"{each}.callbacks.model_checkpoint") for each in ("lightning.pytorch", "pytorch_lightning"))
+    return any(
+        caller(f"{each}.callbacks.model_checkpoint") for each in ("lightning.pytorch", "pytorch_lightning")
+    )
 
 
 fsspec.register_implementation(PROTOCOL, FileSystem, clobber=True)

@@ -70,9 +70,9 @@ def check_state(state: Mapping[str, Any], order: dict[str, Any]) -> None:
     if saved and data and saved["fingerprint"] != data.fingerprint:
         raise DatasetChanged(
             f"DatasetChanged: cannot resume: the state was saved with {state['order']['size']} samples in "
-            f"{saved['location']!r} (fingerprint {saved['fingerprint']}), but this run has {order['size']} in "
-            f"{data.location!r} ({data.fingerprint}); restore those files, or start a new epoch without the "
-            "loader's state. Client.pin keeps a dataset unchanged between runs"
+            f"{saved['location']!r} (fingerprint {saved['fingerprint']}), but this run has {order['size']} "
+            f"in {data.location!r} ({data.fingerprint}); restore those files, or start a new epoch without "
+            "the loader's state. Client.pin keeps a dataset unchanged between runs"
         )
     if state["order"] != _arguments(order):
         raise ValueError(

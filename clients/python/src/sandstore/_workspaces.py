@@ -155,7 +155,12 @@ class Workspaces(_Routes):
         token = None
         while True:
             changes, token = self._get(
-                "diff", _changes, directory=directory, base=base, max_entries=page_size, continuation_token=token
+                "diff",
+                _changes,
+                directory=directory,
+                base=base,
+                max_entries=page_size,
+                continuation_token=token,
             )
             yield from changes
             if token is None:
