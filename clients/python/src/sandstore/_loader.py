@@ -21,6 +21,8 @@ class ResumableLoader:
     batch size. The class is no DataLoader, so that frameworks neither rebuild it nor split it again.
     """
 
+    batch_sampler = None  # Lightning reads it from a validation loader that has a `sampler`.
+
     _data: Identity | None = None  # Of the dataset, if the source knows only its length.
     _pass: tuple[Position, int] | None = None  # The start of the last pass, and its minibatches so far.
 

@@ -133,7 +133,10 @@ def test_second_fit_continues_the_epoch(tmp_path):
     for steps in (3, 2 * BATCHES):
         model.trainer.fit_loop.epoch_loop.max_steps = steps
         model.trainer.fit(model, loader)
-    assert outcome(model) == outcome(fit(new_model(), tmp_path / "control"))
+    control = fit(new_model(), tmp_path / "control")  # Each call of `fit` has a new optimizer.
+    assert [(ids, *counts) for ids, _, *counts in model.history] == [
+        (ids, *counts) for ids, _, *counts in control.history
+    ]
 
 
 @pytest.mark.parametrize("saver", ["step", "validation"])
