@@ -156,7 +156,9 @@ def test_patch_has_one_copy_for_tensors_in_place_and_never_more_than_the_limit()
 
 
 def test_digests_of_version_1_are_read():
-    data = b'{"version": 1, "name": "a", "etag": "e"}\n\x00\x01\x00\x00' + b"d" * 32 + bytes.fromhex("b372363e")
+    data = (
+        b'{"version": 1, "name": "a", "etag": "e"}\n\x00\x01\x00\x00' + b"d" * 32 + bytes.fromhex("b372363e")
+    )
     digests = Digests(data)
     assert (digests.name, digests.etag) == ("a", "e")
     assert digests.patch([Chunk(64 * KIB, b"d" * 32)], 0) == ([(0, 64 * KIB, 0)], [])
@@ -181,7 +183,9 @@ def patch_part(client, bucket, body, source, **headers):
         (_RECORD.pack(0, 4, _IN_BODY) + b"abc", "ends within a record"),
         (bytes(23), "ends within a record"),
         ((_RECORD.pack(0, 1, _IN_BODY) + b"a") * 65_537, "records is 65537, but must be 1 to 65536"),
-        pytest.param(_RECORD.pack(0, 1, 0) * 513, "copies is 513, but must be 1 to 512", marks=pytest.mark.long),
+        pytest.param(
+            _RECORD.pack(0, 1, 0) * 513, "copies is 513, but must be 1 to 512", marks=pytest.mark.long
+        ),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
@@ -191,7 +195,9 @@ def test_invalid_patch_is_rejected(client, bucket, body, message):
         patch_part(client, bucket, body, f"{bucket}/source")
 
 
-def test_patch_needs_a_readable_source_and_an_upload_without_checksums(cluster, client, bucket, agent_keys, home):
+def test_patch_needs_a_readable_source_and_an_upload_without_checksums(
+    cluster, client, bucket, agent_keys, home
+):
     client.put(bucket, "source", b"0123456789")
     body, source = _RECORD.pack(0, 10, 0), f"{bucket}/source"
     with pytest.raises(SandstoreError, match="checksum algorithm"):

@@ -65,7 +65,9 @@ class BucketReader(dcp.FileSystemReader):  # type: ignore[misc]
             names = self.metadata.state_dict_metadata
             self.metadata.planner_data = self.metadata.planner_data or {name: (name,) for name in names}
         except Exception as e:
-            raise error_for("InvalidData", f"{key} is not the metadata of a distributed checkpoint: {e}") from e
+            raise error_for(
+                "InvalidData", f"{key} is not the metadata of a distributed checkpoint: {e}"
+            ) from e
 
     def read_metadata(self) -> Any:
         return self.metadata

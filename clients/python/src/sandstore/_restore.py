@@ -106,7 +106,9 @@ class Restore:
                 self._pad(result, int(name), path, unmatched)
                 result.append(None)
             value = unmatched.pop(key, None)
-            self._place(result, key, child, below, value, original if is_stateful(original) else originals.get(key))
+            self._place(
+                result, key, child, below, value, original if is_stateful(original) else originals.get(key)
+            )
         for key, value in unmatched.items():
             below = (*path, key if is_list else str(key))
             if self._rank_state.keeps(path) or self._is_lost(value):

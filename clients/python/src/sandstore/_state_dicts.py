@@ -4,7 +4,7 @@ import copy
 import hashlib
 import operator
 import pickle
-import reprlib
+import textwrap
 import zlib
 from collections.abc import Iterable, Iterator, Mapping, MutableMapping
 from typing import Any
@@ -160,7 +160,8 @@ def overwrite(old: Any, new: Any, used: set[int]) -> Any:
 
 def _require_no_stateful(dropped: Any) -> None:
     if _has_stateful(dropped):
-        raise ValueError(f"cannot load {reprlib.repr(dropped)}: the checkpoint has no state for it; omit it")
+        shown = textwrap.shorten(repr(dropped), 200)
+        raise ValueError(f"cannot load {shown}: the checkpoint has no state for it; omit it")
 
 
 class Snapshot:

@@ -150,7 +150,12 @@ def load(
 
 
 def _load(
-    ranks: Ranks, checkpoints: Checkpoints, state: dict[str, Any], step: int | None, if_resized: str, subset: bool
+    ranks: Ranks,
+    checkpoints: Checkpoints,
+    state: dict[str, Any],
+    step: int | None,
+    if_resized: str,
+    subset: bool,
 ) -> int | None:
     found = ranks.on_first(lambda: _find(checkpoints, step))
     if not found:

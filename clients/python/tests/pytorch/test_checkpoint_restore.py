@@ -132,7 +132,11 @@ def new_job(optimizer="AdamW", shard=lambda tensor: tensor):
     model = torch.nn.ParameterList([shard(torch.rand(4, 2)), shard(torch.rand(4)), torch.ones(1)])
     optimizer = OPTIMIZERS[optimizer](model.parameters())
     stages = [lr_scheduler.MultiStepLR(optimizer, [2, 4]), lr_scheduler.CosineAnnealingLR(optimizer, 9)]
-    return {"model": model, "optimizer": optimizer, "scheduler": lr_scheduler.SequentialLR(optimizer, stages, [5])}
+    return {
+        "model": model,
+        "optimizer": optimizer,
+        "scheduler": lr_scheduler.SequentialLR(optimizer, stages, [5]),
+    }
 
 
 def train(model, optimizer, scheduler):

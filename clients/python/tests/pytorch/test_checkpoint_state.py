@@ -24,6 +24,7 @@ from sandstore.torch import async_save, load, save
 
 pytestmark = pytest.mark.filterwarnings("ignore:torch.distributed is disabled")
 
+
 @contextmanager
 def stalled(client):
     """Holds back the client's requests until the block ends."""
