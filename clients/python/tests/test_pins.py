@@ -218,7 +218,9 @@ def start(kind, names, **options):
 
 
 @pytest.mark.parametrize("kind", ["stream", "sampler"])
-@pytest.mark.parametrize("lists", [["t/1 t/2", "t/1 t/3"], ["t/1 t/3", "t/1 t/2"]])
+@pytest.mark.parametrize(
+    "lists", [["t/1 t/2", "t/1 t/3"], ["t/1 t/3", "t/1 t/2"], ["t/a/1 t/a/2", "t/a/1 t/b/2"]]
+)
 def test_later_rank_fails_if_a_file_changed_between_the_listings_of_a_later_epoch(as_rank, kind, lists):
     as_rank(0)
     start(kind, "validation/1 validation/2")  # Only this rank has it.

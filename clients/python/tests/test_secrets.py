@@ -24,7 +24,7 @@ def dataset(client, bucket):
 
 def test_no_pickle_or_repr_has_the_secret(cluster, client, bucket, dataset):
     options = client.storage_options()
-    assert f"{options['secret']}" == cluster.secret
+    assert f"{options['secret']}" == cluster.secret != str(options["secret"])
     holders = [client, dataset, StreamingDataset(dataset, 1), Checkpoints(client, bucket, "run"), options]
     holders += [client.pin(bucket, "job"), client.snapshots, vars(client._transport)["credentials"]]
     for holder in holders + copy.deepcopy(holders) + pickle.loads(pickle.dumps(holders)):

@@ -94,7 +94,7 @@ class Client:
             ca_bundle = ca_bundle or found.ca_bundle
         if not endpoints:
             raise ValueError(f"pass endpoints or context, or set {' or '.join(_ENDPOINT_VARIABLES)}")
-        self._transport = Transport(
+        self._transport: Transport = Transport(
             endpoints.strip(", ").split(",") if isinstance(endpoints, str) else endpoints,
             Credentials(
                 access_key or _setting("access_key", "AWS_ACCESS_KEY_ID"),

@@ -211,13 +211,19 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
 
     def rm(self, path: str | list[str], recursive: bool = False, maxdepth: int | None = None) -> None:
         tops = self.expand_path(path)
-        with ThreadPoolExecutor(_DELETING_THREADS) as threads:
-            if not recursive:
+        if not recursive:
+            with ThreadPoolExecutor(_DELETING_THREADS) as threads:
                 list(threads.map(self.rm_file, tops))
-                return
-            found = {(each["type"], each["name"]): each for top in tops for each in self._tree(top, maxdepth)}
-            if not found:
-                raise error_for("NoSuchKey", f"{path} does not exist")
+            return
+        found = [each for top in tops for each in self._tree(top, maxdepth)]
+        if not found:
+            raise error_for("NoSuchKey", f"{path} does not exist")
+        self._delete_all(found)
+
+    def _delete_all(self, entries: list[_Info]) -> None:
+        """Deletes exactly these. A directory that has other files keeps them."""
+        found = {(each["type"], each["name"]): each for each in entries}
+        with ThreadPoolExecutor(_DELETING_THREADS) as threads:
             list(threads.map(self._delete, [each for each in found.values() if each["type"] == "file"]))
         for place in sorted(found, reverse=True):
             if place[0] == "directory":
@@ -249,11 +255,19 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
             return
         if maxdepth is not None:
             raise ValueError("mv does not support maxdepth: use copy and then rm")
-        if recursive and isinstance(path2, str | os.PathLike):
-            for source in self.expand_path(path1):
-                if (self._strip_protocol(path2) + "/").startswith(source + "/"):
-                    raise ValueError(f"cannot move {source} into itself")
-        super().mv(path1, path2, recursive=recursive)
+        sources = self.expand_path(path1)
+        for target in self._strip_protocol(path2 if isinstance(path2, list) else [path2]):
+            if any((target + "/").startswith(source + "/") for source in sources):
+                raise ValueError(f"cannot move {target} or a directory above it into itself")
+        # After the copy, a pattern could also match the copies, and files that were not copied.
+        if recursive:
+            moved = [each for source in sources for each in self._tree(source, None)]
+        else:
+            moved = [each for each in map(self.info, sources) if each["type"] == "file"]
+            if not moved:
+                raise ValueError(f"cannot move the directory {path1} without recursive=True")
+        self.copy(path1, path2, recursive=recursive, on_error="raise")
+        self._delete_all(moved)
 
     def cat_file(self, path: str, start: int | None = None, end: int | None = None, **_: Any) -> bytes:
         if start is None and end is None:

@@ -1,10 +1,11 @@
 """Fingerprints of datasets, which ranks compare and loader states record. It does not import PyTorch."""
 
+import json
 import os
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 from hashlib import sha256
-from itertools import islice
+from itertools import count, filterfalse, islice
 from typing import Any, NamedTuple
 
 from ._batch_reads import Item, LocatedItem
@@ -13,7 +14,7 @@ from ._errors import DatasetChanged
 from ._frameworks import worker
 from ._pins import portable_etag
 
-# What this process has compared for each kind of loader: an `Identity` by its address, or else a size.
+# For each kind of loader, the slots of the store that this process has matched, with its dataset or size.
 _compared: dict[str, dict[int, object]] = {}
 
 
@@ -88,8 +89,8 @@ def compare_across_ranks(order: Mapping[str, Any], world_size: int) -> None:
 
     The first rank leaves its fingerprint in the process group's key-value store, and the others compare
     theirs. No rank waits for another, so any subset of them may call this, any number of times. Loaders
-    correspond if they have the same directory and seed, in the order of their first calls. It does nothing
-    in a DataLoader's worker, or without a process group.
+    correspond, in the order of their first calls, if they have the same seed and one's directory contains
+    the other's. It does nothing in a DataLoader's worker, or without a process group.
 
     Args:
         order: The arguments that define the order of samples, with "size" and optionally "data".
@@ -101,21 +102,24 @@ def compare_across_ranks(order: Mapping[str, Any], world_size: int) -> None:
     data, size = order.get("data"), int(order["size"])
     location, arguments = data.location if data else "", [order.get(name) for name in ("seed", "shuffle")]
     attempt = os.environ.get("TORCHELASTIC_RESTART_COUNT")  # torchrun's store outlives a restart.
-    kind = "sandstore/" + _digest([repr((attempt, world_size, bool(data), location, arguments))])
-    compared, token = _compared.setdefault(kind, {}), id(data) if data else size
-    if token in compared:
+    kind = "sandstore/" + _digest([repr((attempt, world_size, bool(data), bool(location), arguments))])
+    compared = _compared.setdefault(kind, {})
+    if any(each is data if data else each == size for each in compared.values()):
         return
     own = f"{size} samples" + (f" (fingerprint {data.fingerprint})" if data else "")
-    store = dist.distributed_c10d._get_default_store()
-    first = store.compare_set(f"{kind}/{len(compared)}", "", f"{dist.get_rank()}:{own}").decode()
-    rank, _, other = first.partition(":")
+    directory = location.partition(", ")[0]
+    store, record = dist.distributed_c10d._get_default_store(), json.dumps([dist.get_rank(), directory, own])
+    for slot in filterfalse(compared.__contains__, count()):
+        rank, place, other = json.loads(store.compare_set(f"{kind}/{slot}", "", record))
+        if place.startswith(directory) or directory.startswith(place):  # A new file can widen it.
+            break
     if other != own:
         raise DatasetChanged(
             f"DatasetChanged: the ranks disagree on the dataset {location}".rstrip()
             + f": rank {dist.get_rank()} has {own}, but rank {rank} has {other}; list its files with "
             "Client.pin, or pass rank=0 and world_size=1 if each rank has a dataset of its own"
         )
-    compared[token] = data
+    compared[slot] = data or size
 
 
 class _Place:

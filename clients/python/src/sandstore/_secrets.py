@@ -15,7 +15,7 @@ _known: dict[tuple[str, str], str] = {}
 
 
 class Secret(str):
-    """A secret key whose repr is a placeholder, and whose pickle only names its access key and gateways.
+    """A secret key whose `repr` and `str` are a placeholder, and whose pickle only names its owner.
 
     The pickles that `multiprocessing` sends through its pipes do contain it. It is empty if it was unpickled
     in a process that does not know it.
@@ -25,7 +25,7 @@ class Secret(str):
 
     @staticmethod
     def of(access_key: str, endpoints: str, value: str) -> "Secret":
-        secret = Secret(value)
+        secret = Secret(str.__str__(value))
         owner = secret._owner = access_key, endpoints
         if value:
             _known.pop(owner, None)
@@ -37,6 +37,14 @@ class Secret(str):
 
     def __repr__(self) -> str:
         return "<secret>" if self else "<unknown secret>"
+
+    def __str__(self) -> str:
+        """Loggers convert hyperparameters with this."""
+        return repr(self)
+
+    def __format__(self, specification: str) -> str:
+        """Signers, such as botocore's, need the value here."""
+        return format(str.__str__(self), specification)
 
     def __reduce__(self) -> tuple[Any, ...]:
         return find, self._owner
@@ -59,10 +67,15 @@ def find(access_key: str, endpoints: str) -> Secret:
     return Secret.of(access_key, endpoints, value)
 
 
+def _unknown(access_key: str, endpoints: str) -> Secret:
+    """Replaces `find` under ``weights_only``, whose untrusted checkpoints must not obtain a secret."""
+    return Secret.of(access_key, endpoints, "")
+
+
 def _reduce_for_process(secret: Secret) -> tuple[Any, ...]:
     if not secret:
         return secret.__reduce__()
-    return Secret.of, (*secret._owner, secret.encode().decode())
+    return Secret.of, (*secret._owner, str.__str__(secret))
 
 
 def _register() -> None:
@@ -72,7 +85,7 @@ def _register() -> None:
         variant.register(Secret, _reduce_for_process)
     # Storage options among a model's hyperparameters must not make torch.load reject its checkpoints.
     if allow := getattr(sys.modules.get("torch.serialization"), "add_safe_globals", None):
-        allow([find])
+        allow([(_unknown, f"{__name__}.find")])
 
 
 _register()

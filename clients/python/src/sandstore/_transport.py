@@ -103,7 +103,7 @@ class Transport:
         self, endpoints: Sequence[str], credentials: Credentials, ca_bundle: str | None, timeout: float
     ) -> None:
         self._endpoints = list(dict.fromkeys(map(_normalize, endpoints)))
-        self.owner = credentials.access_key, ",".join(self._endpoints)
+        self.owner: tuple[str, str] = credentials.access_key, ",".join(self._endpoints)
         self.credentials = Credentials(self.owner[0], _secrets.Secret.of(*self.owner, credentials.secret_key))
         self.ca_bundle = ca_bundle
         self.timeout = timeout

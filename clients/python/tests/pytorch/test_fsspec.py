@@ -144,6 +144,13 @@ def test_move_onto_or_into_itself_loses_nothing(fs, bucket):
     assert fs.cat(f"{bucket}/**/file") == {f"{bucket}/d/file": b"good"}
 
 
+@pytest.mark.parametrize(("pattern", "recursive"), [("*", True), ("**/*.json", False)])
+def test_move_keeps_the_copies_that_its_pattern_matches(fs, bucket, pattern, recursive):
+    fs.pipe({f"{bucket}/d/{name}.json": b"good" for name in "ab"})
+    fs.mv(f"{bucket}/d/{pattern}", f"{bucket}/d/done/", recursive=recursive)
+    assert fs.find(bucket) == [f"{bucket}/d/done/{name}.json" for name in "ab"]
+
+
 @pytest.mark.parametrize("method", ["exists", "isdir", "isfile", "find", "glob", "walk"])
 def test_outage_is_not_reported_as_a_missing_file(method):
     fs = FileSystem(endpoints=f"http://127.0.0.1:{free_port()}", access_key="k", secret_key="s", timeout=0.05)

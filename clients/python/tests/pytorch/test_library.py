@@ -74,12 +74,16 @@ def test_ddp_spawn_trains_and_writes_no_secret(cluster, client, dataset, tmp_pat
     assert Model.load_from_checkpoint(checkpoint, weights_only=False).hparams.dataset[3] == 3
 
 
-def test_checkpoint_with_storage_options_loads_with_weights_only(cluster, client, dataset, tmp_path):
+def test_checkpoint_with_storage_options_loads_with_weights_only_and_obtains_no_secret(
+    cluster, client, dataset, tmp_path
+):
     checkpoint, *written = fit(Model(options=client.storage_options()), dataset, tmp_path)
     assert cluster.secret.encode() not in b"".join(written)
-    assert (
-        torch.load(checkpoint, weights_only=True)["hyper_parameters"]["options"]["secret"] == cluster.secret
-    )
+    for weights_only, secret in [(True, ""), (False, cluster.secret)]:
+        assert (
+            torch.load(checkpoint, weights_only=weights_only)["hyper_parameters"]["options"]["secret"]
+            == secret
+        )
 
 
 def test_fingerprint_covers_subsets_and_concatenations(dataset):
