@@ -198,7 +198,7 @@ class _Pass:
         division = Division.at(self._position, stream._size, stream._drop_last)
         slots = division.lane(stream._ranks.get()[0], self._lane, self._delivered)
         if slots:
-            if stream._shared.mark(self._worker, self._move) and stream._shuffle and not self._restored:
+            if stream._shuffle and stream._shared.mark(self._worker, self._move) and not self._restored:
                 raise RuntimeError(
                     f"this pass would repeat epoch {epoch}: call set_epoch on the StreamingDataset before "
                     "each pass, or wrap the DataLoader in sandstore.ResumableLoader"

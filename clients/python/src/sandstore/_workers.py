@@ -1,6 +1,7 @@
 """Shares a streaming dataset's position with a DataLoader's persistent workers."""
 
 import os
+import warnings
 from array import array
 from multiprocessing.context import get_spawning_popen
 from multiprocessing.sharedctypes import RawArray
@@ -27,6 +28,7 @@ class SharedPosition:
     """
 
     _spawned_to_evaluate = False
+    _evaluated: int | None = None  # In a worker, the move of its last pass.
 
     def __init__(self, position: Position, moves: int = 1) -> None:
         self.position = position
@@ -67,7 +69,16 @@ class SharedPosition:
 
         Validation may repeat an epoch, so its passes are not recorded.
         """
-        if worker_index >= _WORKERS_MAX or evaluating() or (self._spawned_to_evaluate and worker()):
+        if worker() and (evaluating() or self._spawned_to_evaluate):
+            if self._evaluated == move:  # A persistent worker knows only the mode in which it started.
+                warnings.warn(
+                    "this pass repeats an epoch: for training, call set_epoch before each pass; "
+                    "for validation, pass shuffle=False to the StreamingDataset",
+                    stacklevel=1,
+                )
+            self._evaluated = move
+            return False
+        if worker_index >= _WORKERS_MAX or evaluating():
             return False
         repeated: bool = self._memory[_MARKS + worker_index] == move
         self._memory[_MARKS + worker_index] = move

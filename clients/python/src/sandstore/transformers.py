@@ -5,6 +5,7 @@ import os
 import re
 import warnings
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -24,6 +25,7 @@ __all__ = ["StreamingTrainer", "Trainer"]
 
 _STATE = "sandstore.ResumableLoader"
 _DATASET = "sandstore.dataset"
+_LAST_FILE = "trainer_state.json"
 _CHECKPOINT = re.compile(r"checkpoint-([0-9]+)")
 
 
@@ -52,6 +54,15 @@ class Trainer(transformers.Trainer):  # type: ignore[misc]
     def save_model(self, output_dir: Any = None, *arguments: Any, **options: Any) -> None:
         require_directory("output_dir", output_dir)
         super().save_model(output_dir, *arguments, **options)
+
+    def _save_checkpoint(self, model: Any, trial: Any, *arguments: Any, **options: Any) -> None:
+        # Trainer overwrites an earlier run's checkpoint of this step in place.
+        directory = os.path.join(self._get_output_dir(trial), f"checkpoint-{self.state.global_step}")
+        if self.args.should_save:
+            with suppress(FileNotFoundError):
+                os.remove(os.path.join(directory, _LAST_FILE))
+        self.accelerator.wait_for_everyone()
+        super()._save_checkpoint(model, trial, *arguments, **options)
 
     def _save_rng_state(self, output_dir: str) -> None:
         super()._save_rng_state(output_dir)
@@ -156,7 +167,7 @@ def _intact(requested: Any, output_dir: str) -> Any:
         return requested or None
     for path in paths:
         try:
-            with open(os.path.join(path, "trainer_state.json"), "rb") as file:
+            with open(os.path.join(path, _LAST_FILE), "rb") as file:
                 json.load(file)
             return path
         except (FileNotFoundError, ValueError):

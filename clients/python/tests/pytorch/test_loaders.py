@@ -57,6 +57,16 @@ def test_validation_may_repeat_an_epoch(dataset, workers, start_method):
         assert sorted(indices(loader)) == sorted(indices(loader)) == list(range(101))
 
 
+@pytest.mark.filterwarnings("error:this pass repeats")
+def test_persistent_worker_that_started_in_validation_warns_of_a_repeated_epoch(dataset):
+    options = {"num_workers": 1, "persistent_workers": True, "multiprocessing_context": "fork"}
+    loader = DataLoader(new_stream(dataset), 8, **options)
+    with torch.no_grad():
+        list(loader)
+    with pytest.raises(UserWarning, match="call set_epoch"):
+        list(loader)
+
+
 class Noise:
     def __getitem__(self, index):
         return torch.rand(1).item()

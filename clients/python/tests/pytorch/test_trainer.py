@@ -1,6 +1,7 @@
 """The subclasses of Hugging Face's Trainer, in one process."""
 
 import shutil
+import sys
 from pathlib import Path
 
 import pytest
@@ -55,6 +56,16 @@ def test_incomplete_checkpoints_are_skipped(new_trainer, kind):
         new_trainer(kind).train("out/checkpoint-4")
     with pytest.warns(UserWarning, match="skipping"):
         assert steps_after_resuming(new_trainer(kind)) == 6
+
+
+def test_checkpoint_that_was_partly_overwritten_is_skipped(new_trainer, monkeypatch):
+    new_trainer(Trainer).train()
+    trainer = new_trainer(Trainer)
+    monkeypatch.setattr(trainer, "_save_optimizer_and_scheduler", sys.exit)
+    with pytest.raises(SystemExit):
+        trainer.train("out/checkpoint-4")
+    with pytest.warns(UserWarning, match="skipping out/checkpoint-6"):
+        assert steps_after_resuming(new_trainer(Trainer)) == 2
 
 
 @both_trainers
