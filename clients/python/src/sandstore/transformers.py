@@ -51,6 +51,13 @@ class Trainer(transformers.Trainer):  # type: ignore[misc]
             self.add_callback(_DatasetCheck(self.train_dataset))
         return super().train(checkpoint, *arguments, **options)
 
+    def get_batch_samples(self, *arguments: Any, **options: Any) -> Any:
+        # Trainer checks its limit only after a step, so a finished run would take another on each restart.
+        if self.state.global_step >= self.state.max_steps:
+            self.control.should_training_stop = True
+            return [], None
+        return super().get_batch_samples(*arguments, **options)
+
     def save_model(self, output_dir: Any = None, *arguments: Any, **options: Any) -> None:
         require_directory("output_dir", output_dir)
         super().save_model(output_dir, *arguments, **options)
@@ -120,10 +127,9 @@ class _Epochs(TrainerCallback):  # type: ignore[misc]
 
     def __init__(self, loader: ResumableLoader) -> None:
         self._loader = loader
-        self._finished = False
 
     def __iter__(self) -> Iterator[Any]:
-        while not self._finished:
+        while True:
             yield from self._loader
 
     def on_train_begin(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
@@ -135,8 +141,6 @@ class _Epochs(TrainerCallback):  # type: ignore[misc]
             )
         else:
             self._loader.set_epoch(0)
-        # Trainer checks its limit only after a step.
-        control.should_training_stop = self._finished = state.global_step >= state.max_steps
 
     def on_step_end(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
         state.stateful_callbacks[_STATE] = self._loader.state_dict()
