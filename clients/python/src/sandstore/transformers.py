@@ -5,6 +5,7 @@ import os
 import re
 import warnings
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -24,6 +25,7 @@ __all__ = ["StreamingTrainer", "Trainer"]
 
 _STATE = "sandstore.ResumableLoader"
 _DATASET = "sandstore.dataset"
+_LAST_FILE = "trainer_state.json"
 _CHECKPOINT = re.compile(r"checkpoint-([0-9]+)")
 
 
@@ -49,9 +51,25 @@ class Trainer(transformers.Trainer):  # type: ignore[misc]
             self.add_callback(_DatasetCheck(self.train_dataset))
         return super().train(checkpoint, *arguments, **options)
 
+    def get_batch_samples(self, *arguments: Any, **options: Any) -> Any:
+        # Trainer checks its limit only after a step, so a finished run would take another on each restart.
+        if self.state.global_step >= self.state.max_steps:
+            self.control.should_training_stop = True
+            return [], None
+        return super().get_batch_samples(*arguments, **options)
+
     def save_model(self, output_dir: Any = None, *arguments: Any, **options: Any) -> None:
         require_directory("output_dir", output_dir)
         super().save_model(output_dir, *arguments, **options)
+
+    def _save_checkpoint(self, model: Any, trial: Any, *arguments: Any, **options: Any) -> None:
+        # Trainer overwrites an earlier run's checkpoint of this step in place.
+        directory = os.path.join(self._get_output_dir(trial), f"checkpoint-{self.state.global_step}")
+        if self.args.should_save:
+            with suppress(FileNotFoundError):
+                os.remove(os.path.join(directory, _LAST_FILE))
+        self.accelerator.wait_for_everyone()
+        super()._save_checkpoint(model, trial, *arguments, **options)
 
     def _save_rng_state(self, output_dir: str) -> None:
         super()._save_rng_state(output_dir)
@@ -109,10 +127,9 @@ class _Epochs(TrainerCallback):  # type: ignore[misc]
 
     def __init__(self, loader: ResumableLoader) -> None:
         self._loader = loader
-        self._finished = False
 
     def __iter__(self) -> Iterator[Any]:
-        while not self._finished:
+        while True:
             yield from self._loader
 
     def on_train_begin(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
@@ -124,8 +141,6 @@ class _Epochs(TrainerCallback):  # type: ignore[misc]
             )
         else:
             self._loader.set_epoch(0)
-        # Trainer checks its limit only after a step.
-        control.should_training_stop = self._finished = state.global_step >= state.max_steps
 
     def on_step_end(self, args: Any, state: Any, control: Any, **kwargs: Any) -> None:
         state.stateful_callbacks[_STATE] = self._loader.state_dict()
@@ -156,7 +171,7 @@ def _intact(requested: Any, output_dir: str) -> Any:
         return requested or None
     for path in paths:
         try:
-            with open(os.path.join(path, "trainer_state.json"), "rb") as file:
+            with open(os.path.join(path, _LAST_FILE), "rb") as file:
                 json.load(file)
             return path
         except (FileNotFoundError, ValueError):
