@@ -49,7 +49,8 @@ public final class ShardIndexStore {
 
   private static final Pattern FILE_NAME =
       Pattern.compile("[0-9a-f]{16}-file-([0-9]{1,18})-[0-9]+-[0-9]+(-lines-[0-9]+|)");
-  private static final Pattern BLOCKS_NAME = Pattern.compile("[0-9a-f]{16}-blocks-[0-9a-f]{64}(-lines-[0-9]+|)");
+  private static final Pattern BLOCKS_NAME =
+      Pattern.compile("[0-9a-f]{16}-blocks-[0-9a-f]{64}(-lines-[0-9]+|)");
 
   private static final Pattern EXTERNAL_NAME = Pattern.compile("external-[0-9a-f]{64}");
 
@@ -120,7 +121,9 @@ public final class ShardIndexStore {
    */
   public static ShardIndexStore attach(SandstoreClient client, String directory) {
     ShardIndexStore store = new ShardIndexStore(client, directory);
-    client.shardIndexes.loadWith(shard -> store.loadOrScan(shard, Scope.ofTar(shard.version()), () -> ShardIndex.scan(shard)));
+    client.shardIndexes.loadWith(
+        shard ->
+            store.loadOrScan(shard, Scope.ofTar(shard.version()), () -> ShardIndex.scan(shard)));
     return store;
   }
 
@@ -248,7 +251,8 @@ public final class ShardIndexStore {
     return shard.version().size() > ShardScanner.BUFFER_BYTES && client.supportsBatches();
   }
 
-  private ShardIndex loadOrScan(PinnedFile shard, Scope scope, ShardIndexes.Scan scan) throws IOException {
+  private ShardIndex loadOrScan(PinnedFile shard, Scope scope, ShardIndexes.Scan scan)
+      throws IOException {
     if (!isWorthStoring(shard)) {
       return scan.run();
     }

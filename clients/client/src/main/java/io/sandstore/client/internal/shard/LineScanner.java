@@ -94,7 +94,9 @@ public final class LineScanner {
     return limit;
   }
 
-  /** Returns the offset after the next line feed, or at least the end if there is none before it. */
+  /**
+   * Returns the offset after the next line feed, or at least the end if there is none before it.
+   */
   private long nextLine(long from, long end) throws IOException {
     for (long at = from; at < end; at = bufferOffset + buffer.limit()) {
       int i = index(at);
