@@ -64,8 +64,8 @@ class _Routes:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    def _call(self, method: str, route: str, **parameters: str | int | None) -> None:
-        self._send(method, route, dict, parameters)
+    def _call(self, method: str, route: str, **parameters: str | int | None) -> dict[str, Any]:
+        return self._send(method, route, dict, parameters)
 
     def _get(self, route: str, parse: Callable[[Any], _T], **parameters: str | int | None) -> _T:
         return self._send("GET", route, parse, parameters)
