@@ -54,7 +54,7 @@ class StreamingDataset:
         if not isinstance(dataset, _Dataset):
             raise TypeError(
                 f"StreamingDataset cannot read a {type(dataset).__name__}: "
-                "pass a dataset of this package, such as a BatchDataset, or sandstore.ConcatDataset([dataset])"
+                "pass a BatchDataset or another of this package, or sandstore.ConcatDataset([dataset])"
             )
         for name, value in [
             ("batch_size", batch_size),
@@ -198,7 +198,7 @@ class _Pass:
         division = Division.at(self._position, stream._size, stream._drop_last)
         slots = division.lane(stream._ranks.get()[0], self._lane, self._delivered)
         if slots:
-            if stream._shared.mark(self._worker, self._move) and stream._shuffle and not self._restored:
+            if stream._shuffle and stream._shared.mark(self._worker, self._move) and not self._restored:
                 raise RuntimeError(
                     f"this pass would repeat epoch {epoch}: call set_epoch on the StreamingDataset before "
                     "each pass, or wrap the DataLoader in sandstore.ResumableLoader"
