@@ -204,7 +204,7 @@ class Restore:
         return torch.empty(size, dtype=dtype)
 
     def _require_no_tensor(self, path: Path, dropped: Any, original: Any, saved: str) -> None:
-        """A tensor may be a view of a weight, which would silently keep its value. Objects check their own."""
+        """A tensor may be a view of a weight, which would silently stay as it is. Objects check theirs."""
         if not is_stateful(original) and _has_tensor(dropped):
             raise ValueError(
                 f"cannot load {_name(path)}: the state has a tensor there, but in the checkpoint it {saved}; "

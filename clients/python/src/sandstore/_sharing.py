@@ -9,6 +9,7 @@ import zipfile
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import BinaryIO
 from urllib.parse import quote
 
@@ -102,7 +103,7 @@ class SharingWriter(ObjectWriter):
     def _plan(self, part: _Part, buffer: io.BytesIO) -> tuple[Digests, Patch] | None:
         if not part.chunks:
             data, ends = memoryview(buffer.getvalue()), part.ends
-            part.chunks = [Chunk.of(data[start:end]) for start, end in zip(ends, ends[1:], strict=False)]
+            part.chunks = [Chunk.of(data[start:end]) for start, end in pairwise(ends)]
         earlier = self._earlier.result() if self._earlier and self._shares else None
         patch = earlier and earlier.patch(part.chunks, part.offset)
         return (earlier, patch) if earlier and patch else None

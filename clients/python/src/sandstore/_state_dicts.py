@@ -117,7 +117,7 @@ def locate(state: Any, path: Path) -> tuple[Any, Any] | None:
 
 
 def overwrite(old: Any, new: Any, used: set[int]) -> Any:
-    """Returns a value equal to `new`, which reuses the objects, containers and tensors of `old` where they fit.
+    """Returns a value equal to `new`, which reuses the objects, containers and tensors of `old` that fit.
 
     Args:
         used: The IDs of the values that have been filled. One that occurs twice is reused only once.

@@ -1,4 +1,4 @@
-"""Records the containers and keys of a state, of which PyTorch's distributed checkpoint keeps only strings."""
+"""Records the containers and keys of a state, of which a distributed checkpoint keeps only strings."""
 
 import copy
 import pickle
@@ -6,6 +6,7 @@ from collections import Counter, OrderedDict, defaultdict
 from collections.abc import Hashable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import Any
 
 from ._errors import error_for
@@ -162,7 +163,7 @@ def _from_paths(paths: Iterable[Path]) -> Structure:
     structure = Structure(has_keys=False)
     for path in paths:
         siblings = structure.nodes
-        for name, following in zip(path, path[1:], strict=False):
+        for name, following in pairwise(path):
             node = siblings.setdefault(name, Node(name))
             if node.children is None:
                 node.children, node.empty = {}, [] if isinstance(following, int) else None
