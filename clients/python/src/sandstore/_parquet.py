@@ -1,6 +1,7 @@
 """The rows of Parquet files. Batch reads fetch the columns of row groups, and pyarrow decodes them."""
 
 import io
+import json
 import os
 import threading
 from array import array
@@ -139,7 +140,7 @@ class ParquetDataset(FileDataset):
             counts.append(sum(rows))
             self._first_groups.append(len(group_rows))
         self._group_starts = array("q", accumulate(group_rows, initial=0))
-        self._set_records("parquet", counts)
+        self._set_records("parquet/" + json.dumps(self._columns and sorted(self._columns)), counts)
         usual = self._starts[-1] // max(1, len(group_rows))
         fitting = _BLOCK_BYTES_MAX * sampled_rows // max(1, sampled_bytes)
         self._block_rows = max(1, min(usual, fitting, _BLOCK_ROWS_MAX))

@@ -12,12 +12,14 @@ import torch
 from torch.utils.data import DataLoader
 
 from sandstore import (
+    DatasetChanged,
     InvalidData,
     JsonlDataset,
     MixedDataset,
     ParquetDataset,
     PreconditionFailed,
     ResumableLoader,
+    ResumableSampler,
     StreamingDataset,
     TokenDataset,
 )
@@ -99,6 +101,18 @@ def test_cache_of_row_groups_is_bounded(client, bucket, monkeypatch):
     dataset = ParquetDataset(client, bucket, numbered(client, bucket))
     assert [row["id"] for row in dataset.__getitems__(range(0, 3000, 100))] == list(range(0, 3000, 100))
     assert len(dataset._groups._tables) == 4
+
+
+def test_state_does_not_load_with_other_columns(client, bucket):
+    keys = numbered(client, bucket, files=1)
+
+    def batches(columns):
+        return iter(ResumableSampler(ParquetDataset(client, bucket, keys, columns=columns), 10))
+
+    state = batches(["id", "text"]).state_dict()
+    batches(["text", "id"]).load_state_dict(state)
+    with pytest.raises(DatasetChanged):
+        batches(["text"]).load_state_dict(state)
 
 
 def test_unusable_parquet_file_is_rejected_on_opening(client, bucket):
