@@ -22,6 +22,9 @@ from .space import require_space
 _BATCH_SIZE = 64
 _FILES_PER_WORKER = 10  # `datasets` reads from ten at a time. With fewer, it leaves a worker idle.
 
+# The files that `datasets` mixes. Ten is its default, and closest to our 16 blocks. One is much faster.
+_PEERS = {"datasets": 10, "datasets, one file at a time": 1}
+
 # The suffix of our files, and of the peer's.
 _SUFFIXES = {"tokens": ("bin", "tokens.parquet"), "jsonl": ("jsonl",) * 2, "parquet": ("parquet",) * 2}
 
@@ -40,7 +43,8 @@ def run(options: Options) -> Result:
         stream = _our_stream(client, corpus, kind, options)
         streams = {kind: stream}
         if options.peer:
-            streams[f"{kind}, datasets on the peer"] = _peer_stream(corpus, kind, stream, options)
+            for name, files in _PEERS.items():
+                streams[name] = _peer_stream(corpus, kind, stream, files, options)
         rates: dict[str, list[float]] = {name: [] for name in streams}
         cpu: dict[str, list[float]] = {name: [] for name in streams}
         totals = set()
@@ -54,10 +58,11 @@ def run(options: Options) -> Result:
         if len(totals) != 1:
             raise ValueError(f"the epochs of {kind} had different samples and checksums: {sorted(totals)}")
         for name in streams:
-            result.add(name, "samples/s", rates[name][1:], headline=name == kind)
-            result.add(f"{name}: loader's CPU time", "us/sample", cpu[name][1:])
+            title = kind if name == kind else f"{kind}, {name}"
+            result.add(title, "samples/s", rates[name][1:], headline=name == kind)
+            result.add(f"{title}: loader's CPU time", "us/sample", cpu[name][1:])
             if name != kind:
-                result.add_ratio(f"{kind} / datasets", rates[kind][1:], rates[name][1:])
+                result.add_ratio(f"{kind} / {name}", rates[kind][1:], rates[name][1:])
     return result
 
 
@@ -71,7 +76,9 @@ def _our_stream(client: sandstore.Client, corpus: Corpus, kind: str, options: Op
     return sandstore.StreamingDataset(dataset, _BATCH_SIZE, seed=options.seed)
 
 
-def _peer_stream(corpus: Corpus, kind: str, ours: sandstore.StreamingDataset, options: Options) -> Any:
+def _peer_stream(
+    corpus: Corpus, kind: str, ours: sandstore.StreamingDataset, files: int, options: Options
+) -> Any:
     os.environ.update(HF_HUB_DISABLE_TELEMETRY="1", HF_UPDATE_DOWNLOAD_COUNTS="0")
     import datasets
 
@@ -82,7 +89,7 @@ def _peer_stream(corpus: Corpus, kind: str, ours: sandstore.StreamingDataset, op
         cache_dir=str(options.local / "datasets"),
         split="train",
         streaming=True,
-    ).shuffle(seed=options.seed, buffer_size=ours._window_size())
+    ).shuffle(seed=options.seed, buffer_size=ours._window_size(), max_buffer_input_shards=files)
     return stream.with_format("numpy") if kind == "tokens" else stream
 
 
