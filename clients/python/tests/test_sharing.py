@@ -1,11 +1,8 @@
 """Objects that share blocks with an earlier one, and the gateway's patches of parts."""
 
 import dataclasses
-import itertools
 import json
 import random
-import struct
-import zipfile
 from contextlib import contextmanager
 from unittest import mock
 from xml.etree import ElementTree
@@ -14,7 +11,7 @@ import pytest
 
 from sandstore import SandstoreError, _streams
 from sandstore._digests import COPIES_MAX, Chunk, Digests, encode
-from sandstore._sharing import _IN_BODY, _RECORD, successor, upload
+from sandstore._sharing import _IN_BODY, _RECORD, successor
 from sandstore._transport import Request
 
 KIB, MIB = 1 << 10, 1 << 20
@@ -94,34 +91,6 @@ def test_source_that_cannot_be_shared_only_costs_the_upload(client, bucket, faul
     with recorded(client) as requests:
         write(client, bucket, "third", "second", layers(3, 3))
     assert sent(requests) < len(data) / 10
-
-
-def safetensors(path, tensors):
-    ends = list(itertools.accumulate(map(len, tensors), initial=0))
-    header = {str(i): {"dtype": "U8", "data_offsets": ends[i : i + 2]} for i in range(len(tensors))}
-    text = json.dumps({"__metadata__": {"format": "pt"}, **header}).encode()
-    path.write_bytes(struct.pack("<Q", len(text)) + text + b"".join(tensors))
-
-
-def archive(path, tensors):
-    with zipfile.ZipFile(path, "w") as file:
-        for i, tensor in enumerate(tensors):
-            file.writestr(f"data/{i}", tensor)
-
-
-@pytest.mark.parametrize(("name", "create"), [("model.safetensors", safetensors), ("model.bin", archive)])
-def test_local_file_is_cut_at_its_tensors(client, bucket, tmp_path, name, create):
-    path = tmp_path / name
-    create(path, layers(1, 5))
-    upload(client, bucket, "first", path, None)
-    create(path, [bytes(77), *layers(2, 5)])
-    with recorded(client) as requests:
-        upload(client, bucket, "second", path, "first")
-    assert client.get(bucket, "second") == path.read_bytes()
-    assert sent(requests) < path.stat().st_size / 10
-    path.write_bytes(b"neither")
-    upload(client, bucket, "third", path, "second")
-    assert client.get(bucket, "third") == b"neither"
 
 
 def chunks_of(tensors):

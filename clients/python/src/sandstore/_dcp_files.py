@@ -14,6 +14,7 @@ from ._checkpoints import Checkpoint, Checkpoints
 from ._client import Client
 from ._errors import SandstoreError, error_for
 from ._sharing import SharingWriter, successor
+from ._state_dicts import Mismatch
 
 _DIRECTORY_DIGESTS = ".sandstore-digests"
 _METADATA = ".metadata"
@@ -112,6 +113,8 @@ def with_cause() -> Iterator[None]:
     """Turns PyTorch's ``CheckpointException``, which is no `Exception`, into the error that has caused it."""
     try:
         yield
+    except Mismatch as e:
+        raise _also_checkpoint_exception(Mismatch)(str(e)) from None
     except dcp.CheckpointException as e:
         causes = [cause for cause, _ in e.failures.values()]
         if not all(isinstance(cause, Exception) for cause in causes):
@@ -124,7 +127,12 @@ def with_cause() -> Iterator[None]:
 
 
 @cache
-def _also_checkpoint_exception(kind: type[SandstoreError]) -> Any:
+def _also_checkpoint_exception(kind: type[Exception]) -> Any:
     """Programs written for 0.4.0 catch PyTorch's class."""
-    members = {"__module__": "sandstore", "__reduce__": lambda self: (kind, self.args)}
+    members = {
+        "__module__": "sandstore",
+        "__reduce__": lambda self: (kind, self.args),
+        "__str__": BaseException.__str__,
+        "_failures": {},
+    }
     return type(kind.__name__, (kind, dcp.CheckpointException), members)

@@ -22,7 +22,7 @@ class Chunk(NamedTuple):
 
     @classmethod
     def of(cls, data: memoryview) -> "Chunk":
-        return cls(len(data), hashlib.sha256(data).digest())
+        return cls(len(data), hashlib.blake2b(data, digest_size=32).digest())
 
 
 class Copy(NamedTuple):
@@ -41,7 +41,7 @@ class Patch(NamedTuple):
 
 
 def encode(name: str, etag: str, chunks: Iterable[Chunk]) -> bytes:
-    """Returns a line of JSON, the size and SHA-256 of each chunk, and a CRC-32 of all that."""
+    """Returns a line of JSON, the size and BLAKE2b-256 of each chunk, and a CRC-32 of all that."""
     header = json.dumps({"version": _VERSION, "name": name, "etag": etag}).encode()
     body = header + b"\n" + b"".join(_ENTRY.pack(*chunk) for chunk in chunks)
     return body + zlib.crc32(body).to_bytes(4, "big")

@@ -106,7 +106,7 @@ def _repeated(paths: list[list[Path]]) -> list[Path]:
     counts = Counter(each for own in paths for each in own)
     by_name: dict[str, Path] = {}
     for path in counts:
-        if (other := by_name.setdefault(_names([path]), path)) != path:
+        if (other := by_name.setdefault(shortened([path]), path)) != path:
             raise ValueError(f"cannot save both {other} and {path}: their names are the same; rename one")
     outer = containers(counts)
     return [path for path, count in counts.items() if count > 1 or path in outer]
@@ -195,12 +195,12 @@ class RankStateReader:
             values, weights = self._requested(manifest.values), self._requested(manifest.weights)
             if values and if_resized == "error":
                 raise ValueError(
-                    f"cannot load per-rank state ({_names(values)}): {resized}; "
+                    f"cannot load per-rank state ({shortened(values)}): {resized}; "
                     'omit it, or pass if_resized="keep" or "first"'
                 )
             copied = weights | values if if_resized == "first" else weights
             if copied and rank == 0:
-                _log.warning("%s: using the first rank's values of %s", resized, _names(copied))
+                _log.warning("%s: using the first rank's values of %s", resized, shortened(copied))
             if if_resized == "keep":
                 self._kept = entries - weights
                 places = {path: locate(self._state, path) for path in values}
@@ -248,7 +248,7 @@ def _key(checkpoint: Checkpoint, rank: int) -> str:
     return f"{checkpoint.prefix}rank-{rank}.pt"
 
 
-def _names(paths: Iterable[Path]) -> str:
+def shortened(paths: Iterable[Path]) -> str:
     names = sorted(".".join(map(str, path)) for path in paths)
     more = f" and {len(names) - _NAMES_SHOWN} more" if len(names) > _NAMES_SHOWN else ""
     return ", ".join(names[:_NAMES_SHOWN]) + more

@@ -3,14 +3,15 @@
 import ast
 import copy
 import re
+import warnings
 from collections.abc import Hashable, Mapping
 from typing import Any
 
 import torch
 
-from ._rank_state import RankStateReader, containers
+from ._rank_state import RankStateReader, containers, shortened
 from ._ranks import Ranks
-from ._state_dicts import Path, fits, is_sharded, is_stateful, is_tensor, items_of, leaves
+from ._state_dicts import Mismatch, Path, fits, is_sharded, is_stateful, is_tensor, items_of, leaves
 from ._structure import Node, Structure, empty_like
 
 _ABSENT: Any = object()
@@ -35,6 +36,8 @@ class Restore:
         self._subset = subset
         self._claimed: set[Path] = set()
         self._parameters: dict[Path, Any] = {}
+        self._in_modules: set[Path] = set()
+        self._left_out: list[Path] = []
         self._places: dict[str, tuple[Any, Any]] = {}
         self._result: dict[Any, Any] = {}
         self.used: set[int] = set()
@@ -46,7 +49,7 @@ class Restore:
         """All ranks must call it together.
 
         Raises:
-            ValueError: The state does not fit the checkpoint.
+            Mismatch: The state does not fit the checkpoint.
         """
         if not self._structure.is_per_rank and self._ranks.size > 1:
             self._claimed = self._ranks.combine(lambda: _paths(values), lambda each: set().union(*each))
@@ -69,6 +72,12 @@ class Restore:
                 self._result[key] = old
             else:
                 raise _missing((name,))
+        if self._left_out:
+            warnings.warn(
+                f"not loading {len(self._left_out)} saved values that a module or dict of tensors lacks: "
+                f"{shortened(self._left_out)}; pass subset=True if that is intended, or None to get all",
+                stacklevel=1,
+            )
 
     def _place(self, parent: Any, key: Any, node: Node, path: Path, old: Any, original: Any) -> None:
         if path in self._rank_state.values:
@@ -76,13 +85,13 @@ class Restore:
         elif node.children is not None:
             parent[key] = self._container(node, path, old, original)
         else:
-            self._require_no_tensor(path, old if items_of(old) else None, original, "has none")
+            self._require_no_tensor(path, original if items_of(original) else None, original, "has none")
             name = self._names.get(path, "")
             if name not in self._stored:
-                raise ValueError(f"cannot load {_name(path)}: it is another rank's own value; omit it")
+                raise Mismatch(f"cannot load {_name(path)}: it is another rank's own value; omit it")
             parent[key] = None
             self._places[name] = parent, key
-            self.items[name] = self._destination(self._stored[name], path, old, is_stateful(original))
+            self.items[name] = self._destination(self._stored[name], path, old, original)
 
     def _container(self, node: Node, path: Path, old: Any, original: Any) -> Any:
         is_list = isinstance(node.empty, list)
@@ -95,10 +104,14 @@ class Restore:
         result: Any = next(each for each in (copy.copy(node.empty), empty_like(old), {}) if each is not None)
         keys = {str(key): key for key in unmatched}
         children = node.children or {}
+        is_selection = self._is_selection(path, old, original)
         for name in sorted(children) if is_list else children:
             child, below = children[name], (*path, name)
             key = child.key if self._structure.has_keys or is_list else keys.get(str(name), _ABSENT)
             if not self._is_wanted(node, child, below, unmatched.get(key, _ABSENT), bool(old)):
+                continue
+            if is_selection and key not in unmatched:
+                self._left_out.append(below)
                 continue
             if key is _ABSENT:
                 key = self._guess_key(below, old)
@@ -121,6 +134,16 @@ class Restore:
             else:  # It may have been saved as an empty dict.
                 raise _missing(below)
         return result
+
+    def _is_selection(self, path: Path, old: Any, original: Any) -> bool:
+        """Returns whether a dict chooses the weights to load: a module's, or one with only named tensors."""
+        if _is_module(original):
+            self._in_modules.add(path)
+            if path[:-1] not in self._in_modules:
+                return True
+        if not isinstance(old, Mapping) or not old or path in self._parameters:
+            return False
+        return all(isinstance(key, str) and is_tensor(value) for key, value in old.items())
 
     def _is_wanted(self, parent: Node, node: Node, path: Path, old: Any, has_siblings: bool) -> bool:
         is_item = isinstance(path[-1], int)
@@ -159,7 +182,7 @@ class Restore:
             return name
         if types == {type(literal)}:
             return literal
-        raise ValueError(
+        raise Mismatch(
             f"cannot load {_name(path)}: release 0.4.0 and earlier did not record whether the key is "
             f"{literal!r} or {name!r}; put it into the dict, with the value None"
         )
@@ -175,7 +198,7 @@ class Restore:
                 if isinstance(number, int):
                     self._parameters[(*path, "state", str(number))] = parameters.get(position)
 
-    def _destination(self, stored: Any, path: Path, old: Any, in_object: bool) -> Any:
+    def _destination(self, stored: Any, path: Path, old: Any, original: Any) -> Any:
         if not hasattr(stored, "size"):
             return None
         size, dtype = stored.size, stored.properties.dtype
@@ -186,8 +209,11 @@ class Restore:
             if fits(old, size, dtype) and (is_sharded(old) or id(old) not in self.used):
                 self.used.add(id(old))
                 return old
-            if not fits(old, size, dtype) and (is_sharded(old) or not in_object):
-                raise ValueError(
+            is_strict = (
+                is_sharded(old) or not is_stateful(original) or (_is_module(original) and old.shape != size)
+            )
+            if is_strict and not fits(old, size, dtype):
+                raise Mismatch(
                     f"cannot load {_name(path)}: it was saved as {dtype} {list(size)}, but the state has "
                     f"{old.dtype} {list(old.shape)}; pass None to get the saved tensor"
                 )
@@ -196,7 +222,7 @@ class Restore:
         if is_sharded(parameter) and parameter.size() == size:
             return torch.empty_like(parameter, dtype=dtype)
         if len(stored.chunks) > 1 and self._ranks.size > 1 and (parameter is None or is_sharded(parameter)):
-            raise ValueError(
+            raise Mismatch(
                 f"cannot load {_name(path)}: it was saved in shards, and the state has no tensor that says "
                 "how to shard it; create it first, for an optimizer with "
                 "torch.distributed.checkpoint.state_dict.get_state_dict"
@@ -204,12 +230,19 @@ class Restore:
         return torch.empty(size, dtype=dtype)
 
     def _require_no_tensor(self, path: Path, dropped: Any, original: Any, saved: str) -> None:
-        """A tensor may be a view of a weight, which would silently stay as it is. Objects check theirs."""
-        if not is_stateful(original) and _has_tensor(dropped):
-            raise ValueError(
+        """A tensor may be a view of a weight, which would silently stay as it is.
+
+        Objects other than modules check their own state.
+        """
+        if (_is_module(original) or not is_stateful(original)) and _has_tensor(dropped):
+            raise Mismatch(
                 f"cannot load {_name(path)}: the state has a tensor there, but in the checkpoint it {saved}; "
                 "omit it, or pass None"
             )
+
+
+def _is_module(value: Any) -> bool:
+    return isinstance(value, torch.nn.Module)
 
 
 def _has_tensor(value: Any) -> bool:
@@ -221,8 +254,8 @@ def _paths(state: dict[str, Any]) -> set[Path]:
     return paths | containers(paths)
 
 
-def _missing(path: Path) -> ValueError:
-    return ValueError(f"cannot load {_name(path)}: the checkpoint has no such key; omit it")
+def _missing(path: Path) -> Mismatch:
+    return Mismatch(f"cannot load {_name(path)}: the checkpoint has no such key; omit it")
 
 
 def _name(path: Path) -> str:

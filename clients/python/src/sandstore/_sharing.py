@@ -1,16 +1,11 @@
 """Uploads an object as the difference from an earlier one, with which it then shares blocks."""
 
 import io
-import json
 import logging
-import os
 import struct
-import zipfile
 from concurrent.futures import Future
-from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import pairwise
-from typing import BinaryIO
 from urllib.parse import quote
 
 from ._client import Client
@@ -19,12 +14,11 @@ from ._errors import SandstoreError, Unavailable
 from ._streams import ObjectWriter
 from ._transport import Request, object_path
 
-SUFFIX = ".digests"
+_SUFFIX = ".digests"
 
 _OBJECT_BYTES_MIN = 128 << 10
 _CHUNK_BYTES_MIN = 1 << 10
 _CHUNK_BYTES_MAX = 1 << 20
-_HEADER_BYTES_MAX = 100 << 20
 _RECORD = struct.Struct(">qqq")
 _IN_BODY = -1
 
@@ -160,31 +154,4 @@ def _body(patch: Patch, buffer: io.BytesIO) -> bytes:
 
 def successor(client: Client, bucket: str, key: str, previous: str | None) -> SharingWriter:
     """Returns a writer that shares blocks with the object `previous`. Each has its digests beside it."""
-    return SharingWriter(client, bucket, key, digests=key + SUFFIX, previous=previous and previous + SUFFIX)
-
-
-def upload(client: Client, bucket: str, key: str, path: str | os.PathLike[str], previous: str | None) -> None:
-    """Stores a local file as the `successor` of an object."""
-    with open(path, "rb") as file, successor(client, bucket, key, previous) as writer:
-        size = os.fstat(file.fileno()).st_size
-        ends = sorted({size, *(each for each in _boundaries(file, os.fspath(path)) if each < size)})
-        file.seek(0)
-        for end in ends:
-            while data := file.read(max(0, min(end - file.tell(), _CHUNK_BYTES_MAX))):
-                writer.write(data)
-
-
-def _boundaries(file: BinaryIO, name: str) -> list[int]:
-    """Returns the offsets of the tensors in a file of safetensors or ``torch.save``, and none for others."""
-    with suppress(ValueError, LookupError, TypeError, AttributeError, struct.error, zipfile.BadZipFile):
-        if name.endswith(".safetensors"):
-            length = min(int.from_bytes(file.read(8), "little"), _HEADER_BYTES_MAX)
-            tensors = json.loads(file.read(length)).values()
-            return [8 + length + int(each["data_offsets"][0]) for each in tensors if "dtype" in each]
-        offsets = []
-        for member in zipfile.ZipFile(file).infolist():
-            file.seek(member.header_offset + 26)  # The lengths of the name and the padding end the header.
-            start = member.header_offset + 30 + sum(struct.unpack("<HH", file.read(4)))
-            offsets += [start, start + member.compress_size]
-        return offsets
-    return []
+    return SharingWriter(client, bucket, key, digests=key + _SUFFIX, previous=previous and previous + _SUFFIX)

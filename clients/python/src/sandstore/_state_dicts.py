@@ -15,6 +15,10 @@ Path = tuple[str | int, ...]
 """Dict keys as strings, and list indexes, as in PyTorch's distributed checkpoint."""
 
 
+class Mismatch(ValueError):
+    """A state does not fit the checkpoint."""
+
+
 def is_stateful(value: Any) -> bool:
     methods = (getattr(value, name, None) for name in ("state_dict", "load_state_dict"))
     return not isinstance(value, type) and all(map(callable, methods))
@@ -161,7 +165,7 @@ def overwrite(old: Any, new: Any, used: set[int]) -> Any:
 def _require_no_stateful(dropped: Any) -> None:
     if _has_stateful(dropped):
         shown = textwrap.shorten(repr(dropped), 200)
-        raise ValueError(f"cannot load {shown}: the checkpoint has no state for it; omit it")
+        raise Mismatch(f"cannot load {shown}: the checkpoint has no state for it; omit it")
 
 
 class Snapshot:

@@ -123,7 +123,8 @@ def load(
     """Loads a step, by default the latest, into a state dict in place.
 
     Each top-level key of `state` gets all that was saved under it. The tensors, dicts, lists and stateful
-    objects that the state has are filled, and the rest is created, with tensors on the CPU.
+    objects that the state has are filled, and the rest is created, with tensors on the CPU. Only a module,
+    and a dict of named tensors, get no further keys, with a warning.
 
     Returns the step, or None if the run has no checkpoint. If the checkpoint is deleted meanwhile, it
     starts again with the latest one. After an exception, the state may be partly loaded.
@@ -132,7 +133,7 @@ def load(
         if_resized: Applies to values that differed between ranks, if the number of ranks has changed:
             raise `ValueError`, keep the values that the state has, or load the first rank's with a warning.
             Floating-point tensors, such as batch norm's statistics, always get the first rank's.
-        subset: Adds nothing to the dicts and lists in `state` that are not empty, as for a part of a model.
+        subset: Adds nothing to the dicts and lists in `state` that are not empty, and gives no warning.
 
     Raises:
         ValueError: The checkpoint lacks a top-level key, a tensor or an object of the state, or a tensor

@@ -70,6 +70,20 @@ def random_state(seed, **options):
     return {f"key{i}": random_value(chance, **options) for i in range(40)}
 
 
+def other_state(seed):
+    """Each dict has an item that is no tensor, so that it does not select a part of the saved ones."""
+
+    def extend(value):
+        if isinstance(value, Mapping | list | tuple):
+            for child in value.values() if isinstance(value, Mapping) else value:
+                extend(child)
+        if isinstance(value, Mapping) and value:
+            value["other"] = None
+        return value
+
+    return {key: extend(value) for key, value in random_state(seed).items()}
+
+
 def load_into_any_state(run, saved, seed):
     state = dict.fromkeys(saved)
     load(run, state)
@@ -87,7 +101,7 @@ def test_random_state_comes_back_or_the_load_fails(run, seed):
     save(run, 1, saved)
     load_into_any_state(run, saved, seed + 100)
     outcomes = Counter()
-    for key, value in random_state(seed + 200).items():
+    for key, value in other_state(seed + 200).items():
         state = {key: value}
         try:
             load(run, state)
@@ -100,7 +114,7 @@ def test_random_state_comes_back_or_the_load_fails(run, seed):
     assert outcomes["loaded"] > outcomes["rejected"]
 
     async_save(run, 2, {key: Holder(value) for key, value in saved.items()}).result()
-    holders = {key: Holder(value) for key, value in random_state(seed + 200).items()}
+    holders = {key: Holder(value) for key, value in other_state(seed + 200).items()}
     load(run, holders)
     assert contents({key: each.value for key, each in holders.items()}, False) == contents(saved, False)
 
@@ -207,23 +221,29 @@ def test_dicts_lists_and_tensors_are_filled_in_place_but_each_only_once(run):
         ({"app": {"w": torch.zeros(3)}}, r"app.w: it was saved as torch.float32 \[2\].* \[3\]"),
         ({"app": {"w": torch.zeros(2, dtype=torch.int8)}}, "app.w: .* torch.int8"),
         ({"app": {"holder": Holder()}}, "Holder.* no state for it"),
+        ({"app": torch.nn.Linear(2, 2)}, "app.weight: the state has a tensor there"),
     ],
 )
 def test_state_that_does_not_fit_is_rejected(run, state, message):
     save(run, 1, {"app": {"w": torch.ones(2)}})
-    with pytest.raises(ValueError, match=message):
+    with pytest.raises(ValueError, match=message) as raised:
         load(run, state)
+    assert isinstance(raised.value, dcp.CheckpointException)
 
 
-def test_part_of_a_model_loads_only_as_a_subset(run):
+@pytest.mark.parametrize("as_dict", [False, True])
+def test_part_of_a_model_loads_with_a_warning_unless_it_is_a_subset(run, as_dict, recwarn):
     model = torch.nn.Sequential(torch.nn.Linear(2, 2), torch.nn.Linear(2, 2))
     save(run, 1, {"model": model})
-    part = torch.nn.Sequential(torch.nn.Linear(2, 2))
-    with pytest.raises(RuntimeError, match="Unexpected key"):
-        load(run, {"model": part})
-    torch.nn.init.zeros_(part[0].weight)
-    load(run, {"model": part}, subset=True)
-    assert torch.equal(part[0].weight, model[0].weight)
+    for subset in (False, True):
+        part = torch.nn.Sequential(torch.nn.Linear(2, 2))
+        state = {"model": part.state_dict() if as_dict else part}
+        recwarn.clear()
+        load(run, state, subset=subset)
+        assert torch.equal(part[0].weight, model[0].weight)
+        assert len(state["model"]) == (2 if as_dict else 1)
+        warned = [each for each in recwarn if "model.1.bias, model.1.weight" in str(each.message)]
+        assert len(warned) == (not subset)
 
 
 @pytest.mark.parametrize("version", RELEASES)
@@ -236,10 +256,14 @@ def test_checkpoint_of_a_release_comes_back_or_the_load_fails(cluster, run, tmp_
     first, second = new_job(), new_job()
     train(**first)
     plain = {"counts": {1: 2, 3: 4}, "history": [{}, {"loss": 1}, torch.ones(1)], "empty": {}}
-    old.save(released.Checkpoints(client, run.bucket, "run"), 3, {**first, **plain, "in": {"h": Holder(7)}})
+    old.save(
+        released.Checkpoints(client, run.bucket, "run"),
+        3,
+        {**first, **plain, "in": [Holder(7), Holder(torch.ones(1))]},
+    )
 
     state, holder = {"counts": {1: 0}, "history": [], "empty": {}}, Holder()
-    load(run, {**second, "in": {"h": holder}})
+    load(run, {**second, "in": [holder, Holder(torch.zeros(1))]})
     load(run, state)
     assert (train(**second), contents(state), holder.value) == (train(**first), contents(plain), 7)
     with pytest.raises(ValueError, match="whether the key is 1 or '1'"):
