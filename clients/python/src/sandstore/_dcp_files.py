@@ -4,7 +4,6 @@ import io
 import pickle
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
-from functools import cache
 from typing import Any
 
 import torch
@@ -126,7 +125,6 @@ def with_cause() -> Iterator[None]:
         raise error from e
 
 
-@cache
 def _also_checkpoint_exception(kind: type[Exception]) -> Any:
     """Programs written for 0.4.0 catch PyTorch's class."""
     members = {

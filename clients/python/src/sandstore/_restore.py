@@ -101,7 +101,8 @@ class Restore:
         unmatched = items_of(old)
         originals = items_of(original)
         self._note_parameters(path, old, original)
-        result: Any = next(each for each in (copy.copy(node.empty), empty_like(old), {}) if each is not None)
+        choices: list[Any] = [copy.copy(node.empty), empty_like(old), {}]
+        result = next(each for each in choices if each is not None)
         keys = {str(key): key for key in unmatched}
         children = node.children or {}
         is_selection = self._is_selection(path, old, original)
@@ -218,7 +219,7 @@ class Restore:
                     f"{old.dtype} {list(old.shape)}; pass None to get the saved tensor"
                 )
             return torch.empty(size, dtype=dtype)
-        parameter = self._parameters.get(path[:-1])
+        parameter: Any = self._parameters.get(path[:-1])
         if is_sharded(parameter) and parameter.size() == size:
             return torch.empty_like(parameter, dtype=dtype)
         if len(stored.chunks) > 1 and self._ranks.size > 1 and (parameter is None or is_sharded(parameter)):

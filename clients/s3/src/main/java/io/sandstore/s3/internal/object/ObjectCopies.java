@@ -170,7 +170,8 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
    *
    * @throws S3Exception OperationAborted if the source has changed since it was found
    */
-  public void copyRange(Source source, long start, long length, SandFile to, long offset) throws IOException {
+  public void copyRange(Source source, long start, long length, SandFile to, long offset)
+      throws IOException {
     FileStat found = source.object.file();
     boolean shares = source.publisher.isEmpty() || found.isDirectory();
     if (shares && length == 0) {
@@ -178,7 +179,10 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
     }
     ObjectStore view = shares ? store : source.publisher.orElseThrow();
     try (SandFile file = view.client().open(found.inode(), Set.of(OpenFlag.O_RDONLY))) {
-      long copied = shares ? to.copyFrom(file, start, offset, length) : rewrite(file, start, length, to, offset);
+      long copied =
+          shares
+              ? to.copyFrom(file, start, offset, length)
+              : rewrite(file, start, length, to, offset);
       WholeFiles.Described now = view.files().describe(file, WholeFiles.OVERWRITES);
       if (copied != length
           || now.stat().size() != found.size()

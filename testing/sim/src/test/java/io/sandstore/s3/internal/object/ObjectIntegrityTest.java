@@ -166,7 +166,8 @@ class ObjectIntegrityTest {
             assertThatThrownBy(
                     () ->
                         new ObjectCopies(store, (_, _) -> Optional.empty())
-                            .copyRange(new ObjectCopies.Source(old, Optional.empty()), 0, 3, copy, 0))
+                            .copyRange(
+                                new ObjectCopies.Source(old, Optional.empty()), 0, 3, copy, 0))
                 .isInstanceOf(S3Exception.class);
           }
           Conditions current = new Conditions(etag("file"), "", "", "");
