@@ -132,7 +132,7 @@ def test_killed_job_resumes_from_last_and_retains_the_best(
         )
         assert (control[0], resumed[0]) == ([0, 1, 2, 3, 4, 5], [3, 4, 5])
         assert resumed[1:] == control[1:]
-    names = ["epoch=1-step=4.ckpt", "epoch=3-step=8.ckpt", "last.ckpt"]
+    names = [".sandstore-digests", "epoch=1-step=4.ckpt", "epoch=3-step=8.ckpt", "last.ckpt"]
     for run in ("control/", "killed/"):
         assert list(client.keys(bucket, run)) == [run + name for name in names]
 
