@@ -4,7 +4,6 @@ import io
 import pickle
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
-from functools import cache
 from typing import Any
 
 import torch
@@ -14,6 +13,7 @@ from ._checkpoints import Checkpoint, Checkpoints
 from ._client import Client
 from ._errors import SandstoreError, error_for
 from ._sharing import SharingWriter, successor
+from ._state_dicts import Mismatch
 
 _DIRECTORY_DIGESTS = ".sandstore-digests"
 _METADATA = ".metadata"
@@ -112,6 +112,8 @@ def with_cause() -> Iterator[None]:
     """Turns PyTorch's ``CheckpointException``, which is no `Exception`, into the error that has caused it."""
     try:
         yield
+    except Mismatch as e:
+        raise _also_checkpoint_exception(Mismatch)(str(e)) from None
     except dcp.CheckpointException as e:
         causes = [cause for cause, _ in e.failures.values()]
         if not all(isinstance(cause, Exception) for cause in causes):
@@ -123,8 +125,12 @@ def with_cause() -> Iterator[None]:
         raise error from e
 
 
-@cache
-def _also_checkpoint_exception(kind: type[SandstoreError]) -> Any:
+def _also_checkpoint_exception(kind: type[Exception]) -> Any:
     """Programs written for 0.4.0 catch PyTorch's class."""
-    members = {"__module__": "sandstore", "__reduce__": lambda self: (kind, self.args)}
+    members = {
+        "__module__": "sandstore",
+        "__reduce__": lambda self: (kind, self.args),
+        "__str__": BaseException.__str__,
+        "_failures": {},
+    }
     return type(kind.__name__, (kind, dcp.CheckpointException), members)
