@@ -13,7 +13,7 @@ _ENTRY = struct.Struct(">I32s")
 # A copy costs a command in the cluster's log, and each range that is sent instead an extent.
 _COPY_BYTES_MIN = 64 << 10
 _RUN_BYTES_MIN = 2 << 10
-COPIES_MAX = 512
+COPIES_MAX = 128  # The gateway applies them in series, and must respond within the timeout.
 
 
 class Chunk(NamedTuple):

@@ -1,11 +1,10 @@
 import multiprocessing
 import os
-import sys
 from multiprocessing import forkserver
 from unittest import mock
 
 import pytest
-import torch.distributed as dist
+from process_group import as_rank
 
 from sandstore import Checkpoints
 
@@ -53,9 +52,3 @@ def on_two_ranks(cluster, tmp_path_factory, monkeypatch):
                 rank.kill()
 
     return start
-
-
-def as_rank(rank, rendezvous, function, arguments):
-    os.environ["GLOO_SOCKET_IFNAME"] = "lo0" if sys.platform == "darwin" else "lo"
-    dist.init_process_group("gloo", init_method=rendezvous, rank=rank, world_size=2)
-    function(rank, *arguments)
