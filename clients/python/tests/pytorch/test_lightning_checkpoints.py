@@ -132,7 +132,7 @@ def test_killed_job_resumes_from_last_and_retains_the_best(
         )
         assert (control[0], resumed[0]) == ([0, 1, 2, 3, 4, 5], [3, 4, 5])
         assert resumed[1:] == control[1:]
-    names = ["epoch=1-step=4.ckpt", "epoch=3-step=8.ckpt", "last.ckpt"]
+    names = [".sandstore-digests", "epoch=1-step=4.ckpt", "epoch=3-step=8.ckpt", "last.ckpt"]
     for run in ("control/", "killed/"):
         assert list(client.keys(bucket, run)) == [run + name for name in names]
 
@@ -205,7 +205,7 @@ def test_save_is_repeated_if_another_job_aborts_its_upload(cluster, client, buck
 
     monkeypatch.setattr(client._transport, "attempt", disturbed)
     CheckpointIO(client).save_checkpoint({"x": torch.zeros(PART // 4)}, f"sandstore://{bucket}/a.ckpt")
-    assert list(client.keys(bucket)) == ["a.ckpt", "b.ckpt"]
+    assert list(client.keys(bucket)) == [".sandstore-digests", "a.ckpt", "b.ckpt"]
 
 
 def test_local_path_goes_to_the_local_disk_with_a_warning(client, tmp_path):
