@@ -65,7 +65,8 @@ public final class LineScanner {
 
     boolean hasMark = (littleEndian(HEAD_BYTES).put(head).getInt(0) & 0xFF_FFFF) == BYTE_ORDER_MARK;
     long line = start > 0 ? nextLine(start - 1, end) : hasMark ? 3 : 0;
-    ByteBuffer offset = littleEndian(Integer.BYTES);
+    ByteBuffer offset = ByteBuffer.allocate(Integer.BYTES);
+    offset.order(ByteOrder.LITTLE_ENDIAN);
     int lines = 0;
     for (int records = 0; line < end; lines++) {
       long text = skipSpace(line);
@@ -75,7 +76,8 @@ public final class LineScanner {
               "over %d lines start in the %d bytes from byte %d: split the file"
                   .formatted(RECORDS_MAX, PART_BYTES, start));
         }
-        table.append(offset.putInt(0, (int) (line - start)).array());
+        offset.putInt(0, (int) (line - start));
+        table.append(offset.array());
       }
       line = nextLine(text, end);
     }
