@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
@@ -18,7 +19,8 @@ import java.util.List;
 /**
  * Directories that exist only to hold files, as the prefixes of an object store do, and may be
  * removed once they are empty. A directory stops being implicit when its mode or owner changes or
- * it gets an extended attribute. Thread-safe.
+ * it gets an extended attribute. From feature level 12 on, it also does when an unconditional unlink,
+ * an rmdir or a rename empties it. Thread-safe.
  *
  * <p>From feature level 10 on, creating and removing one are atomic.
  */
@@ -33,7 +35,11 @@ public final class ImplicitDirectories {
     this.client = client;
   }
 
-  /** Creates one. Fails as {@link SandstoreClient#mkdir} does. */
+  /**
+   * Creates one. Fails as {@link SandstoreClient#mkdir} does. From feature level 12 on, it takes the
+   * mode and group of a parent that a group or everyone may write, and the parent's owner if that
+   * user could not write it otherwise.
+   */
   public void create(String path, int mode) throws IOException {
     Mkdir.Builder op =
         Mkdir.newBuilder()
@@ -81,10 +87,30 @@ public final class ImplicitDirectories {
     if (!isImplicit(client.lstat(path))) {
       return false;
     }
-    Rmdir.Builder op =
-        Rmdir.newBuilder().setLocation(MetadataClient.location(path)).setOnlyImplicit(true);
-    client.metadata().mutate(Command.newBuilder().setRmdir(op));
+    rmdir(path, false);
     return true;
+  }
+
+  /**
+   * Removes an empty directory if it is implicit or has no settings, such as a grant, a quota, an
+   * extended attribute or a private mode. Below feature level 12, only if it is implicit.
+   *
+   * @return false if it stays for that reason
+   * @throws PosixException as {@link #remove}
+   */
+  public boolean removeIfPlain(String path) throws IOException {
+    return client.level.includes(ClusterLevel.RELEASE_0_5)
+        ? Attempts.run(() -> rmdir(path, true), Errno.EEXIST)
+        : remove(path);
+  }
+
+  private void rmdir(String path, boolean orPlain) throws IOException {
+    Rmdir.Builder op =
+        Rmdir.newBuilder()
+            .setLocation(MetadataClient.location(path))
+            .setOnlyImplicit(true)
+            .setOrPlain(orPlain);
+    client.metadata().mutate(Command.newBuilder().setRmdir(op));
   }
 
   private static byte[] mark(FileStat directory) {

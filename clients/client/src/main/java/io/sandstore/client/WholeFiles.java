@@ -22,10 +22,12 @@ import io.sandstore.wire.Expected;
 import io.sandstore.wire.KeepPermissions;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
+import io.sandstore.wire.LookupRanges;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Publish;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadDirectory;
+import io.sandstore.wire.Rename;
 import io.sandstore.wire.Unlink;
 import io.sandstore.wire.Xattr;
 import java.io.IOException;
@@ -38,14 +40,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
 
 /**
  * Files as a store of objects has them: each gets its name at once with its bytes and extended
  * attributes, on condition if that is wanted, and is read together with these. Others see a file as
  * it was before or as it is afterwards.
  *
- * <p>Changes fail with EPROTO below feature level 6. Attributes are asked for by their names, four
- * at most, which begin with {@code user.}; what a file does not have is not in the answer.
+ * <p>Changes fail with EPROTO below feature level 6. Attributes are asked for by their names, which
+ * begin with {@code user.}: at most five, or four below feature level 12. What a file does not have
+ * is not in the answer.
  */
 public final class WholeFiles {
 
@@ -54,13 +58,10 @@ public final class WholeFiles {
    */
   public static final String SUMS = "user.sandstore.sums";
 
-  /**
-   * A read-only pseudo attribute for {@link #overwrites}. It does not count toward the limit of
-   * four.
-   */
+  /** A read-only pseudo attribute for {@link #overwrites}. It does not count toward the limit. */
   public static final String OVERWRITES = "sandstore.overwrites";
 
-  /** A read-only pseudo attribute for {@link #arrived}. It counts toward the limit of four. */
+  /** A read-only pseudo attribute for {@link #arrived}. It counts toward the limit. */
   public static final String ARRIVED = "sandstore.arrived";
 
   /**
@@ -228,6 +229,27 @@ public final class WholeFiles {
         () -> lookup(op.setLocation(entry(path)), xattrs), Errno.ENOENT, Errno.ENOTDIR);
   }
 
+  /**
+   * Returns those paths that lead to a regular file, or to something that the caller may not read,
+   * all at one point in time. Follows symbolic links. Needs feature level 10.
+   *
+   * @param paths 1 to 256
+   */
+  public List<String> possibleFiles(List<String> paths) throws IOException {
+    LookupRanges.Builder op = LookupRanges.newBuilder();
+    for (String path : paths) {
+      op.addRangesBuilder().setLocation(entry(path));
+    }
+    Answer answer = client.metadata().query(Query.newBuilder().setLookupRanges(op));
+    return IntStream.range(0, paths.size())
+        .filter(
+            i ->
+                !answer.getFiles(i).hasFault()
+                    || answer.getFiles(i).getFault().getErrno() == Errno.EACCES)
+        .mapToObj(paths::get)
+        .toList();
+  }
+
   /** Returns the current committed attributes of an open file. */
   public Described describe(SandFile file, String... xattrs) throws IOException {
     return lookup(Lookup.newBuilder().setInode(file.inode()), xattrs);
@@ -371,6 +393,26 @@ public final class WholeFiles {
     Unlink.Builder op = Unlink.newBuilder().setLocation(MetadataClient.location(path));
     expected(condition).ifPresent(op::setExpected);
     client.metadata().mutate(Command.newBuilder().setUnlink(op));
+  }
+
+  /**
+   * Renames a regular file. Unlike rename(2), it also removes the old name if the new one is a hard
+   * link to the same file.
+   *
+   * @throws PosixException as {@link SandstoreClient#rename}; EEXIST if the source is no regular
+   *     file, or if the target exists and must not be replaced; EPROTO below feature level 12
+   */
+  public void move(String from, String to, boolean replace) throws IOException {
+    if (!client.level.includesNow(ClusterLevel.RELEASE_0_5)) {
+      throw new PosixException(Errno.EPROTO, "cannot move " + from + " below feature level 12");
+    }
+    Rename.Builder op =
+        Rename.newBuilder()
+            .setFrom(MetadataClient.location(from))
+            .setTo(MetadataClient.location(to))
+            .setNoReplace(!replace)
+            .setOnlyFile(true);
+    client.metadata().mutate(Command.newBuilder().setRename(op));
   }
 
   private Optional<Expected> expected(Condition condition) {

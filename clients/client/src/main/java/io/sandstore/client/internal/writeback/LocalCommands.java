@@ -44,7 +44,8 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
    */
   static boolean mayHandle(Command command) {
     return switch (command.getOpCase()) {
-      case CREATE, SYMLINK, UNLINK, RENAME, SET_ATTRIBUTES -> true;
+      case CREATE, SYMLINK, UNLINK, SET_ATTRIBUTES -> true;
+      case RENAME -> !command.getRename().getOnlyFile();
       case MKDIR -> !command.getMkdir().getImplicit() && command.getMkdir().getQuotaOf() == 0;
       case RMDIR -> !command.getRmdir().getOnlyImplicit();
       case LINK -> command.getLink().getInode() != 0;

@@ -18,6 +18,7 @@ import io.sandstore.s3.internal.store.ObjectName;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -108,11 +109,21 @@ final class BatchDownload {
         return;
       }
     }
-    // If only the member is missing, the second path may have an older version of the shard.
+    if (loaded.isEmpty() && item.member().isEmpty() && store.isAbsent(item.bucket(), item.key())) {
+      addError(tar, request, item, missing(request.name(item)));
+      return;
+    }
+    // The object may have moved back, and the second path may have an older version of a shard.
     Optional<StoredObject> current =
-        loaded.isPresent() || item.member().isEmpty()
-            ? loaded
-            : store.find(item.bucket(), item.key());
+        loaded.isPresent() ? loaded : store.find(item.bucket(), item.key());
+    if (item.member().isEmpty() && current.filter(o -> o.file().isDirectory()).isPresent()) {
+      if (item.etag().isEmpty() || item.etag().equals(current.get().etag())) {
+        tar.add(request.name(item), ByteBuffer.allocate(0));
+      } else {
+        addError(tar, request, item, changed(item));
+      }
+      return;
+    }
     String path =
         current.isPresent()
             ? current.get().path()
@@ -123,10 +134,21 @@ final class BatchDownload {
           && isMissing(entry)
           && (item.member().isEmpty() || store.find(item.bucket(), item.key()).isEmpty())) {
         relay(tar, request, item); // The copy has been evicted already.
+      } else if (isMissing(entry) && current.isPresent() && hasMoved(item, path)) {
+        addMissing(tar, request, index);
       } else {
         add(tar, request, item, entry);
       }
     }
+  }
+
+  private boolean hasMoved(Item item, String path) throws IOException {
+    return item.member().isEmpty()
+        && store.find(item.bucket(), item.key()).filter(o -> !o.path().equals(path)).isPresent();
+  }
+
+  private static S3Exception missing(String name) {
+    return S3Error.NO_SUCH_KEY.with(name + " does not exist");
   }
 
   private void relay(TarResponse tar, BatchRequest request, Item item) throws IOException {
@@ -191,7 +213,7 @@ final class BatchDownload {
 
   static S3Exception error(String name, PosixException e) {
     if (Errnos.NO_FILE.has(e)) {
-      return S3Error.NO_SUCH_KEY.with(name + " does not exist");
+      return missing(name);
     }
     S3Error error =
         switch (e.errno()) {

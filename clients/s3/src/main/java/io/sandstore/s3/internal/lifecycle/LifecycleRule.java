@@ -43,7 +43,7 @@ record LifecycleRule(
   Optional<Instant> expiry(String key, StoredObject object) {
     FileStat file = object.file();
     if (!expiresObjects()
-        || !file.isFile()
+        || !(file.isFile() || object.folder())
         || !filter.matches(key, file.size(), object.attributes().tags())) {
       return Optional.empty();
     }

@@ -52,6 +52,15 @@ public record Attributes(
 
   public static final String HEADERS = "user.s3.headers";
   public static final String TAGS = "user.s3.tags";
+
+  /** Makes a directory an object: its headers, sums and tags in one value (feature level 12). */
+  public static final String FOLDER = "user.s3.folder";
+
+  /** The prefixes of the lines in {@link #FOLDER}, and the attribute that a file has them in. */
+  private static final Map<String, String> FOLDER_SECTIONS =
+      Map.of("header ", HEADERS, "sum ", WholeFiles.SUMS, "tag ", TAGS);
+
+  static final String[] OF_DIRECTORY = {FOLDER, HEADERS, TAGS, WholeFiles.ARRIVED};
   static final String[] ALL = {
     WholeFiles.SUMS, HEADERS, TAGS, WholeFiles.OVERWRITES, WholeFiles.ARRIVED
   };
@@ -103,6 +112,34 @@ public record Attributes(
         lines(xattrs.get(TAGS)),
         WholeFiles.overwrites(xattrs),
         WholeFiles.arrived(xattrs));
+  }
+
+  /** Like {@link #of}, for a directory that has {@link #FOLDER}. */
+  static Attributes ofFolder(Map<String, byte[]> xattrs) {
+    Map<String, String> all = lines(xattrs.get(FOLDER));
+    Map<String, byte[]> unpacked = new TreeMap<>(xattrs);
+    FOLDER_SECTIONS.forEach(
+        (prefix, xattr) -> {
+          Map<String, String> section = new TreeMap<>();
+          all.forEach(
+              (name, value) -> {
+                if (name.startsWith(prefix)) {
+                  section.put(name.substring(prefix.length()), value);
+                }
+              });
+          unpacked.put(xattr, value(section));
+        });
+    return of(unpacked);
+  }
+
+  /** Returns the value of {@link #FOLDER}. */
+  byte[] folderValue() {
+    Map<String, byte[]> xattrs = xattrs();
+    Map<String, String> all = new TreeMap<>(Map.of("version", "1"));
+    FOLDER_SECTIONS.forEach(
+        (prefix, xattr) ->
+            lines(xattrs.get(xattr)).forEach((name, value) -> all.put(prefix + name, value)));
+    return value(all);
   }
 
   /** True of a header, in lower case, that is given back as it came. */

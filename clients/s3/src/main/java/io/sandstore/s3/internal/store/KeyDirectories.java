@@ -4,37 +4,34 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.ImplicitDirectories;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
-import io.sandstore.client.WholeFiles.Condition;
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * Creates and removes the directories that keys need. Those that the gateway creates are {@link
- * ImplicitDirectories implicit} and go with their last object. Any other one stays until a request
- * names it, and is an object while it is empty.
+ * Creates and removes the directories that keys need (decision 117). A directory is an object if it
+ * has a {@link FolderMarkers marker}, or is empty. An empty {@link ImplicitDirectories implicit}
+ * one is none: a gateway is about to fill or remove it.
  */
 public final class KeyDirectories {
 
   private static final int MODE = 0755;
   private static final int SET_GID = 02000;
 
-  /** The errors for a file that another request has replaced or moved. */
-  private static final Errnos OVERTAKEN =
-      Errnos.MISSING.or(Errno.EEXIST, Errno.EPERM, Errno.EISDIR);
-
   private final SandstoreClient client;
   private final WholeFiles files;
   private final ImplicitDirectories implicit;
+  private final SecondNames secondNames;
 
   KeyDirectories(SandstoreClient client, WholeFiles files) {
     this.client = client;
     this.files = files;
     this.implicit = new ImplicitDirectories(client);
+    this.secondNames = new SecondNames(client, files);
   }
 
   /** Makes what is missing of a chain of directories; objects in its way go beside it. */
@@ -44,13 +41,12 @@ public final class KeyDirectories {
       known--;
     }
     for (int i = known; i < names.size(); i++) {
-      String parent = String.join("/", names.subList(0, i));
-      String directory = parent.isEmpty() ? above : above + "/" + parent;
+      String directory = join(above, names.subList(0, i));
       try {
         implicit.create(directory + "/" + names.get(i), MODE);
       } catch (PosixException e) {
         if (e.errno() == Errno.EEXIST) {
-          moveBeside(directory, names.get(i));
+          secondNames.moveBeside(directory, names.get(i));
         } else if (!Errnos.MISSING.has(e)) {
           throw e;
         }
@@ -85,76 +81,68 @@ public final class KeyDirectories {
     } while (page.more());
   }
 
-  /**
-   * Gives an object its other name first: whoever looks for it finds it all the time. What gets
-   * that name is what has the plain one at that moment, not what had it when this began: others may
-   * have moved it meanwhile, and put a newer one in its place.
-   */
-  private void moveBeside(String directory, String name) throws IOException {
-    String path = directory + "/" + name;
-    List<String> names = KeyNames.besideDirectory(name);
-    String beside = directory + "/" + String.join("/", names);
-    Optional<Described> older = files.find(beside);
-    Optional<FileStat> found = lstat(path);
-    if (found.isEmpty() || found.get().isDirectory()) {
-      return;
-    }
-    if (!found.get().isFile()) {
-      throw S3Error.CONFLICT.with(
-          "a prefix of the key is a symbolic link or a special file, not a directory");
-    }
-    create(directory, names.subList(0, names.size() - 1));
-    OVERTAKEN.tolerate(
-        () -> {
-          if (older.isPresent() && older.get().stat().inode() != found.get().inode()) {
-            files.unlink(
-                beside, new Condition.Unchanged(older.get().stat())); // the plain one counts
-          }
-          client.link(path, beside);
-        });
-    OVERTAKEN.tolerate(
-        () -> {
-          if (isNamed(beside, found.get())) {
-            files.unlink(path, new Condition.Unchanged(found.get()));
-          }
-        });
-  }
-
   /** What has a name, be it a link. */
   public Optional<FileStat> lstat(String path) throws IOException {
     return Errnos.MISSING.get(() -> client.lstat(path));
   }
 
-  boolean isNamed(String path, FileStat file) throws IOException {
-    return lstat(path).filter(found -> found.inode() == file.inode()).isPresent();
+  static boolean hasMarker(Described entry) {
+    return entry.stat().isDirectory() && entry.xattrs().containsKey(Attributes.FOLDER);
   }
 
-  /** Returns a directory that is empty and not implicit. */
-  Optional<Described> findEmpty(String path, String... xattrs) throws IOException {
-    Errnos unreadable = Errnos.MISSING.or(Errno.EACCES);
-    return unreadable.find(() -> isEmpty(path) ? findExplicit(path, xattrs) : Optional.empty());
+  /** Returns a directory that is an object. */
+  Optional<Described> findObject(String path) throws IOException {
+    return Errnos.MISSING
+        .or(Errno.EACCES, Errno.ESTALE)
+        .find(
+            () -> {
+              Optional<Described> found = findDirectory(path, Attributes.OF_DIRECTORY);
+              return found.isEmpty()
+                      || hasMarker(found.get())
+                      || (isEmpty(path) && !implicit.isImplicit(found.get().stat()))
+                  ? found
+                  : Optional.empty();
+            });
   }
 
   /** Returns a directory that is not implicit. */
   Optional<Described> findExplicit(String path, String... xattrs) throws IOException {
-    Optional<Described> found =
-        files.findNoFollow(path, xattrs).filter(entry -> entry.stat().isDirectory());
+    Optional<Described> found = findDirectory(path, xattrs);
     return found.isEmpty()
         ? found
         : Errnos.of(Errno.ESTALE)
             .find(() -> implicit.isImplicit(found.get().stat()) ? Optional.empty() : found);
   }
 
+  private Optional<Described> findDirectory(String path, String[] xattrs) throws IOException {
+    return files.findNoFollow(path, xattrs).filter(entry -> entry.stat().isDirectory());
+  }
+
   private boolean isEmpty(String path) throws IOException {
     return files.list(path, "", 1).entries().isEmpty();
   }
 
-  /** Removes the empty implicit directories at the end of a path, as far as the caller may. */
+  /** Undoes {@link #create}: removes the empty implicit directories at the end of a path. */
   public void prune(String above, List<String> names) throws IOException {
-    for (int i = names.size(); i > 0; i--) {
-      String directory = above + "/" + String.join("/", names.subList(0, i));
+    removeUpwards(above, names, implicit::remove);
+  }
+
+  /** Follows a delete: removes the empty directories at the end of a path that have no settings. */
+  void removeEmptied(String above, List<String> names) throws IOException {
+    removeUpwards(above, names, implicit::removeIfPlain);
+  }
+
+  private interface Removal {
+    /** Returns false if the directory stays. */
+    boolean remove(String path) throws IOException;
+  }
+
+  private void removeUpwards(String above, List<String> names, Removal removal) throws IOException {
+    for (int i = names.size() - 1; i >= 0; i--) {
+      String parent = join(above, names.subList(0, i));
+      String directory = parent + "/" + names.get(i);
       try {
-        if (!isEmpty(directory) || !implicit.remove(directory)) {
+        if (!isEmpty(directory) || !removal.remove(directory)) {
           return;
         }
       } catch (PosixException e) {
@@ -162,12 +150,18 @@ public final class KeyDirectories {
           return; // in use again, or not this caller's to remove
         }
       }
+      secondNames.restore(parent, names.get(i));
     }
+  }
+
+  static String join(String above, List<String> names) {
+    return names.isEmpty() ? above : above + "/" + String.join("/", names);
   }
 
   /**
    * Returns true if removing a directory loses no setting: it is implicit, or has the default mode,
-   * its parent's owner and no attributes, as those that release 0.2.0 created do.
+   * its parent's owner and no attributes. The check of a whole bucket, which must remove nothing if
+   * it fails, needs this stricter form of the rule that the cluster applies to one directory.
    */
   public boolean isPlain(FileStat directory, FileStat parent) throws IOException {
     boolean defaults =
@@ -178,8 +172,11 @@ public final class KeyDirectories {
     return defaults ? !implicit.hasOtherAttributes(directory) : implicit.isImplicit(directory);
   }
 
-  /** Removes a directory if it is empty and {@link #isPlain plain}, and the caller may. */
-  void removeIfPlain(String path) throws IOException {
+  /** Below feature level 12, removes the empty, {@link #isPlain plain} directory of a marker. */
+  void removeAfterMarker(String path) throws IOException {
+    if (client.parts().level().includes(ClusterLevel.RELEASE_0_5)) {
+      return;
+    }
     try {
       String parent = path.substring(0, path.lastIndexOf('/'));
       if (isEmpty(path) && isPlain(client.lstat(path), client.stat(parent))) {

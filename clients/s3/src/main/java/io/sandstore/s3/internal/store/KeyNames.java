@@ -12,7 +12,7 @@ import java.util.List;
  *
  * <ul>
  *   <li>{@value #OBJECT}: an object whose part is empty, {@code .}, {@code ..} or begins like one
- *       of these three, or whose name a directory has
+ *       of these three, or whose name a directory has ({@link SecondNames})
  *   <li>{@value #DIRECTORY}: a directory of such a part
  *   <li>{@value #CONTINUED}: a directory of what goes on in the same part, since a name has at most
  *       255 bytes

@@ -4,12 +4,14 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.PriorityQueue;
+import java.util.stream.Stream;
 
 /**
  * What is in a bucket in the order of whole keys, from one of them on. Directories are read in
@@ -17,8 +19,8 @@ import java.util.PriorityQueue;
  * in the order of keys but for directories, whose keys have a slash behind the name.
  *
  * <p>A symbolic link to a file is an object. A link to a directory is never entered, so a recursive
- * copy or delete stays inside the bucket. An empty directory is an object whose key ends with a
- * slash. Whatever disappears meanwhile is left out, and so is an unreadable directory unless the
+ * copy or delete stays inside the bucket. A directory that is empty or has a folder marker is an
+ * object whose key ends with a slash. Whatever disappears meanwhile is left out, and so is an unreadable directory unless the
  * prefix leads into it.
  */
 public final class KeyStream {
@@ -39,8 +41,9 @@ public final class KeyStream {
    * A directory that was not looked into.
    *
    * @param from with which all its keys begin
+   * @param marker the directory's own entry, if it has a folder marker
    */
-  record Below(String from, String path) implements Node {}
+  record Below(String from, String path, Optional<Described> marker) implements Node {}
 
   /** What goes on behind a name in a directory, of those with one prefix. */
   private record Rest(String from, Below directory, String mark, String after) implements Node {}
@@ -62,15 +65,25 @@ public final class KeyStream {
     this.store = store;
     this.query = query;
     this.page = Math.clamp(page, 2, PAGE_MAX);
-    this.xattrs = xattrs;
-    open(new Below("", store.path(bucket)));
+    this.xattrs = withMarker(store, xattrs);
+    open(new Below("", store.path(bucket), Optional.empty()));
+  }
+
+  /** Below feature level 12 there are no markers, and a node may reject a fifth attribute. */
+  private static String[] withMarker(ObjectStore store, String[] xattrs) throws IOException {
+    boolean fits =
+        xattrs.length < 4 || store.client().parts().level().includes(ClusterLevel.RELEASE_0_5);
+    return fits
+        ? Stream.concat(Stream.of(xattrs), Stream.of(Attributes.FOLDER)).toArray(String[]::new)
+        : xattrs;
   }
 
   private static int rank(Node node) {
     return switch (node) {
       case Rest rest -> 0;
+      case Found found when found.file.stat().isDirectory() -> 3;
       case Found found -> found.file.name().startsWith(KeyNames.OBJECT) ? 2 : 1;
-      case Below below -> 3;
+      case Below below -> 4;
     };
   }
 
@@ -107,6 +120,8 @@ public final class KeyStream {
   void open(Below directory) throws IOException {
     String start = query.start();
     if (KeyNames.ORDER.compare(directory.from, start) >= 0) {
+      directory.marker.ifPresent(
+          marker -> nodes.add(new Found(directory.from, marker, directory.path)));
       skipped(directory).tolerate(() -> readFirst(directory));
     } else if (start.startsWith(directory.from)) {
       skipped(directory).tolerate(() -> seek(directory, start.substring(directory.from.length())));
@@ -116,7 +131,7 @@ public final class KeyStream {
   /** As a rule all is in one page, whatever its names begin with. */
   private void readFirst(Below directory) throws IOException {
     WholeFiles.Page entries = store.files().list(directory.path, "", page, xattrs);
-    if (entries.entries().isEmpty() && directory.from.endsWith("/")) {
+    if (entries.entries().isEmpty() && directory.from.endsWith("/") && directory.marker.isEmpty()) {
       store
           .directories()
           .findExplicit(directory.path, xattrs)
@@ -227,7 +242,10 @@ public final class KeyStream {
         nodes.add(new Found(key, entry, path));
       }
     } else if (entry.stat().isDirectory() && !mark.equals(KeyNames.OBJECT)) {
-      nodes.add(new Below(mark.equals(KeyNames.CONTINUED) ? key : key + "/", path));
+      nodes.add(
+          mark.equals(KeyNames.CONTINUED)
+              ? new Below(key, path, Optional.empty())
+              : new Below(key + "/", path, Optional.of(entry).filter(KeyDirectories::hasMarker)));
     }
   }
 }

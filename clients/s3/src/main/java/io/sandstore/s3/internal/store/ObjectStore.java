@@ -21,8 +21,8 @@ import java.util.Optional;
  * Objects as files. Everything that is done to one is one command of the cluster: any number of
  * gateways and mounts may do it at the same time.
  *
- * <p>An object whose name a directory has lies beside it ({@link KeyNames}). Where both are there,
- * the one with the plain name is the object: files move to the other name and never back.
+ * <p>{@link KeyDirectories}, {@link FolderMarkers} and {@link SecondNames} reconcile keys with
+ * directories.
  *
  * @param root directory of the buckets
  * @param scratch directory for what is no object yet
@@ -31,7 +31,7 @@ public record ObjectStore(
     SandstoreClient client, WholeFiles files, String root, String scratch, boolean hidesSnapshots) {
 
   /** Others may be in the way again and again, but not for ever. */
-  private static final int ATTEMPTS_MAX = 200;
+  static final int ATTEMPTS_MAX = 200;
 
   /** Beside the buckets, none of which can have this name. */
   private static final String SCRATCH = ".s3-uploads";
@@ -57,6 +57,14 @@ public record ObjectStore(
 
   public KeyDirectories directories() {
     return new KeyDirectories(client, files);
+  }
+
+  private SecondNames secondNames() {
+    return new SecondNames(client, files);
+  }
+
+  static S3Exception contended() {
+    return S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
   }
 
   /** What is in it is not for those whom its bucket would keep out, also by its number. */
@@ -86,24 +94,29 @@ public record ObjectStore(
 
   // --- Reading ---
 
-  /** The result's file is a directory if the key ends with a slash and names an empty one. */
+  /** The result's file may be a directory if the key ends with a slash. */
   public Optional<StoredObject> find(String bucket, String key) throws IOException {
     ObjectName name = ObjectName.of(key);
-    for (List<String> names : name.candidates()) {
-      String path = path(bucket, names);
-      Optional<StoredObject> found = findFile(path).map(file -> StoredObject.of(path, file));
-      if (found.isPresent()) {
-        return visible(found);
-      }
-    }
-    if (!key.endsWith("/")) {
-      return Optional.empty();
+    Optional<StoredObject> file =
+        read(bucket, name, path -> findFile(path).map(found -> StoredObject.of(path, found)));
+    if (file.isPresent() || !key.endsWith("/")) {
+      return visible(file);
     }
     String directory = path(bucket, name.directories());
     return visible(
-        directories()
-            .findEmpty(directory, Attributes.ALL)
-            .map(empty -> StoredObject.of(directory, empty)));
+        directories().findObject(directory).map(found -> StoredObject.of(directory, found)));
+  }
+
+  /** Returns true if one request shows that a key has no object. Needs feature level 10. */
+  public boolean isAbsent(String bucket, String key) throws IOException {
+    ObjectName name = ObjectName.of(key);
+    List<String> paths = List.of(path(bucket, name.path()), path(bucket, name.beside()));
+    return !key.endsWith("/") && files.possibleFiles(paths).isEmpty();
+  }
+
+  private <T> Optional<T> read(String bucket, ObjectName name, SecondNames.Reader<T> reader)
+      throws IOException {
+    return secondNames().read(path(bucket, name.path()), path(bucket, name.beside()), reader);
   }
 
   private Optional<StoredObject> visible(Optional<StoredObject> found) throws IOException {
@@ -145,26 +158,20 @@ public record ObjectStore(
 
   /** Opens it to read. */
   public OpenObject open(String bucket, String key) throws IOException {
-    ObjectName name = ObjectName.of(key);
-    for (List<String> names : name.candidates()) {
-      String path = path(bucket, names);
+    Optional<OpenObject> found =
+        read(bucket, ObjectName.of(key), path -> Errnos.NO_FILE.get(() -> openFile(path)));
+    if (found.isPresent()) {
+      OpenObject opened = found.get();
+      boolean visible = false;
       try {
-        OpenObject opened = openFile(path);
-        boolean visible = false;
-        try {
-          visible = !isHidden(path, opened.object.file());
-        } finally {
-          if (!visible) {
-            opened.close();
-          }
+        visible = !isHidden(opened.object.path(), opened.object.file());
+      } finally {
+        if (!visible) {
+          opened.close();
         }
-        if (visible) {
-          return opened;
-        }
-      } catch (PosixException e) {
-        if (!Errnos.NO_FILE.has(e)) {
-          throw e;
-        }
+      }
+      if (visible) {
+        return opened;
       }
     }
     throw missing(bucket, key);
@@ -182,7 +189,11 @@ public record ObjectStore(
 
   public void setAttribute(StoredObject object, String name, Map<String, String> lines)
       throws IOException {
-    client.inode(object.file().inode()).xattrs().set(name, Attributes.value(lines));
+    if (object.folder()) {
+      new FolderMarkers(this).update(object, name, lines);
+    } else {
+      client.inode(object.file().inode()).xattrs().set(name, Attributes.value(lines));
+    }
   }
 
   /** A file without a name, whose bytes become an object. */
@@ -206,6 +217,12 @@ public record ObjectStore(
   public StoredObject put(
       String bucket, String key, byte[] bytes, Attributes attributes, Conditions conditions)
       throws IOException {
+    if (bytes.length == 0) {
+      var marker = new FolderMarkers(this).put(bucket, key, attributes, conditions);
+      if (marker.isPresent()) {
+        return marker.get();
+      }
+    }
     if (bytes.length <= GroupCommit.PLAIN_BYTES_MAX || client.supportsBatches()) {
       return publish(
           bucket,
@@ -243,6 +260,11 @@ public record ObjectStore(
     if (sources.stream().anyMatch(PrivateCopies::isPrivate)) {
       PrivateCopies.restrict(file, sources);
       keptBits = PrivateCopies.keptBits(sources, find(bucket, key).map(StoredObject::file));
+    } else if (key.endsWith("/") && isEmpty(file)) {
+      var marker = new FolderMarkers(this).put(bucket, key, attributes, conditions);
+      if (marker.isPresent()) {
+        return marker.get();
+      }
     }
     return publish(
         bucket,
@@ -251,6 +273,11 @@ public record ObjectStore(
         conditions,
         keptBits,
         (target, path, condition) -> target.publish(file, path, attributes.xattrs(), condition));
+  }
+
+  private static boolean isEmpty(SandFile file) throws IOException {
+    file.fsync();
+    return file.stat().size() == 0;
   }
 
   /**
@@ -273,6 +300,7 @@ public record ObjectStore(
     String plain = path(bucket, name.path());
     String beside = path(bucket, name.beside());
     String path = plain;
+    boolean leavesNoOlderVersion = secondNames().moveBack();
     Optional<FileStat> link = Optional.empty();
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       Condition condition = WholeFiles.ANYTHING;
@@ -296,20 +324,25 @@ public record ObjectStore(
       WholeFiles checked = target.expectingOverwrites(overwrites);
       if (!path.equals(plain)) {
         checked = checked.publishingUnlessFileAt(plain);
-      } else if (creates && !plain.equals(beside)) {
+      } else if ((creates || leavesNoOlderVersion) && !plain.equals(beside)) {
         checked = checked.publishingUnlessFileAt(beside);
       }
       try {
-        return new StoredObject(path, draft.publish(checked, path, condition), attributes);
+        FileStat published = draft.publish(checked, path, condition);
+        if (!path.equals(plain)) {
+          restoreName(bucket, name); // The directory may be gone by now.
+        }
+        return new StoredObject(path, published, attributes);
       } catch (PosixException e) {
         switch (e.errno()) {
           case EISDIR -> path = beside;
-          case ENOENT, ENOTDIR -> {
-            requireBucket(bucket);
-            createDirectories(bucket, parents(path, bucket));
-          }
+          case ENOENT, ENOTDIR -> createDirectories(bucket, parents(path, bucket));
           // Another file has the name by now, or a link, which is then replaced itself.
           case EEXIST -> {
+            if (leavesNoOlderVersion && path.equals(plain)) {
+              restoreName(bucket, name);
+              leavesNoOlderVersion = false;
+            }
             link = directories().lstat(path).filter(FileStat::isSymlink);
             path = link.isPresent() && !conditions.isEmptyForWrites() ? path : plain;
           }
@@ -321,11 +354,17 @@ public record ObjectStore(
         }
       }
     }
-    throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
+    throw contended();
+  }
+
+  private void restoreName(String bucket, ObjectName name) throws IOException {
+    secondNames()
+        .restore(KeyDirectories.join(path(bucket), name.directories()), name.path().getLast());
   }
 
   /** Leaves no empty directories behind to use up a quota. */
-  private void createDirectories(String bucket, List<String> names) throws IOException {
+  void createDirectories(String bucket, List<String> names) throws IOException {
+    requireBucket(bucket);
     try {
       directories().create(path(bucket), names);
     } catch (PosixException e) {
@@ -348,7 +387,7 @@ public record ObjectStore(
     void check(Optional<StoredObject> object) throws IOException;
   }
 
-  /** Removes an object if it exists, and the implicit directories that become empty. */
+  /** Removes an object if it exists, and the directories without settings that become empty. */
   public void delete(String bucket, String key, Conditions conditions) throws IOException {
     deleteIf(bucket, key, conditions::requireToWrite);
   }
@@ -373,16 +412,26 @@ public record ObjectStore(
       StoredObject object = now.get();
       long overwrites = link.isEmpty() ? object.attributes().overwrites() : 0;
       try {
-        if (object.file().isDirectory()) {
+        boolean isDirectory = object.file().isDirectory();
+        String beside = path(bucket, name.beside());
+        if (isDirectory && !object.folder()) {
           client.rmdir(object.path());
-        } else if (!unlink(
-            object.path(), link.orElse(object.file()), overwrites, path(bucket, name.beside()))) {
-          link = Optional.empty();
-          continue;
-        } else if (key.endsWith("/")) {
-          directories().removeIfPlain(path(bucket, name.directories()));
+        } else if (key.endsWith("/")) { // A file for this key may hide a marker.
+          new FolderMarkers(this).remove(path(bucket, name.directories()));
         }
-        directories().prune(path(bucket), parents(object.path(), bucket));
+        if (!isDirectory) {
+          if (!secondNames()
+              .unlink(object.path(), link.orElse(object.file()), overwrites, beside)) {
+            link = Optional.empty();
+            continue;
+          }
+          if (key.endsWith("/")) {
+            directories().removeAfterMarker(path(bucket, name.directories()));
+          }
+        }
+        directories()
+            .removeEmptied(
+                path(bucket), isDirectory ? name.directories() : parents(object.path(), bucket));
         return;
       } catch (PosixException e) {
         if (!Errnos.MISSING.or(Errno.EEXIST, Errno.ENOTEMPTY).has(e)) {
@@ -395,29 +444,6 @@ public record ObjectStore(
         link = directories().lstat(object.path()).filter(FileStat::isSymlink); // not its target
       }
     }
-    throw S3Error.CONFLICT.with("the object is being modified concurrently: retry the request");
-  }
-
-  /**
-   * Unlinks a file, and first the older object that it hides under its other name.
-   *
-   * @return false if a concurrent request has moved the file to that name
-   */
-  private boolean unlink(String path, FileStat file, long overwrites, String beside)
-      throws IOException {
-    WholeFiles exact = files.expectingOverwrites(overwrites);
-    if (path.equals(beside)) {
-      exact.unlink(path, new Condition.Unchanged(file));
-      return true;
-    }
-    Optional<FileStat> hidden = directories().lstat(beside);
-    if (hidden.isPresent()) {
-      if (!directories().isNamed(path, file)) {
-        throw new PosixException(Errno.EEXIST, path + " has changed"); // the other may be newer
-      }
-      files.unlink(beside, new Condition.Unchanged(hidden.get()));
-    }
-    exact.unlink(path, new Condition.Unchanged(file));
-    return !directories().isNamed(beside, file);
+    throw contended();
   }
 }

@@ -10,8 +10,9 @@ import java.util.Optional;
  * An object that is there.
  *
  * @param path of its file
+ * @param folder whether that is a directory with a folder marker
  */
-public record StoredObject(String path, FileStat file, Attributes attributes) {
+public record StoredObject(String path, FileStat file, Attributes attributes, boolean folder) {
 
   // Entries of Attributes.sums in the copy of an object from another store.
   public static final String ORIGIN_ETAG = "x-origin-etag";
@@ -19,8 +20,14 @@ public record StoredObject(String path, FileStat file, Attributes attributes) {
   public static final String ORIGIN_MODIFIED = "x-origin-modified";
   public static final String ORIGIN_ENCRYPTION = "x-origin-encryption";
 
+  public StoredObject(String path, FileStat file, Attributes attributes) {
+    this(path, file, attributes, false);
+  }
+
   public static StoredObject of(String path, Described file) {
-    return new StoredObject(path, file.stat(), Attributes.of(file.xattrs()));
+    return KeyDirectories.hasMarker(file)
+        ? new StoredObject(path, file.stat(), Attributes.ofFolder(file.xattrs()), true)
+        : new StoredObject(path, file.stat(), Attributes.of(file.xattrs()));
   }
 
   public String etag() {

@@ -69,7 +69,7 @@ public final class CacheDirectories {
 
   private boolean isPlain(Inode directory) {
     Inode parent = state.tree.inode(directory.parent());
-    return !state.xattrs.hasAny(directory.id())
+    return (!state.xattrs.hasAny(directory.id()) || new PrefixRules(state).isBareFolder(directory))
         && isReproducible(directory, parent)
         && (!state.xattrs.marked.contains(parent.id()) || parent.links() - 2 > KEPT_BELOW_MARK);
   }

@@ -46,12 +46,14 @@ public final class Names {
   private final Tree tree;
   private final Contents contents;
   private final ObjectRules objects;
+  private final PrefixRules prefixes;
 
   public Names(NamespaceState namespace, Contents contents) {
     this.namespace = namespace;
     this.tree = namespace.tree;
     this.contents = contents;
     this.objects = new ObjectRules(namespace);
+    this.prefixes = new PrefixRules(namespace);
   }
 
   private long nowMs() {
@@ -87,7 +89,7 @@ public final class Names {
       return Outcomes.attributes(opened(op, place.name(), place.inode().get()));
     }
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
-    return make(place, draft, place.directory().project(), false);
+    return make(place, draft(place, draft), false);
   }
 
   /** Nothing is there only if something may be made there. */
@@ -126,11 +128,13 @@ public final class Names {
     Tree.Place place = free(op.getLocation(), true);
     Inode charged =
         op.getQuotaOf() != 0 && objects.inForce() ? tree.open(op.getQuotaOf()) : place.directory();
+    Inode created =
+        draft(place, new Inode.Draft(FileType.DIRECTORY, mode, op.getUid(), op.getGid()))
+            .inProject(charged.project());
     Outcome made =
         make(
             place,
-            new Inode.Draft(FileType.DIRECTORY, mode, op.getUid(), op.getGid()),
-            charged.project(),
+            op.getImplicit() ? prefixes.inherit(created, place.directory()) : created,
             op.getForParts()
                 && op.getQuotaOf() != 0
                 && namespace.level.includes(FeatureLevel.RELEASE_0_4));
@@ -168,12 +172,14 @@ public final class Names {
 
   private Outcome make(Location location, Inode.Draft draft) {
     Tree.Place place = free(location, draft.type() == FileType.DIRECTORY);
-    return make(place, draft, place.directory().project(), false);
+    return make(place, draft(place, draft), false);
   }
 
-  private Outcome make(Tree.Place place, Inode.Draft draft, int project, boolean forParts) {
-    Inode inode =
-        tree.draft(place.directory(), draft, nowMs(), namespace.caller).inProject(project);
+  private Inode draft(Tree.Place place, Inode.Draft draft) {
+    return tree.draft(place.directory(), draft, nowMs(), namespace.caller);
+  }
+
+  private Outcome make(Tree.Place place, Inode inode, boolean forParts) {
     namespace.requireQuota(null, inode);
     if (forParts) {
       namespace.quotas.addUpload(inode.id());
@@ -413,6 +419,9 @@ public final class Names {
     unlink(place, inode);
     tree.touch(place.directory().id(), 0, nowMs());
     drop(inode);
+    if (!op.hasExpected()) { // A gateway, which states it, removes the directory next.
+      prefixes.keepIfEmptied(place.directory());
+    }
     return Outcome.getDefaultInstance();
   }
 
@@ -495,10 +504,16 @@ public final class Names {
     if (!inode.isDirectory()) {
       throw place.notADirectory();
     }
-    if (op.getOnlyImplicit() && objects.inForce() && !objects.isImplicit(inode)) {
+    if (op.getOnlyImplicit()
+        && objects.inForce()
+        && !objects.isImplicit(inode)
+        && !(op.getOrPlain() && prefixes.inForce() && prefixes.isPlain(inode, place.directory()))) {
       throw new Refused(Errno.EEXIST, Reason.NOT_IMPLICIT, place.name());
     }
     removeDirectory(place, inode);
+    if (!op.getOnlyImplicit()) {
+      prefixes.keepIfEmptied(place.directory());
+    }
     return Outcome.getDefaultInstance();
   }
 
@@ -533,6 +548,10 @@ public final class Names {
     Tree.Place to = tree.resolve(op.getTo(), false, namespace.caller);
     requireNamed(from, to);
     Inode moved = from.require();
+    boolean onlyFile = op.getOnlyFile() && prefixes.inForce();
+    if (onlyFile && !moved.isRegular()) {
+      throw new Refused(Errno.EEXIST, Reason.NAME_NOT_REGULAR, from.name());
+    }
     if (namespace.isPosix()) {
       checkRename(op, from, moved, to);
     } else {
@@ -542,7 +561,12 @@ public final class Names {
     if (to.inode().isPresent()) {
       Inode replaced = to.inode().get();
       if (replaced.id() == moved.id()) {
-        return Outcomes.attributes(moved);
+        if (onlyFile && !from.key().equals(to.key())) {
+          requireRemove(from, moved);
+          remove(from, moved);
+          tree.touch(from.directory().id(), 0, nowMs());
+        }
+        return Outcomes.attributes(tree.inode(moved.id()));
       }
       requireRemove(from, moved);
       requireReplace(from, moved, to, replaced);
@@ -564,6 +588,9 @@ public final class Names {
     tree.touch(from.directory().id(), elsewhere ? -directory : 0, nowMs());
     tree.touch(to.directory().id(), elsewhere ? directory : 0, nowMs());
     projects.apply();
+    if (elsewhere && !onlyFile) {
+      prefixes.keepIfEmptied(from.directory());
+    }
     return Outcomes.attributes(result);
   }
 

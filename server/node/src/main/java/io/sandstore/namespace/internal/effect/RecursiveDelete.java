@@ -90,5 +90,6 @@ public final class RecursiveDelete {
       throw new Refused(Errno.E2BIG, Reason.DELETE_UNDER_QUOTA, place.name());
     }
     deletion.apply();
+    new PrefixRules(state).keepIfEmptied(place.directory());
   }
 }

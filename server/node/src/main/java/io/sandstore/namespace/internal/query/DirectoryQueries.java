@@ -27,7 +27,7 @@ final class DirectoryQueries {
   private static final int ENTRIES_MAX = 1000;
 
   /** The most extended attributes that a lookup or listing can request. */
-  private static final int XATTRS_MAX = 4;
+  private static final int XATTRS_MAX = 5;
 
   /** A page ends once its entries exceed this size. */
   private static final long PAGE_BYTES = 1 << 20;

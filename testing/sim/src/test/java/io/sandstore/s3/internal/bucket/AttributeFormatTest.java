@@ -68,6 +68,22 @@ class AttributeFormatTest {
         });
   }
 
+  @Test
+  void folderMarkerIsStoredAsInTheFixture() throws Exception {
+    Map<String, byte[]> folder = fixture("folder");
+    Attributes attributes =
+        new Attributes(HEADERS, Map.of(), Map.of("k", "v")).withEtag("0".repeat(32) + "-1");
+    TestBucket.run(
+        bucket -> {
+          bucket.client().mkdir(path("d"), 0755);
+          bucket.store().put(NAME, "d/", new byte[0], attributes, ALWAYS);
+          assertStored(bucket.client().xattrs(path("d")), folder);
+          assertThat(bucket.store().require(NAME, "d/").attributes())
+              .extracting(Attributes::headers, Attributes::sums, Attributes::tags)
+              .containsExactly(HEADERS, attributes.sums(), attributes.tags());
+        });
+  }
+
   private static void assertStored(ExtendedAttributes actual, Map<String, byte[]> expected)
       throws IOException {
     assertThat(actual.list()).hasSameElementsAs(expected.keySet());

@@ -62,6 +62,7 @@ class ExpiryTest {
           Attributes tagged = new Attributes(Map.of(), Map.of(), Map.of("k", "v"));
           bucket.store().put(NAME, "tagged", new byte[1], tagged, ALWAYS);
           bucket.client().mkdir(path("old/empty"), 0700);
+          bucket.store().put(NAME, "old/deep/", new byte[0], Attributes.NONE, ALWAYS);
           bucket.client().symlink("../older", path("old/link"));
           bucket.client().symlink("../young", path("old/directory-link"));
           setRules(

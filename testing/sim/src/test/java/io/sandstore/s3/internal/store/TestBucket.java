@@ -3,6 +3,7 @@ package io.sandstore.s3.internal.store;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Identity;
 import io.sandstore.client.SandstoreClient;
@@ -11,6 +12,7 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.sim.Simulated;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,8 +45,8 @@ public record TestBucket(Host host, SandstoreClient client, ObjectStore store) {
     return "/" + NAME + "/" + name;
   }
 
-  public TestBucket as(int uid, int gid) {
-    SandstoreClient user = client.as(Identity.of(uid, gid));
+  public TestBucket as(int uid, int gid, Integer... groups) {
+    SandstoreClient user = client.as(Identity.of(uid, gid, groups));
     return new TestBucket(host, user, new ObjectStore(user, "/"));
   }
 
@@ -68,6 +70,30 @@ public record TestBucket(Host host, SandstoreClient client, ObjectStore store) {
   public void put(String... keys) throws IOException {
     for (String key : keys) {
       store.put(NAME, key, key.getBytes(UTF_8), Attributes.NONE, ALWAYS);
+    }
+  }
+
+  public String read(String key) throws IOException {
+    try (ObjectStore.OpenObject open = store.open(NAME, key)) {
+      ByteBuffer bytes = ByteBuffer.allocate((int) open.object().file().size());
+      open.file().read(bytes, 0);
+      return new String(bytes.array(), UTF_8);
+    }
+  }
+
+  /** Returns the sorted paths that a mount shows, those of directories with a final slash. */
+  public List<String> tree() throws IOException {
+    List<String> paths = new ArrayList<>();
+    collect("", paths);
+    return paths.stream().sorted().toList();
+  }
+
+  private void collect(String directory, List<String> paths) throws IOException {
+    for (DirectoryPage.Entry entry : client.readdir(path(directory))) {
+      paths.add(directory + entry.name() + (entry.stat().isDirectory() ? "/" : ""));
+      if (entry.stat().isDirectory()) {
+        collect(paths.getLast(), paths);
+      }
     }
   }
 

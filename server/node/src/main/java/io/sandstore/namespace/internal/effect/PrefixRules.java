@@ -1,0 +1,150 @@
+package io.sandstore.namespace.internal.effect;
+
+import com.google.protobuf.ByteString;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.NamespaceState;
+import io.sandstore.namespace.internal.table.Inode;
+import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.tree.internal.SnapshotPurposes;
+import io.sandstore.wire.Account;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Decides the permissions of a new S3 prefix, and whether a directory may go with its last key
+ * (decision 117). These rules apply from feature level 12.
+ */
+final class PrefixRules {
+
+  /** The S3 gateway stores the folder marker of a directory in this attribute. */
+  private static final String FOLDER = "user.s3.folder";
+
+  private static final int ALL = Access.READ | Access.WRITE | Access.EXECUTE;
+  private static final int OWNER_ALL = 0700;
+  private static final int GROUP_WRITE = 020;
+  private static final int OTHER_WRITE = 002;
+  private static final int READERS = 055;
+  private static final int NO_GROUP = -1;
+
+  private final NamespaceState state;
+
+  PrefixRules(NamespaceState state) {
+    this.state = state;
+  }
+
+  boolean inForce() {
+    return state.level.includes(FeatureLevel.RELEASE_0_5);
+  }
+
+  /**
+   * Returns a new implicit directory that everyone can write who can write its parent. Its creator
+   * owns it, and pays for it, unless that would lock out the parent's owner.
+   */
+  Inode inherit(Inode created, Inode parent) {
+    if (!inForce()) {
+      return created;
+    }
+    boolean shared = (parent.mode() & (GROUP_WRITE | OTHER_WRITE)) != 0;
+    int mode = shared ? (parent.mode() & ~Access.SET_UID) | OWNER_ALL : created.mode();
+    Inode own =
+        created.withOwner(
+            mode, created.uid(), shared ? parent.gid() : created.gid(), created.ctimeMs());
+    return ownerMay(parent, NO_GROUP, own, ALL)
+        ? own
+        : created.withOwner(mode, parent.uid(), parent.gid(), created.ctimeMs());
+  }
+
+  /**
+   * Drops the implicit mark of a directory that a file operation has emptied. Gateways take an
+   * empty implicit directory for one that is about to be filled or removed, and list no key for it.
+   */
+  void keepIfEmptied(Inode directory) {
+    Keys.Xattr mark = new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT);
+    if (inForce() && state.xattrs.values.get(mark) != null && state.tree.isEmpty(directory)) {
+      state.xattrs.drop(mark);
+    }
+  }
+
+  /** Returns true if removing a directory loses no setting, whichever client created it. */
+  boolean isPlain(Inode directory, Inode parent) {
+    return hasOnly(directory, Set.of(ObjectRules.IMPLICIT))
+        && state.quotas.projectAt(directory).isEmpty()
+        && state.locks.files.get(directory.id()) == null
+        && !wasGivenOwnMode(directory, parent)
+        && !restricts(directory, parent)
+        && !admitsWriters(directory, parent)
+        && !isCloneOrSource(directory)
+        && !new Bindings(state).isGranted(directory.id());
+  }
+
+  /** Returns true if a directory has a folder marker, and no other attribute that a user set. */
+  boolean isBareFolder(Inode directory) {
+    return inForce()
+        && state.xattrs.values.get(new Keys.Xattr(directory.id(), FOLDER)) != null
+        && hasOnly(directory, Set.of(ObjectRules.IMPLICIT, FOLDER));
+  }
+
+  private boolean hasOnly(Inode directory, Set<String> xattrs) {
+    return state.xattrs.of(directory.id()).keySet().stream()
+        .allMatch(key -> xattrs.contains(key.name()));
+  }
+
+  /** The mark starts with the original mode. A recursive chmod also changes the parent. */
+  private boolean wasGivenOwnMode(Inode directory, Inode parent) {
+    ByteString mark = state.xattrs.values.get(new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT));
+    return mark != null
+        && !mark.toStringUtf8().startsWith(Integer.toOctalString(directory.mode()) + " ")
+        && directory.mode() != parent.mode();
+  }
+
+  /** Returns true if a directory is read-only, or keeps out a reader that its parent lets in. */
+  private static boolean restricts(Inode directory, Inode parent) {
+    int denied = ~directory.mode() & READERS;
+    int allowed = parent.mode() & READERS;
+    boolean hides =
+        directory.gid() == parent.gid() ? (denied & allowed) != 0 : denied != 0 && allowed != 0;
+    return hides || (directory.mode() & OWNER_ALL) != OWNER_ALL;
+  }
+
+  /** Returns true if a directory is shared in a way that a new prefix would not inherit. */
+  private boolean admitsWriters(Inode directory, Inode parent) {
+    int added = directory.mode() & ~parent.mode();
+    int addedToGroup = directory.gid() == parent.gid() ? added : directory.mode();
+    // A umask of 002 goes with a group that has only its user, and the same number.
+    boolean groupWrites =
+        (addedToGroup & GROUP_WRITE) != 0
+            && (parent.mode() & OTHER_WRITE) == 0
+            && directory.gid() != directory.uid();
+    return (added & (OTHER_WRITE | Access.STICKY)) != 0
+        || (addedToGroup & Access.SET_GID) != 0
+        || groupWrites
+        || !ownerMay(directory, directory.gid(), parent, Access.WRITE);
+  }
+
+  private boolean isCloneOrSource(Inode directory) {
+    return state.copies.live.containsKey(directory.id())
+        || state.copies.live.values().stream()
+            .anyMatch(copy -> copy.getSource() == directory.id() && !SnapshotPurposes.yields(copy));
+  }
+
+  /**
+   * Checks the mode of a target for the owner of another inode.
+   *
+   * @param assumedGid the owner's group if it has no account
+   */
+  private boolean ownerMay(Inode owned, int assumedGid, Inode target, int mask) {
+    int uid = owned.uid();
+    boolean groupMatters = uid != 0 && uid != target.uid() && (target.mode() & GROUP_WRITE) != 0;
+    if (groupMatters) {
+      for (Account account : state.accounts.all.live.values()) {
+        Account.User user = account.getUser();
+        if (account.hasUser() && user.getUid() == uid) {
+          return new Access.Checked(uid, user.getGid(), state.accounts.groups(user))
+              .may(target, mask);
+        }
+      }
+    }
+    return new Access.Checked(uid, assumedGid, List.of()).may(target, mask);
+  }
+}
