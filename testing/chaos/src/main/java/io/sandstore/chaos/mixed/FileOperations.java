@@ -317,7 +317,7 @@ record FileOperations(World world) {
   }
 
   private void remove(String path) throws Exception {
-    if (path.equals(world.scope) || model().paths(path).size() > 1) {
+    if (path.equals(world.scope) || model().paths(path).size() != 1) {
       return;
     }
     boolean directory = model().get(path).directory();
@@ -326,6 +326,10 @@ record FileOperations(World world) {
         directory
             ? world.clients.draw(Client.Names.class, may)
             : world.clients.draw(Client.class, may);
+    boolean prunes = client instanceof S3Client && model().paths(Tree.parent(path)).size() == 2;
+    if (prunes && world.depth() > 0) {
+      return; // A running feature may need the directory.
+    }
     world
         .change(client, "remove", path)
         .requires(may.test(client.actor()))
@@ -335,6 +339,9 @@ record FileOperations(World world) {
         .run(
             directory ? () -> ((Client.Names) client).rmdir(path) : () -> client.unlink(path),
             tree -> tree.remove(path));
+    if (prunes) {
+      world.auditDeletions(above -> Tree.contains(above, path) && model().isPrunable(above));
+    }
   }
 
   private void rename(String from, String to) throws Exception {

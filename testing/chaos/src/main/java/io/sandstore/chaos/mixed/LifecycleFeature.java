@@ -80,9 +80,10 @@ final class LifecycleFeature implements Feature {
     Tree now = world.model;
     world.auditDeletions(
         path ->
-            old.has(path)
-                && !now.get(path).directory()
-                && old.get(path).inode() == now.get(path).inode()
-                && old.get(path).contents().equals(now.get(path).contents()));
+            now.get(path).directory()
+                ? now.isPrunable(path) && !now.files(path).isEmpty()
+                : old.has(path)
+                    && old.get(path).inode() == now.get(path).inode()
+                    && old.get(path).contents().equals(now.get(path).contents()));
   }
 }

@@ -35,6 +35,7 @@ record Plan(long seed, String profile, List<Feature> features, boolean desk) {
         new StreamsFeature(),
         new SharedFileFeature(),
         new RacesFeature(),
+        new PrefixesFeature(),
         new ShardsFeature(),
         new LocksFeature(),
         new ScalingFeature(),

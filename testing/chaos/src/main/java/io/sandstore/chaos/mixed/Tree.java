@@ -80,6 +80,15 @@ final class Tree {
         .anyMatch(path -> !path.equals(top));
   }
 
+  /** Returns true if nothing keeps S3 from removing a directory with its last key. */
+  boolean isPrunable(String path) {
+    Entry entry = get(path);
+    return entry.directory()
+        && Entry.CONTROLS.stream().noneMatch(entry::has)
+        && !entry.has(Entry.NOTE)
+        && !entry.has(Entry.CACHE);
+  }
+
   long newInode() {
     return --lastInode;
   }
