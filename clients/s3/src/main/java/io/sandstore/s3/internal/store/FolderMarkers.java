@@ -94,17 +94,16 @@ record FolderMarkers(ObjectStore store) {
     }
   }
 
-  /** Removes the marker of a directory, if it has one. The directory stays. */
-  void remove(String path) throws IOException {
-    Optional<FileStat> marked =
-        store
-            .files()
-            .findNoFollow(path, Attributes.FOLDER)
-            .filter(KeyDirectories::hasMarker)
-            .map(found -> found.stat());
-    if (marked.isPresent()) {
-      Errnos.of(Errno.ENODATA, Errno.ESTALE)
-          .tolerate(() -> xattrs(marked.get()).remove(Attributes.FOLDER));
+  /** Removes the marker of a directory, which itself stays. */
+  void remove(FileStat directory) throws IOException {
+    Errnos.of(Errno.ENODATA, Errno.ESTALE).tolerate(() -> xattrs(directory).remove(Attributes.FOLDER));
+  }
+
+  /** Removes the marker that a file for the same key may hide. */
+  void removeHidden(String directory) throws IOException {
+    var found = store.files().findNoFollow(directory, Attributes.FOLDER);
+    if (found.filter(KeyDirectories::hasMarker).isPresent()) {
+      remove(found.get().stat());
     }
   }
 

@@ -59,7 +59,7 @@ public record ObjectStore(
     return new KeyDirectories(client, files);
   }
 
-  private SecondNames secondNames() {
+  SecondNames secondNames() {
     return new SecondNames(client, files);
   }
 
@@ -375,7 +375,7 @@ public record ObjectStore(
     }
   }
 
-  private List<String> parents(String path, String bucket) {
+  List<String> parents(String path, String bucket) {
     List<String> names = List.of(path.substring(path(bucket).length() + 1).split("/", -1));
     return names.subList(0, names.size() - 1);
   }
@@ -394,56 +394,6 @@ public record ObjectStore(
 
   /** As {@link #delete}. It removes only the version of the object that passed the check. */
   public void deleteIf(String bucket, String key, Precondition precondition) throws IOException {
-    ObjectName name = ObjectName.of(key);
-    SnapshotKeys.requireOutside(this, path(bucket, name.path()));
-    Optional<FileStat> link = Optional.empty();
-    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      Optional<StoredObject> now = find(bucket, key);
-      if (now.isEmpty()) {
-        requireBucket(bucket);
-      }
-      precondition.check(now);
-      if (now.isEmpty()) {
-        if (key.endsWith("/")) {
-          directories().prune(path(bucket), name.directories());
-        }
-        return;
-      }
-      StoredObject object = now.get();
-      long overwrites = link.isEmpty() ? object.attributes().overwrites() : 0;
-      try {
-        boolean isDirectory = object.file().isDirectory();
-        String beside = path(bucket, name.beside());
-        if (isDirectory && !object.folder()) {
-          client.rmdir(object.path());
-        } else if (key.endsWith("/")) { // A file for this key may hide a marker.
-          new FolderMarkers(this).remove(path(bucket, name.directories()));
-        }
-        if (!isDirectory) {
-          if (!secondNames()
-              .unlink(object.path(), link.orElse(object.file()), overwrites, beside)) {
-            link = Optional.empty();
-            continue;
-          }
-          if (key.endsWith("/")) {
-            directories().removeAfterMarker(path(bucket, name.directories()));
-          }
-        }
-        directories()
-            .removeEmptied(
-                path(bucket), isDirectory ? name.directories() : parents(object.path(), bucket));
-        return;
-      } catch (PosixException e) {
-        if (!Errnos.MISSING.or(Errno.EEXIST, Errno.ENOTEMPTY).has(e)) {
-          throw e;
-        }
-        if (e.errno() == Errno.ENOTEMPTY && SnapshotKeys.preventRemovalOf(this, object.path())) {
-          throw S3Error.ACCESS_DENIED.with(
-              "cannot delete " + key + ": it has snapshots; delete them first");
-        }
-        link = directories().lstat(object.path()).filter(FileStat::isSymlink); // not its target
-      }
-    }
-    throw contended();
+    new ObjectRemoval(this, bucket, key, ObjectName.of(key)).run(precondition);
   }
 }

@@ -6,7 +6,6 @@ import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
-import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Account;
 import java.util.List;
 import java.util.Set;
@@ -58,10 +57,12 @@ final class PrefixRules {
   /**
    * Drops the implicit mark of a directory that a file operation has emptied. Gateways take an
    * empty implicit directory for one that is about to be filled or removed, and list no key for it.
+   * One with a grant or a quota stays unlisted, so that a recursive delete does not name it.
    */
   void keepIfEmptied(Inode directory) {
     Keys.Xattr mark = new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT);
-    if (inForce() && state.xattrs.values.get(mark) != null && state.tree.isEmpty(directory)) {
+    if (inForce() && state.xattrs.values.get(mark) != null && state.tree.isEmpty(directory)
+        && !new Bindings(state).isBound(directory)) {
       state.xattrs.drop(mark);
     }
   }
@@ -74,7 +75,7 @@ final class PrefixRules {
         && !wasGivenOwnMode(directory, parent)
         && !restricts(directory, parent)
         && !admitsWriters(directory, parent)
-        && !isCloneOrSource(directory)
+        && !isNeededByClone(directory)
         && !new Bindings(state).isGranted(directory.id());
   }
 
@@ -122,10 +123,16 @@ final class PrefixRules {
         || !ownerMay(directory, directory.gid(), parent, Access.WRITE);
   }
 
-  private boolean isCloneOrSource(Inode directory) {
-    return state.copies.live.containsKey(directory.id())
+  /** A promotion also fails without the copy of a directory that has a grant or a quota. */
+  private boolean isNeededByClone(Inode directory) {
+    long id = directory.id();
+    return state.copies.live.containsKey(id)
         || state.copies.live.values().stream()
-            .anyMatch(copy -> copy.getSource() == directory.id() && !SnapshotPurposes.yields(copy));
+            .filter(copy -> copy.getName().isEmpty()) // Snapshots have a name.
+            .anyMatch(
+                clone ->
+                    clone.getSource() == id
+                        || clone.getBindingsList().stream().anyMatch(b -> b.getCopy() == id));
   }
 
   /**

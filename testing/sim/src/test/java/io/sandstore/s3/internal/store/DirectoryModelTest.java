@@ -20,13 +20,15 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Two users of a group change one bucket as objects and as files, and both views match a model. */
+@Tag("seeds")
 class DirectoryModelTest {
 
-  private static final int SEEDS = Integer.getInteger("directories.seeds", 2);
+  private static final int SEEDS = Integer.getInteger("directories.seeds", 40);
   private static final int STEPS = 80;
   private static final int GROUP = 900;
   private static final List<String> NAMES = List.of("a", "a-", "b");

@@ -120,6 +120,28 @@ class PrefixesTest {
   }
 
   @Test
+  void quotaSurvivesADeleteInACloneAndAfterAMountEmptiedItsPrefix() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.client().mkdirs(path("src/limited"));
+          bucket.put("src/limited/x", "prefix/x");
+          Quotas quotas = new Quotas(bucket.client());
+          quotas.setForDirectory(path("src/limited"), 1000, 1000);
+          quotas.setForDirectory(path("prefix"), 1000, 1000);
+          Workspaces workspaces = new Workspaces(bucket.client());
+          workspaces.clone(path("src"), path("ws"));
+
+          deleteAll(bucket, "ws/");
+          workspaces.promote(path("ws"));
+          bucket.client().unlink(path("prefix/x"));
+          deleteAll(bucket, "prefix/");
+
+          assertThat(bucket.tree()).containsExactly("prefix/", "src/", "src/limited/");
+          assertThat(quotas.list()).hasSize(2);
+        });
+  }
+
+  @Test
   void rejectedPutRemovesNoDirectoryOfAMount() throws Exception {
     TestBucket.run(
         bucket -> {
