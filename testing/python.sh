@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../clients/python"
 python=$(../../.ci/python-env gate)
-sources=(. ../../examples ../../testing/kubernetes ../../testing/chaos/src)
+sources=(. ../../examples ../../testing/kubernetes ../../testing/chaos/src ../../testing/minio)
 "$python" -m ruff format --config pyproject.toml --check "${sources[@]}"
 "$python" -m ruff check --config pyproject.toml "${sources[@]}"
 "$python" -m mypy

@@ -1,6 +1,7 @@
 package io.sandstore.client;
 
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.metadata.FeedNames;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.host.Clock;
 import io.sandstore.rpc.PosixException;
@@ -32,11 +33,14 @@ public final class ChangeFeed {
   private static final Pattern POSITION = Pattern.compile("(\\d{1,19})\\.(\\d{1,9})");
   private static final Duration ASK_LIMIT = Duration.ofMillis(1500);
 
+  private static final int NAMING_ATTEMPTS_MAX = 3;
+
   private final Clock clock;
   private final MetadataClient metadata;
   private final long directory;
   private final boolean recursive;
   private LogPosition after;
+  private Optional<FeedNames> names = Optional.empty();
 
   /** From now on, or from a position. */
   ChangeFeed(
@@ -51,6 +55,18 @@ public final class ChangeFeed {
     this.directory = directory;
     this.recursive = recursive;
     this.after = from.isPresent() ? parse(from.get()) : now();
+  }
+
+  /**
+   * Makes this feed also report changes in directories that were removed since, and find names in
+   * directories of any size, by listing them if necessary. Has no effect on nodes older than release
+   * 0.5.0.
+   *
+   * @return this feed
+   */
+  public ChangeFeed complete() {
+    names = Optional.of(new FeedNames(metadata));
+    return this;
   }
 
   private static LogPosition parse(String text) throws PosixException {
@@ -90,7 +106,7 @@ public final class ChangeFeed {
       Answer answer;
       try {
         answer =
-            ask(
+            askWithNames(
                 Watch.newBuilder()
                     .setAfter(after)
                     .setWaitMs((int) Math.min(leftMs, ASK_LIMIT.toMillis())));
@@ -118,6 +134,20 @@ public final class ChangeFeed {
     return text(after);
   }
 
+  /** If an entry goes before its name is found, the next answer has that name. */
+  private Answer askWithNames(Watch.Builder watch) throws IOException {
+    if (names.isEmpty()) {
+      return ask(watch);
+    }
+    for (int attempt = 0; attempt < NAMING_ATTEMPTS_MAX; attempt++) {
+      Optional<Answer> named = names.get().resolve(ask(watch.setComplete(true)));
+      if (named.isPresent()) {
+        return named.get();
+      }
+    }
+    throw new PosixException(Errno.ESTALE, "cannot find the name of a changed file: rescan");
+  }
+
   private Answer ask(Watch.Builder watch) throws IOException {
     Location root = Location.newBuilder().setBase(directory).build();
     return metadata.query(
@@ -134,11 +164,18 @@ public final class ChangeFeed {
           case CONTENT -> FileChange.Kind.CONTENT;
           case ATTRIBUTES, KIND_UNKNOWN, UNRECOGNIZED -> FileChange.Kind.ATTRIBUTES;
         };
+    FileChange.Scope scope =
+        switch (change.getScope()) {
+          case TREE -> FileChange.Scope.TREE;
+          case IMPLICIT -> FileChange.Scope.IMPLICIT;
+          case ENTRY, UNRECOGNIZED -> FileChange.Scope.ENTRY;
+        };
     return new FileChange(
         kind,
         directory + separator + change.getName(),
         change.getInode(),
         change.getType(),
-        text(change.getAt()));
+        text(change.getAt()),
+        scope);
   }
 }

@@ -12,6 +12,7 @@ import io.sandstore.s3.internal.server.DrainingHandler;
 import io.sandstore.s3.internal.server.HttpConnections;
 import io.sandstore.s3.internal.server.HttpsConnections;
 import io.sandstore.s3.internal.server.S3Handler;
+import io.sandstore.s3.internal.server.SlowReaderConnector;
 import io.sandstore.s3.internal.store.ObjectStore;
 import java.io.Closeable;
 import java.io.IOException;
@@ -57,14 +58,17 @@ public final class Gateway implements Closeable {
   private final Server server;
   private final ServerConnector connector;
   private final DrainingHandler handler;
+  private final S3Handler requests;
   private final ClusterTracker<Backend> cluster;
 
   private Gateway(
       Server server,
       ServerConnector connector,
       DrainingHandler handler,
+      S3Handler requests,
       ClusterTracker<Backend> cluster) {
     this.handler = handler;
+    this.requests = requests;
     this.server = server;
     this.connector = connector;
     this.cluster = cluster;
@@ -132,8 +136,8 @@ public final class Gateway implements Closeable {
     HttpConnectionFactory http = new HttpConnections(http());
     ServerConnector connector =
         certificate.isPresent()
-            ? new ServerConnector(server, HttpsConnections.around(http, certificate.get()))
-            : new ServerConnector(server, http);
+            ? new SlowReaderConnector(server, HttpsConnections.around(http, certificate.get()))
+            : new SlowReaderConnector(server, http);
     connector.setHost(address.getHost());
     connector.setPort(address.getPort());
     connector.setIdleTimeout(IDLE_MAX.toMillis());
@@ -152,10 +156,10 @@ public final class Gateway implements Closeable {
         };
     ClusterTracker<Backend> cluster =
         new ClusterTracker<>(client, start.apply(client), start, Backend::stop);
-    DrainingHandler handler =
-        new DrainingHandler(new S3Handler(cluster, options.domain(), options.requestsMax()));
+    S3Handler requests = new S3Handler(cluster, options.domain(), options.requestsMax());
+    DrainingHandler handler = new DrainingHandler(requests);
     server.setHandler(handler);
-    Gateway gateway = new Gateway(server, connector, handler, cluster);
+    Gateway gateway = new Gateway(server, connector, handler, requests, cluster);
     try {
       server.start();
     } catch (Exception e) { // it says no more of what it throws
@@ -208,6 +212,7 @@ public final class Gateway implements Closeable {
     Thread.sleep(accepting);
     connector.setShutdownIdleTimeout(connector.getIdleTimeout());
     var _ = connector.shutdown();
+    requests.endListeners();
     long start = System.nanoTime();
     while (handler.getCurrentRequestCount() > 0
         && System.nanoTime() - start < finishing.toNanos()) {

@@ -73,6 +73,51 @@ class ChangeFeedTest {
         });
   }
 
+  @Test
+  void completeFeedReportsChangesInRemovedDirectoriesThatTheCallerCouldList() throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of());
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          try (SandstoreClient client = CalmCluster.client(host)) {
+            client.mkdirs("/d/a/b");
+            client.mkdir("/d/private", 0700);
+            write(client, "/d/a/b/f");
+            write(client, "/d/private/f");
+            ChangeFeed feed = client.as(Identity.of(1001, 100)).watch("/d", true).complete();
+            client.unlink("/d/a/b/f");
+            client.unlink("/d/private/f");
+            for (String directory : List.of("/d/a/b", "/d/a", "/d/private")) {
+              client.rmdir(directory);
+            }
+            assertThat(told(feed))
+                .containsExactly("REMOVED a/b/f", "REMOVED a/b", "REMOVED a", "REMOVED private");
+          }
+        });
+  }
+
+  /** A node searches 10,000 entries per answer, which 200 names in this directory exceed. */
+  @Test
+  void completeFeedNamesEveryChangeInALargeDirectory() throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of());
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          try (SandstoreClient client = CalmCluster.client(host)) {
+            List<String> expected = new ArrayList<>();
+            for (int i = 0; i < 200; i++) {
+              client.mkdirs("/d/$" + i);
+            }
+            ChangeFeed feed = client.watch("/d", true).complete();
+            for (int i = 0; i < 200; i++) {
+              write(client, "/d/$" + i + "/f");
+              expected.addAll(List.of("ADDED $" + i + "/f", "CONTENT $" + i + "/f"));
+            }
+            assertThat(told(feed)).isEqualTo(expected);
+          }
+        });
+  }
+
   /** Not even that a file was changed which it cannot see, wherever its names are. */
   @Test
   void whoWatchesIsToldOfWhatItCouldListAndOfNothingElse() throws Exception {

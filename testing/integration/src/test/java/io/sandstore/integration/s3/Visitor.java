@@ -25,8 +25,12 @@ final class Visitor implements AutoCloseable {
 
   /** Returns the version 2 signature that the owner of the test key gives to a visitor. */
   static String sign(String text) throws Exception {
+    return sign(S3Door.SECRET, text);
+  }
+
+  static String sign(String secret, String text) throws Exception {
     Mac mac = Mac.getInstance("HmacSHA1");
-    mac.init(new SecretKeySpec(S3Door.SECRET.getBytes(UTF_8), "HmacSHA1"));
+    mac.init(new SecretKeySpec(secret.getBytes(UTF_8), "HmacSHA1"));
     return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(UTF_8)));
   }
 

@@ -19,7 +19,7 @@ public final class KeyRing {
   public static final Pattern USER_KEY = Pattern.compile(PREFIX + "[0-9A-F]{16}");
 
   /** A secret and its user, which is empty for one of the gateway's own keys. */
-  public record Key(String secret, String user) {
+  public record Key(String name, String secret, String user) {
     @Override
     public String toString() {
       return "key of " + user;
@@ -48,14 +48,14 @@ public final class KeyRing {
   private Optional<Key> find(String name) throws S3Exception {
     String own = secrets.get(name);
     if (own != null || accounts.isEmpty() || !USER_KEY.matcher(name).matches()) {
-      return Optional.ofNullable(own).map(secret -> new Key(secret, ""));
+      return Optional.ofNullable(own).map(secret -> new Key(name, secret, ""));
     }
     try {
       Optional<Account> found = accounts.get().find(Account.KindCase.KEY, name);
       String user = found.map(Account::getOwner).orElse("");
       return found
           .map(account -> secrets.get(account.getKey().getUnder()))
-          .map(under -> new Key(derive(under, name, user), user));
+          .map(under -> new Key(name, derive(under, name, user), user));
     } catch (IOException e) {
       throw S3Error.SLOW_DOWN.with(
           "cannot look up the access key: the cluster is unavailable,"

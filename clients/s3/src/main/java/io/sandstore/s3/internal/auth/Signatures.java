@@ -10,13 +10,12 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
@@ -43,9 +42,6 @@ public final class Signatures {
   private static final int SIGNING_KEYS_MAX = 1024;
   private static final int SCOPE_LENGTH_MAX = 128;
   private static final Pattern SECONDS = Pattern.compile("[0-9]{1,6}");
-  private static final Pattern SPACES = Pattern.compile(" +");
-  private static final Comparator<Uris.Parameter> BY_NAME_AND_VALUE =
-      Comparator.comparing(Uris.Parameter::name).thenComparing(Uris.Parameter::value);
 
   /** What a client says of how it signed. */
   private record Claim(
@@ -93,17 +89,25 @@ public final class Signatures {
     KeyRing.Key known = keys.require(claim.key);
     String[] signed = claim.signed.split(";", -1);
     requireSigned(message, signed);
-    String canonical =
-        String.join(
-            "\n",
-            message.method(),
-            canonicalPath(message.path()),
-            canonicalQuery(query),
-            canonicalHeaders(message, signed),
-            claim.signed,
-            claim.bodyHash);
-    return seal(
-        known, claim, String.join("\n", ALGORITHM, claim.time, claim.scope, Seal.hash(canonical)));
+    CanonicalRequest request =
+        new CanonicalRequest(message, query, List.of(signed), claim.bodyHash);
+    Optional<Seal> seal = seal(known, claim, textToSign(claim, request.standard()));
+    if (seal.isPresent()) {
+      return seal.get();
+    }
+    return request.variants().stream()
+        .flatMap(variant -> seal(known, claim, textToSign(claim, variant)).stream())
+        .findFirst()
+        .orElseThrow(Signatures::mismatch);
+  }
+
+  private static String textToSign(Claim claim, String canonicalRequest) {
+    return String.join("\n", ALGORITHM, claim.time, claim.scope, Seal.hash(canonicalRequest));
+  }
+
+  /** Fails if the access key of a request that is still running has been revoked. */
+  public void requireUnrevoked(Seal seal) throws S3Exception {
+    keys.require(seal.accessKey());
   }
 
   /**
@@ -128,7 +132,7 @@ public final class Signatures {
     requireAlgorithm(algorithm);
     var parts = Map.of("Credential", key, "SignedHeaders", "policy", "Signature", signature);
     Claim claim = claim(parts, "", field.apply("x-amz-date"), UNSIGNED);
-    return seal(keys.require(claim.key), claim, policy);
+    return seal(keys.require(claim.key), claim, policy).orElseThrow(Signatures::mismatch);
   }
 
   private static void requireAlgorithm(String algorithm) throws S3Exception {
@@ -137,12 +141,12 @@ public final class Signatures {
     }
   }
 
-  private Seal seal(KeyRing.Key known, Claim claim, String signedText) throws S3Exception {
+  private Optional<Seal> seal(KeyRing.Key known, Claim claim, String signedText) {
     KeyScope id = new KeyScope(known.secret(), claim.scope);
     SecretKeySpec cached = signingKeys.get(id);
     SecretKeySpec key = cached != null ? cached : Seal.keyOf(known.secret(), claim.scope);
     if (!Seal.same(Seal.hex(Seal.hmac(key, signedText)), claim.signature)) {
-      throw mismatch();
+      return Optional.empty();
     }
     if (cached == null && claim.scope.length() <= SCOPE_LENGTH_MAX) {
       if (signingKeys.size() >= SIGNING_KEYS_MAX) {
@@ -150,7 +154,7 @@ public final class Signatures {
       }
       signingKeys.put(id, key);
     }
-    return new Seal(key, claim.time, claim.scope, claim.signature, known.user());
+    return Optional.of(new Seal(key, claim.time, claim.scope, claim.signature, known.user(), known.name()));
   }
 
   static S3Exception mismatch() {
@@ -259,49 +263,5 @@ public final class Signatures {
         throw S3Error.ACCESS_DENIED.with("header " + name + " must be signed");
       }
     }
-  }
-
-  /** Normalizes the percent-encoding. An encoded slash stays encoded. */
-  private static String canonicalPath(String path) throws S3Exception {
-    if (Uris.isPlain(path, true)) {
-      return path;
-    }
-    List<String> parts = new ArrayList<>();
-    for (String part : path.split("/", -1)) {
-      parts.add(Uris.encode(Uris.decode(part, false), false));
-    }
-    return String.join("/", parts);
-  }
-
-  private static String canonicalQuery(List<Uris.Parameter> query) {
-    List<Uris.Parameter> encoded = new ArrayList<>();
-    for (Uris.Parameter p : query) {
-      if (!p.name().equals("X-Amz-Signature")) {
-        encoded.add(
-            new Uris.Parameter(Uris.encode(p.name(), false), Uris.encode(p.value(), false)));
-      }
-    }
-    encoded.sort(BY_NAME_AND_VALUE);
-    StringBuilder text = new StringBuilder();
-    for (Uris.Parameter p : encoded) {
-      text.append(text.isEmpty() ? "" : "&").append(p.name()).append('=').append(p.value());
-    }
-    return text.toString();
-  }
-
-  private static String canonicalHeaders(Message message, String[] signed) {
-    StringBuilder text = new StringBuilder(256);
-    for (String name : signed) {
-      text.append(name).append(':');
-      String separator = "";
-      for (String raw : message.values(name)) {
-        String value = Uris.text(raw).strip();
-        text.append(separator)
-            .append(value.contains("  ") ? SPACES.matcher(value).replaceAll(" ") : value);
-        separator = ",";
-      }
-      text.append('\n');
-    }
-    return text.toString();
   }
 }

@@ -88,7 +88,7 @@ record SignaturesV2(KeyRing keys, Supplier<Instant> now) {
     SecretKeySpec key = new SecretKeySpec(known.secret().getBytes(UTF_8), "HmacSHA1");
     for (String text : texts) {
       if (Seal.same(Base64.getEncoder().encodeToString(Seal.hmac(key, text)), signature)) {
-        return new Seal(key, "", "", signature, known.user());
+        return new Seal(key, "", "", signature, known.user(), known.name());
       }
     }
     throw Signatures.mismatch();

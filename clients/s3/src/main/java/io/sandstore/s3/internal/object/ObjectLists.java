@@ -5,12 +5,15 @@ import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.Uris;
 import io.sandstore.s3.internal.protocol.Xml;
+import io.sandstore.s3.internal.store.Attributes;
 import io.sandstore.s3.internal.store.Listing;
 import io.sandstore.s3.internal.store.ObjectPage;
 import io.sandstore.s3.internal.store.ObjectStore;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.StringJoiner;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 
 /**
  * Handles ListObjects, ListObjectsV2 and ListObjectVersions. Every object has the version "null".
@@ -18,6 +21,7 @@ import java.util.function.UnaryOperator;
 public final class ObjectLists {
 
   private static final int KEYS_MAX = 1000;
+  private static final Pattern ELEMENT_NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9._-]*");
 
   /** Lists a bucket after a marker, or from the position that the previous page returned. */
   public interface Source {
@@ -27,23 +31,30 @@ public final class ObjectLists {
 
   private final Source source;
 
+  /** The source that also reads headers and tags. Public listings and origins have none. */
+  private final Optional<Source> withMetadata;
+
   /**
    * @param links whether to list symbolic links to files and snapshots, which are never public
    */
   public ObjectLists(ObjectStore store, boolean links) {
-    this.source =
-        (bucket, asked, marker, next) -> {
-          var query = new Listing.Query(asked.prefix(), "", asked.delimiter(), asked.most(), links);
-          Listing.Query rest =
-              next.map(query::from).orElse(marker.isEmpty() ? query : query.behind(marker));
-          return ObjectPage.of(
-              Listing.of(
-                  store, bucket, rest, WholeFiles.SUMS, WholeFiles.OVERWRITES, WholeFiles.ARRIVED));
-        };
+    this.source = source(store, links, WholeFiles.SUMS, WholeFiles.OVERWRITES, WholeFiles.ARRIVED);
+    this.withMetadata = links ? Optional.of(source(store, true, Attributes.xattrNames())) : Optional.empty();
   }
 
   public ObjectLists(Source source) {
     this.source = source;
+    this.withMetadata = Optional.empty();
+  }
+
+  private static Source source(ObjectStore store, boolean links, String... xattrs) {
+    return (bucket, asked, marker, next) -> {
+          var query = new Listing.Query(asked.prefix(), "", asked.delimiter(), asked.most(), links);
+          Listing.Query rest =
+              next.map(query::from).orElse(marker.isEmpty() ? query : query.behind(marker));
+          return ObjectPage.of(
+Listing.of(store, bucket, rest, xattrs));
+        };
   }
 
   public void list(Exchange exchange) throws IOException {
@@ -62,7 +73,13 @@ public final class ObjectLists {
     if (exchange.has("encoding-type") && !exchange.parameter("encoding-type").equals("url")) {
       throw S3Error.INVALID_ARGUMENT.with("encoding-type must be url");
     }
-    ObjectPage found = source.list(exchange.bucket(), query, marker, start);
+    boolean metadata = exchange.parameter("metadata").equals("true");
+    if (metadata && withMetadata.isEmpty()) {
+      throw S3Error.NOT_IMPLEMENTED.with(
+          "a listing with metadata is not supported for public access or attached buckets");
+    }
+    ObjectPage found =
+        (metadata ? withMetadata.get() : source).list(exchange.bucket(), query, marker, start);
     boolean encodes = exchange.parameter("encoding-type").equals("url");
     UnaryOperator<String> text = encodes ? key -> Uris.encode(key, true) : key -> key;
     Xml xml = Xml.document(versions ? "ListVersionsResult" : "ListBucketResult");
@@ -106,11 +123,32 @@ public final class ObjectLists {
       if (owners) {
         xml.owner("Owner");
       }
+      if (metadata) {
+        addMetadata(xml, object);
+      }
       xml.element("StorageClass", "STANDARD").close();
     }
     for (String common : found.prefixes()) {
       xml.open("CommonPrefixes").element("Prefix", text.apply(common)).close();
     }
     exchange.answer(200, xml);
+  }
+
+  /** Adds MinIO's extension. Headers become elements, so those with other names are left out. */
+  private static void addMetadata(Xml xml, ObjectPage.Entry object) {
+    xml.open("UserMetadata");
+    ObjectMetadata.headers(object.key(), object.attributes())
+        .forEach(
+            (name, value) -> {
+              if (ELEMENT_NAME.matcher(name).matches()) {
+                xml.element(name, value);
+              }
+            });
+    StringJoiner tags = new StringJoiner("&");
+    object
+        .attributes()
+        .tags()
+        .forEach((key, value) -> tags.add(Uris.encode(key, false) + "=" + Uris.encode(value, false)));
+    xml.close().optional("UserTags", tags.toString());
   }
 }

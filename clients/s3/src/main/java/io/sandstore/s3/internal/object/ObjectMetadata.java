@@ -5,6 +5,7 @@ import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Tags;
+import io.sandstore.s3.internal.protocol.Uris;
 import io.sandstore.s3.internal.protocol.Xml;
 import io.sandstore.s3.internal.store.Attributes;
 import io.sandstore.s3.internal.store.ObjectStore;
@@ -13,16 +14,38 @@ import io.sandstore.s3.internal.store.PartSizes;
 import io.sandstore.s3.internal.store.StoredObject;
 import java.io.IOException;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** Handles GetObjectAttributes and the tagging requests of objects. */
 public record ObjectMetadata(ObjectStore store) {
 
   private static final int LISTED_MAX = 1000;
+  private static final Pattern WORD_START = Pattern.compile("(?<=^|-)[a-z]");
   private static final Set<String> SUPPORTED =
       Set.of("ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize");
+
+  /** Returns an object's headers as text, under the names of MinIO's listings and events. */
+  public static Map<String, String> headers(String key, Attributes attributes) {
+    Map<String, String> headers = new TreeMap<>();
+    headers.put("content-type", MediaTypes.byDefault(key, attributes));
+    attributes
+        .headers()
+        .forEach(
+            (name, value) ->
+                headers.put(
+                    name.startsWith(Attributes.META) ? capitalized(name) : name, Uris.text(value)));
+    headers.remove(Attributes.ACL);
+    return headers;
+  }
+
+  private static String capitalized(String header) {
+    return WORD_START.matcher(header).replaceAll(first -> first.group().toUpperCase(Locale.ROOT));
+  }
 
   public void getAttributes(Exchange exchange) throws IOException {
     StoredObject object = store.require(exchange.bucket(), exchange.key());

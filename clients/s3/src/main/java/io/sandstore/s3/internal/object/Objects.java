@@ -14,6 +14,7 @@ import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Sum;
 import io.sandstore.s3.internal.protocol.Tags;
+import io.sandstore.s3.internal.protocol.Uris;
 import io.sandstore.s3.internal.store.Attributes;
 import io.sandstore.s3.internal.store.Conditions;
 import io.sandstore.s3.internal.store.ObjectStore;
@@ -102,7 +103,7 @@ public record Objects(
   }
 
   private static void describe(Exchange exchange, StoredObject object) {
-    exchange.set("Content-Type", "binary/octet-stream");
+    MediaTypes.set(exchange, object.attributes());
     object.attributes().headers().forEach(exchange::set);
     exchange.response().getHeaders().remove(Attributes.ACL);
     exchange
@@ -110,7 +111,7 @@ public record Objects(
         .forEach(
             (name, value) -> {
               if (name.startsWith("response-") && Attributes.KEPT.contains(name.substring(9))) {
-                exchange.set(name.substring(9), value);
+                exchange.set(name.substring(9), Uris.asHeader(value));
               }
             });
     explainEtag(exchange, object);

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.s3.internal.store.Attributes;
 import io.sandstore.s3.internal.store.KeyNames;
 import io.sandstore.s3.internal.store.Listing;
 import io.sandstore.s3.internal.store.ObjectPage;
@@ -75,7 +76,8 @@ public record OriginBucket(BucketClient client, String bucket, String prefix, St
                 relative(object.key()),
                 object.lastModified(),
                 OriginVersion.unquote(requireNonNullElse(object.eTag(), "")),
-                object.size()));
+                object.size(),
+ Attributes.NONE));
       }
     }
     List<String> prefixes =

@@ -1,7 +1,5 @@
 package io.sandstore.s3.internal.protocol;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
 import java.util.ArrayList;
@@ -75,7 +73,7 @@ public record Message(String method, String path, String query, Map<String, List
     if (!NAME.matcher(name).matches() || text.chars().anyMatch(c -> c < ' ' || c == 0x7f)) {
       throw S3Error.INVALID_ARGUMENT.with(name + " has characters that a header cannot have");
     }
-    add(name, new String(text.getBytes(UTF_8), ISO_8859_1));
+    add(name, Uris.asHeader(text));
   }
 
   private void add(String name, String value) {

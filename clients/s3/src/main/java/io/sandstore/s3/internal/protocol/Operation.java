@@ -35,6 +35,7 @@ public enum Operation {
   GET_ACL("GET bucket acl, GET object acl"),
   PUT_ACL("PUT bucket acl, PUT object acl"),
   LIST_OBJECTS("GET bucket, GET bucket versions"),
+  LISTEN_BUCKET_NOTIFICATION("GET bucket events"),
   DELETE_OBJECTS("POST bucket delete"),
   GET_OBJECT("GET object, HEAD object"),
   PUT_OBJECT("PUT object"),
@@ -60,6 +61,8 @@ public enum Operation {
       select session torrent website renameObject
       """;
 
+  private static final String EVENTS = "events";
+
   /** The parameters that address something other than a bucket or an object itself. */
   public static final Set<String> SUBRESOURCES;
 
@@ -73,6 +76,7 @@ public enum Operation {
         Arrays.stream(route.split(" ")).skip(2).forEach(names::add);
       }
     }
+    names.remove(EVENTS); // No client signs it with version 2.
     SUBRESOURCES = Set.copyOf(names);
   }
 
@@ -90,14 +94,17 @@ public enum Operation {
     String container = exchange.bucket().isEmpty() ? " all" : " bucket";
     String asked = exchange.message().method() + (exchange.key().isEmpty() ? container : " object");
     for (String name : exchange.parameters().keySet()) {
-      if (SUBRESOURCES.contains(name)) {
+      if (SUBRESOURCES.contains(name) || (name.equals(EVENTS) && exchange.key().isEmpty())) {
         asked += " " + name;
-        break;
       }
     }
     Operation operation = BY_ROUTE.get(asked);
     if (operation == null) {
       throw S3Error.NOT_IMPLEMENTED.with(asked + " is not supported");
+    }
+    UnsupportedFeatures.rejectParameters(exchange);
+    if (operation == PUT_OBJECT && exchange.has("partNumber")) {
+      throw S3Error.INVALID_ARGUMENT.with("partNumber needs an uploadId");
     }
     boolean copies = operation == PUT_OBJECT && !exchange.header("x-amz-copy-source").isEmpty();
     return copies ? COPY_OBJECT : operation;

@@ -15,14 +15,14 @@ import javax.crypto.spec.SecretKeySpec;
  * @param signature of the headers
  * @param user whose key it is; empty: the gateway's own
  */
-public record Seal(SecretKeySpec key, String time, String scope, String signature, String user) {
+public record Seal(SecretKeySpec key, String time, String scope, String signature, String user, String accessKey) {
 
   /** Of nothing. */
   public static final String EMPTY_HASH =
       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
   /** Stands in for the signature of an anonymous request. It must not authorize anything. */
-  public static final Seal NONE = new Seal(key(new byte[1]), "", "", "", "-");
+  public static final Seal NONE = new Seal(key(new byte[1]), "", "", "", "-", "");
 
   public static SecretKeySpec keyOf(String secret, String scope) {
     SecretKeySpec key = key(("AWS4" + secret).getBytes(StandardCharsets.UTF_8));

@@ -103,6 +103,11 @@ public final class Uris {
     return ascii == header.length() ? header : utf8(header.getBytes(ISO_8859_1)).orElse(header);
   }
 
+  /** Returns the value of a header that carries a text as UTF-8, one character per byte. */
+  public static String asHeader(String text) {
+    return new String(text.getBytes(UTF_8), ISO_8859_1);
+  }
+
   private static Optional<String> utf8(byte[] bytes) {
     try {
       return Optional.of(UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());

@@ -7,6 +7,8 @@ import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.BucketSettings.Kind;
 import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.bucket.PublicAccess;
+import io.sandstore.s3.internal.event.BucketEvents;
+import io.sandstore.s3.internal.event.EventFilter;
 import io.sandstore.s3.internal.lifecycle.Lifecycles;
 import io.sandstore.s3.internal.multipart.Parts;
 import io.sandstore.s3.internal.multipart.UploadListing;
@@ -22,6 +24,7 @@ import io.sandstore.s3.internal.origin.AttachedBuckets;
 import io.sandstore.s3.internal.protocol.Documents;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.Operation;
+import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.UnsupportedFeatures;
 import io.sandstore.s3.internal.store.ObjectStore;
@@ -104,6 +107,16 @@ final class Dispatcher {
         throw e;
       }
     }
+  }
+
+  /** Opens the event stream of a signed request. */
+  BucketEvents listen(Exchange exchange, String user) throws IOException {
+    verifyUnusedBody(exchange);
+    if (attached.contains(exchange.bucket())) {
+      throw S3Error.NOT_IMPLEMENTED.with(
+          "bucket " + exchange.bucket() + " is a cache and has no events: listen at its origin");
+    }
+    return new BucketEvents(users.of(user), exchange.bucket(), EventFilter.of(exchange));
   }
 
   /** Stores the object of a signed form and leaves the response to the caller. */
@@ -198,6 +211,7 @@ final class Dispatcher {
       case GET_ACL -> acls.get(exchange, view);
       case PUT_ACL -> acls.put(exchange, view, user);
       case LIST_OBJECTS -> new ObjectLists(view, true).list(exchange);
+      case LISTEN_BUCKET_NOTIFICATION -> throw new IllegalArgumentException("use listen()");
       case DELETE_OBJECTS -> new BulkDelete(view, documents).handle(exchange);
       case GET_OBJECT -> objects.get(exchange, _ -> true);
       case PUT_OBJECT -> objects.put(exchange);

@@ -3,6 +3,8 @@ package io.sandstore.s3.internal.server;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.auth.Signatures;
+import io.sandstore.s3.internal.event.BucketEvents;
+import io.sandstore.s3.internal.event.Listeners;
 import io.sandstore.s3.internal.extension.Batches;
 import io.sandstore.s3.internal.extension.WorkspaceRoutes;
 import io.sandstore.s3.internal.object.PublicReads;
@@ -16,7 +18,6 @@ import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Seal;
 import io.sandstore.s3.internal.protocol.Target;
 import io.sandstore.s3.internal.protocol.Uris;
-import io.sandstore.s3.internal.protocol.Xml;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -47,19 +48,20 @@ public final class S3Handler extends Handler.Abstract {
   private final int requestsMax;
   private final AtomicInteger inFlight = new AtomicInteger();
   private final GatewayMetrics metrics = new GatewayMetrics(inFlight::get);
+  private final Listeners listeners = new Listeners();
+  private final StatusPages pages;
 
   public S3Handler(ClusterTracker<Backend> cluster, String domain, int requestsMax) {
     this.cluster = cluster;
     this.domain = domain;
     this.requestsMax = requestsMax;
+    this.pages = new StatusPages(cluster, metrics, domain);
     metrics.addDiskCache(() -> cluster.latest().store().client().diskCacheStats());
   }
 
   @Override
   public boolean handle(Request request, Response response, Callback callback) {
-    String path = request.getHttpURI().getPath();
-    if (path != null && path.startsWith("/-/")) {
-      page(path, response, callback);
+    if (pages.answer(request, response, callback)) {
       return true;
     }
     long begin = System.nanoTime();
@@ -77,7 +79,7 @@ public final class S3Handler extends Handler.Abstract {
       inFlight.decrementAndGet();
       long took = System.nanoTime() - begin;
       metrics.record(call.title, response.getStatus(), took);
-      if (took > SLOW_NANOS) {
+      if (took > SLOW_NANOS && !call.listens) {
         log.info(
             "{} from {} took {} ms: {}",
             call.title,
@@ -89,29 +91,9 @@ public final class S3Handler extends Handler.Abstract {
     return true;
   }
 
-  /** For those who look after the gateway: no bucket can have this name. */
-  private void page(String path, Response response, Callback callback) {
-    int status = 200;
-    String text;
-    switch (path) {
-      case "/-/metrics" -> text = metrics.scrape();
-      case "/-/healthz" -> {
-        try {
-          cluster.call(backend -> backend.store().client().stat(backend.store().root()));
-          text = "ok\n";
-        } catch (IOException e) {
-          status = 503;
-          text = "the cluster is unavailable: " + e.getMessage() + "\n";
-        }
-      }
-      default -> {
-        status = 404;
-        text = "no such page\n";
-      }
-    }
-    response.setStatus(status);
-    response.getHeaders().put("Content-Type", "text/plain; charset=utf-8");
-    Content.Sink.write(response, true, text, callback);
+  /** Ends all event streams, which would otherwise keep a shutdown waiting. */
+  public void endListeners() {
+    listeners.close();
   }
 
   /** One request, from its headers to its response. */
@@ -121,6 +103,8 @@ public final class S3Handler extends Handler.Abstract {
     private final String id;
     private String title = "Unknown";
     private String resource = "/";
+    private Api api = Api.S3;
+    private boolean listens;
 
     Call(Request request, Response response) {
       this.request = request;
@@ -140,6 +124,8 @@ public final class S3Handler extends Handler.Abstract {
       }
       backend.cors().addHeaders(target.bucket(), message, response);
       List<Uris.Parameter> parameters = Uris.parameters(message.query());
+      api = Api.of(message, target, parameters, backend.store());
+      api.requireSupported();
       InputStream in = Content.Source.asInputStream(request);
       if (FormUploads.isForm(message, target, parameters)) {
         title = "PostObject";
@@ -179,7 +165,25 @@ public final class S3Handler extends Handler.Abstract {
       } else {
         target.requireValidBucket(message.method());
         Exchange exchange = exchange(message, target, parameters, seal, in);
-        backend.dispatcher().answer(operation(exchange), exchange, seal.user());
+        Operation operation = operation(exchange);
+        if (operation == Operation.LISTEN_BUCKET_NOTIFICATION) {
+          listen(backend, exchange, seal);
+        } else {
+          backend.dispatcher().answer(operation, exchange, seal.user());
+        }
+      }
+    }
+
+    /** Listeners have their own limit, so that they cannot keep other requests out. */
+    private void listen(Backend backend, Exchange exchange, Seal seal) throws IOException {
+      BucketEvents events = backend.dispatcher().listen(exchange, seal.user());
+      listens = true;
+      inFlight.decrementAndGet();
+      try {
+        listeners.serve(
+            exchange, events, seal.user(), () -> backend.signatures().requireUnrevoked(seal));
+      } finally {
+        inFlight.incrementAndGet();
       }
     }
 
@@ -207,14 +211,11 @@ public final class S3Handler extends Handler.Abstract {
       }
       try {
         drain();
-        Xml xml = new Xml().open("Error").element("Code", refusal.error().code);
-        xml.element("Message", refusal.message());
-        refusal.details().forEach(xml::element);
-        byte[] text = xml.element("Resource", resource).element("RequestId", id).bytes();
+        byte[] text = api.errorDocument(refusal, resource, id);
         boolean bodiless = request.getMethod().equals("HEAD") || refusal.error().status == 304;
         response.setStatus(refusal.error().status);
         response.getHeaders().remove("Content-Length");
-        response.getHeaders().put("Content-Type", "application/xml");
+        response.getHeaders().put("Content-Type", api.errorType());
         Content.Sink.write(response, true, ByteBuffer.wrap(bodiless ? new byte[0] : text));
         callback.succeeded();
       } catch (IOException | RuntimeException f) {

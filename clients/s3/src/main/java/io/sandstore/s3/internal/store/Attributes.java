@@ -60,6 +60,9 @@ public record Attributes(
   /** The entry of {@link #sums} for an ETag that is not the MD5 of the bytes. */
   private static final String ETAG = "x-etag";
 
+  /** An MD5 and a number of parts. The ETag of a file is longer. */
+  private static final int S3_ETAG_LENGTH_MAX = 38;
+
   private static final Pattern ETAG_FORMAT = Pattern.compile("[0-9a-f]{32,60}(-[0-9]{1,5})?");
 
   /**
@@ -80,6 +83,11 @@ public record Attributes(
   public Attributes(
       Map<String, String> headers, Map<String, String> sums, Map<String, String> tags) {
     this(headers, sums, tags, 0, Optional.empty());
+  }
+
+  /** Returns the names of all extended attributes that {@link #of} reads. */
+  public static String[] xattrNames() {
+    return ALL.clone();
   }
 
   public static Attributes of(Map<String, byte[]> xattrs) {
@@ -201,6 +209,11 @@ public record Attributes(
     }
     return Optional.ofNullable(sums.get(Sum.MD5.header()))
         .map(md5 -> HexFormat.of().formatHex(Base64.getDecoder().decode(md5)));
+  }
+
+  /** Returns true unless the bytes, or those of which they are a copy, came through S3. */
+  public boolean isWrittenAsFile() {
+    return storedEtag().filter(etag -> etag.length() <= S3_ETAG_LENGTH_MAX).isEmpty();
   }
 
   /** Returns the stored ETag, or else one that identifies this version of the file. */

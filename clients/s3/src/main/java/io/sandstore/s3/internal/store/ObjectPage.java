@@ -13,7 +13,10 @@ import java.util.Optional;
 public record ObjectPage(
     List<Entry> objects, List<String> prefixes, Optional<String> next, String last) {
 
-  public record Entry(String key, Instant modified, String etag, long size) {}
+  /**
+   * @param attributes as far as the listing has requested them
+   */
+  public record Entry(String key, Instant modified, String etag, long size, Attributes attributes) {}
 
   public static ObjectPage of(Listing listing) {
     return new ObjectPage(
@@ -25,6 +28,6 @@ public record ObjectPage(
 
   private static Entry entry(KeyStream.Found found) {
     StoredObject object = StoredObject.of(found.path(), found.file());
-    return new Entry(found.from(), object.listedTime(), object.etag(), object.file().size());
+    return new Entry(found.from(), object.listedTime(), object.etag(), object.file().size(), object.attributes());
   }
 }

@@ -21,6 +21,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The examples of AWS's documentation, and what differs from them in one thing. */
 class SignaturesTest {
@@ -101,6 +103,56 @@ class SignaturesTest {
     Message message = new Message("GET", "/a", "", headers);
     assertThat(verifyAt(THEN, message).signature()).isEqualTo(signature);
     assertThat(refusal(message, THEN.plusSeconds(901))).isEqualTo(S3Error.TIME_TOO_SKEWED);
+  }
+
+  /** Returns a GET whose signature covers another path and query than it may have. */
+  private static Message signed(String sent, String signed) {
+    String scope = CREDENTIAL.substring(CREDENTIAL.indexOf('/') + 1);
+    String names = "x-amz-content-sha256;x-amz-date";
+    String time = "20130524T000000Z";
+    String canonical =
+        "GET\n%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n%s\n%s"
+            .formatted(signed.replace('?', '\n'), EMPTY, time, names, EMPTY);
+    String text = String.join("\n", "AWS4-HMAC-SHA256", time, scope, Seal.hash(canonical));
+    String signature =
+        Seal.hex(Seal.hmac(Seal.keyOf("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", scope), text));
+    String authorization =
+        "AWS4-HMAC-SHA256 Credential=%s,SignedHeaders=%s,Signature=%s"
+            .formatted(CREDENTIAL, names, signature);
+    String[] target = sent.split("\\?", -1);
+    Map<String, String> all =
+        Map.of("x-amz-date", time, "x-amz-content-sha256", EMPTY, "authorization", authorization);
+    return new Message("GET", target[0], target[1], headers(all));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "/b/a%2Fc?, /b/a%2Fc?",
+    "/b/a%2fc?, /b/a/c?",
+    "/b/a=(1)+%7e?, /b/a%3D%281%29%2B~?",
+    "/b/a=(1)+%7e?, /b/a=(1)+%7e?",
+    "/b?e=2&e=1, /b?e=1&e=2",
+    "/b?p=a+b&e=2&e=1, /b?e=2&e=1&p=a%20b",
+    "/b?p=a/b&acl, /b?acl=&p=a/b",
+    "/b?p=a/b&acl, /b?p=a/b&acl"
+  })
+  void anySpellingOfTheSameRequestIsAccepted(String sent, String signed) throws Exception {
+    assertThat(verifyAt(THEN, signed(sent, signed)).accessKey()).isEqualTo("AKIAIOSFODNN7EXAMPLE");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "/b/a%252Fc?, /b/a%2Fc?",
+    "/b/a%2Fc?, /b/a%252Fc?",
+    "/b/a+c?, /b/a%20c?",
+    "/b/a//c?, /b/a/c?",
+    "/b/x/../c?, /b/c?",
+    "/b?p=a+b, /b?p=a%2Bb",
+    "/b?p=a%26q%3Db, /b?p=a&q=b",
+    "/b?e=1, /b?e=1&e=2"
+  })
+  void spellingOfAnotherRequestIsRejected(String sent, String signed) throws Exception {
+    assertThat(refusal(signed(sent, signed), THEN)).isEqualTo(S3Error.SIGNATURE_DOES_NOT_MATCH);
   }
 
   @Test

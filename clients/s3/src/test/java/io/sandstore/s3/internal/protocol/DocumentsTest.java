@@ -23,7 +23,7 @@ class DocumentsTest {
     byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
     var headers = Map.of("content-length", List.of(Integer.toString(bytes.length)));
     Message message = new Message("POST", "/", "", headers);
-    Seal unused = new Seal(Seal.keyOf("secret", "scope"), "", "", "", "");
+    Seal unused = new Seal(Seal.keyOf("secret", "scope"), "", "", "", "", "");
     Body body = new Body(message, unused, new ByteArrayInputStream(bytes));
     return documents.read(body, "Delete", child -> kept.add(child.name()));
   }

@@ -20,8 +20,22 @@ class OperationTest {
     assertThat(of("HEAD", "key", "other", "host")).isEqualTo(Operation.GET_OBJECT);
     assertThat(of("GET", "", "versions", "host")).isEqualTo(Operation.LIST_OBJECTS);
     assertThat(of("PUT", "key", "", "host")).isEqualTo(Operation.PUT_OBJECT);
-    assertThat(of("PUT", "key", "other", "x-amz-copy-source")).isEqualTo(Operation.COPY_OBJECT);
+    assertThat(of("PUT", "key", "x-id", "x-amz-copy-source")).isEqualTo(Operation.COPY_OBJECT);
     assertThat(of("PUT", "key", "uploadId", "x-amz-copy-source")).isEqualTo(Operation.UPLOAD_PART);
+  }
+
+  @Test
+  void unknownSubresourceIsRejectedAndEmptyOptionIsNot() throws Exception {
+    for (String name : List.of("annotation", "lambdaArn", "replication-metrics", "future")) {
+      for (String key : List.of("", "key")) {
+        assertThatThrownBy(() -> of("GET", key, name, "authorization")).hasMessageContaining(name);
+      }
+    }
+    for (String name : List.of("prefix", "delimiter", "key-marker", "max-keys", "x-id", "1699")) {
+      assertThat(of("GET", "", name, "authorization")).isEqualTo(Operation.LIST_OBJECTS);
+    }
+    assertThat(of("GET", "", "events", "host")).isEqualTo(Operation.LISTEN_BUCKET_NOTIFICATION);
+    assertThatThrownBy(() -> of("PUT", "key", "partNumber", "host")).hasMessageContaining("uploadId");
   }
 
   @Test

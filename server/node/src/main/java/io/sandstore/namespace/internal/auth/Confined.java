@@ -249,6 +249,11 @@ public final class Confined implements Access {
     return modes.may(inode, mask) && allows(inode, mask);
   }
 
+  /** Checks only the mode and owner, for an inode that is no longer in any tree. */
+  public boolean modeAllows(Inode inode, int mask) {
+    return modes.may(inode, mask);
+  }
+
   @Override
   public boolean owns(Inode inode) {
     return modes.owns(inode) && allows(inode, WRITE);

@@ -10,6 +10,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.tree.internal.SnapshotPurposes;
+import io.sandstore.wire.Change;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.Errno;
@@ -65,7 +66,7 @@ public final class Names {
     } else {
       namespace.linked.forget(inode.id()); // its parent tells it again
     }
-    namespace.changes.added(place.key(), inode);
+    namespace.changes.added(place.key(), inode, scope(inode));
   }
 
   private void unlink(Tree.Place place, Inode inode) {
@@ -73,7 +74,19 @@ public final class Names {
     if (inode.links() > 1) { // of its last name it keeps the place, as an open file
       namespace.linked.count(inode.id(), place.directory().id(), -1);
     }
-    namespace.changes.removed(place.key(), inode);
+    namespace.changes.removed(place.key(), inode, scope(inode));
+  }
+
+  private Change.Scope scope(Inode inode) {
+    if (!inode.isDirectory()) {
+      return Change.Scope.ENTRY;
+    }
+    if (!tree.isEmpty(inode)) {
+      return Change.Scope.TREE;
+    }
+    return namespace.xattrs.values.get(new Keys.Xattr(inode.id(), ObjectRules.IMPLICIT)) == null
+        ? Change.Scope.ENTRY
+        : Change.Scope.IMPLICIT;
   }
 
   // --- Making ---

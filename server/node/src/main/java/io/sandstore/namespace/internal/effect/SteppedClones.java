@@ -9,6 +9,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.wire.Change;
 import io.sandstore.wire.CloneProgress;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.ContinueClone;
@@ -172,7 +173,7 @@ public record SteppedClones(NamespaceState state, Names names) {
     tree.inodes.put(top.id(), top);
     tree.link(place.key(), top.id());
     tree.touch(parent.id(), 1, nowMs);
-    state.changes.added(place.key(), top);
+    state.changes.added(place.key(), top, Change.Scope.TREE);
     state.copies.put(
         top.id(), new CloneBases(state).finish(progress.getRecord(), progress.getRequest()));
     return Outcomes.attributes(top);

@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.tree.internal.SnapshotPurposes;
+import io.sandstore.wire.Change;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayList;
@@ -231,6 +232,6 @@ final class TreeDeletion {
 
   private void report(TreeWalk.Entry top) {
     tree.touch(top.key().parent(), top.inode().isDirectory() ? -1 : 0, state.time.dateMs());
-    state.changes.removed(top.key(), top.inode());
+    state.changes.removed(top.key(), top.inode(), Change.Scope.TREE);
   }
 }

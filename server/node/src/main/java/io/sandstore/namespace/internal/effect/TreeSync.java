@@ -15,6 +15,7 @@ import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.Binding;
+import io.sandstore.wire.Change;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
@@ -541,7 +542,7 @@ public final class TreeSync {
     if (!isNew(name.parent())) {
       tree.touch(name.parent(), inode.isDirectory() ? 1 : 0, state.time.dateMs());
       if (!inode.has(Inode.READ_ONLY)) {
-        state.changes.added(name, inode);
+        state.changes.added(name, inode, Change.Scope.TREE);
       }
     }
   }

@@ -14,8 +14,10 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.LogPosition;
 import io.sandstore.wire.Watch;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /** What of the latest changes concerns one who watches a directory, and by which names. */
 final class WatchQuery {
@@ -30,7 +32,11 @@ final class WatchQuery {
   private final Changes changes;
   private final Inode root;
   private final boolean recursive;
+  private final boolean complete;
   private final Access caller;
+
+  /** For a complete watch: the last entry that each inode gained or lost since its position. */
+  private final Map<Long, Changes.Event> lastEntries = new HashMap<>();
 
   /** Names that were found; of what has moved since the event, those of now. */
   private final Map<Long, Optional<String>> names = new HashMap<>();
@@ -39,11 +45,12 @@ final class WatchQuery {
 
   private int scanned;
 
-  WatchQuery(Tree tree, Changes changes, Inode root, boolean recursive, Access caller) {
+  WatchQuery(Tree tree, Changes changes, Inode root, Watch op, Access caller) {
     this.tree = tree;
     this.changes = changes;
     this.root = root;
-    this.recursive = recursive;
+    this.recursive = op.getRecursive();
+    this.complete = op.getComplete();
     this.caller = caller;
   }
 
@@ -70,12 +77,22 @@ final class WatchQuery {
       throw new Refused(Errno.ESTALE, Reason.WATCH_TOO_LATE);
     }
     int limit = op.getLimit() <= 0 ? CHANGES_MAX : Math.min(op.getLimit(), CHANGES_MAX);
-    return new WatchQuery(tree, changes, root, op.getRecursive(), caller).after(after, limit);
+    return new WatchQuery(tree, changes, root, op, caller).after(after, limit);
   }
 
   /** Ends between two commands: what one did is not torn, even if it is more than the limit. */
   private Answer after(Changes.Position after, int limit) {
     Answer.Builder answer = Answer.newBuilder().setPosition(wire(changes.now()));
+    if (complete) {
+      changes.forEachAfter(
+          after,
+          event -> {
+            if (!event.name().isEmpty()) {
+              lastEntries.put(event.inode(), event);
+            }
+            return true;
+          });
+    }
     changes.forEachAfter(
         after,
         event -> {
@@ -123,6 +140,7 @@ final class WatchQuery {
         .setKind(event.kind())
         .setInode(event.inode())
         .setType(event.type())
+        .setScope(event.scope())
         .setDirectory(directory)
         .setName(name)
         .build();
@@ -135,16 +153,26 @@ final class WatchQuery {
 
   private Optional<String> path(long directory) {
     StringBuilder path = new StringBuilder();
+    Set<Long> passed = new HashSet<>(); // A restore revives inodes, so old parents can form a loop.
     for (long at = directory; at != root.id(); ) {
       Inode inode = tree.inodes.get(at);
-      if (inode == null || !recursive || at == Inode.ROOT) {
+      if (!recursive || at == Inode.ROOT) {
         return Optional.empty();
-      }
-      if (!caller.may(inode, Access.READ | Access.EXECUTE)) {
-        return Optional.empty(); // what it could not list it is not told of
       }
       if (caller instanceof Confined && path.length() > Tree.PATH_BYTES_MAX) {
         return Optional.empty(); // it could have a node build paths of any length
+      }
+      if (inode == null || (complete && inode.links() == 0)) {
+        Changes.Event removal = lastEntries.get(at);
+        if (removal == null || !couldList(removal) || !passed.add(at)) {
+          return Optional.empty();
+        }
+        path.insert(0, removal.name()).insert(0, '/');
+        at = removal.directory();
+        continue;
+      }
+      if (!caller.may(inode, Access.READ | Access.EXECUTE)) {
+        return Optional.empty(); // what it could not list it is not told of
       }
       Optional<String> name = name(inode.parent(), at);
       path.insert(0, name.orElse("?")).insert(0, '/');
@@ -153,15 +181,29 @@ final class WatchQuery {
     return Optional.of(path.isEmpty() ? "" : path.substring(1));
   }
 
+  /** A user's trees are checked at the nearest directory above that still exists. */
+  private boolean couldList(Changes.Event removal) {
+    Inode directory = removal.removed();
+    int mask = Access.READ | Access.EXECUTE;
+    return directory != null
+        && (caller instanceof Confined user
+            ? user.modeAllows(directory, mask)
+            : caller.may(directory, mask));
+  }
+
   /** Looks through a directory for one of an inode's names, as far as that does not take long. */
   private Optional<String> name(long directory, long inode) {
     return names.computeIfAbsent(inode, any -> search(directory, inode));
   }
 
   private Optional<String> search(long directory, long inode) {
+    Changes.Event last = lastEntries.get(inode);
+    if (last != null && last.kind() == Change.Kind.ADDED && last.directory() == directory) {
+      return Optional.of(last.name());
+    }
     for (Map.Entry<Keys.Dentry, Long> entry : tree.entries(directory).entrySet()) {
       if (++scanned > SCANNED_MAX) {
-        break;
+        return complete ? Optional.of("\0" + directory + "." + inode) : Optional.empty();
       }
       if (entry.getValue() == inode) {
         return Optional.of(entry.getKey().name());

@@ -7,6 +7,7 @@ import io.sandstore.wire.FileType;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The latest changes of the namespace, for those who watch it. Not part of the replicated state: a
@@ -32,9 +33,17 @@ public final class Changes {
    *
    * @param directory in which a name was added or removed; else 0
    * @param name of what was added or removed; else empty
+   * @param removed the last state of a directory that was removed, for its permissions
    */
   public record Event(
-      Position at, Change.Kind kind, long directory, String name, long inode, FileType type) {
+      Position at,
+      Change.Kind kind,
+      long directory,
+      String name,
+      long inode,
+      FileType type,
+      Change.Scope scope,
+      @Nullable Inode removed) {
 
     private boolean repeats(Event other) {
       return kind == Change.Kind.CONTENT && other.kind == kind && other.inode == inode;
@@ -70,23 +79,38 @@ public final class Changes {
   }
 
   public void added(Keys.Dentry name, Inode inode) {
-    keep(Change.Kind.ADDED, name.parent(), name.name(), inode);
+    added(name, inode, Change.Scope.ENTRY);
   }
 
-  public void removed(Keys.Dentry name, Inode inode) {
-    keep(Change.Kind.REMOVED, name.parent(), name.name(), inode);
+  /** Records a new name. The scope applies only to a directory. */
+  public void added(Keys.Dentry name, Inode inode, Change.Scope scope) {
+    keep(Change.Kind.ADDED, name.parent(), name.name(), inode, scope);
+  }
+
+  /** Records the removal of a name. The scope applies only to a directory. */
+  public void removed(Keys.Dentry name, Inode inode, Change.Scope scope) {
+    keep(Change.Kind.REMOVED, name.parent(), name.name(), inode, scope);
   }
 
   public void content(Inode inode) {
-    keep(Change.Kind.CONTENT, 0, "", inode);
+    keep(Change.Kind.CONTENT, 0, "", inode, Change.Scope.ENTRY);
   }
 
   public void attributes(Inode inode) {
-    keep(Change.Kind.ATTRIBUTES, 0, "", inode);
+    keep(Change.Kind.ATTRIBUTES, 0, "", inode, Change.Scope.ENTRY);
   }
 
-  private void keep(Change.Kind kind, long directory, String name, Inode inode) {
-    Event event = new Event(now, kind, directory, name, inode.id(), inode.type());
+  private void keep(Change.Kind kind, long directory, String name, Inode inode, Change.Scope scope) {
+    Event event =
+        new Event(
+            now,
+            kind,
+            directory,
+            name,
+            inode.id(),
+            inode.type(),
+            inode.isDirectory() ? scope : Change.Scope.ENTRY,
+            inode.isDirectory() && kind == Change.Kind.REMOVED ? inode : null);
     if (first < end && event.repeats(number(end - 1))) {
       end--; // a file that is being written says so once
     } else if (end - first == KEPT_MAX) {

@@ -3,6 +3,7 @@ package io.sandstore.cli.internal.console;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.StatusJson;
+import io.sandstore.s3.internal.server.SlowReaderConnector;
 import io.sandstore.testkit.ErrorText;
 import java.io.Closeable;
 import java.io.IOException;
@@ -42,7 +43,7 @@ public final class ConsoleServer implements Closeable {
     http.getHttpConfiguration().setRequestHeaderSize(HEADER_BYTES_MAX);
     // Otherwise a connection's header cache would match a token regardless of its case.
     http.getHttpConfiguration().setHeaderCacheCaseSensitive(true);
-    connector = new ServerConnector(server, 1, 1, http);
+    connector = new SlowReaderConnector(server, 1, 1, http);
     connector.setHost("127.0.0.1");
     connector.setPort(port);
     connector.setIdleTimeout(IDLE_MAX.toMillis());

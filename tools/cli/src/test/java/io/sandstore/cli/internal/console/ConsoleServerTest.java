@@ -68,7 +68,7 @@ class ConsoleServerTest {
   }
 
   private static Reply stored() {
-    return Reply.attachment("a \"b\"\r\n.html", out -> out.write(PAGE.getBytes(UTF_8)));
+    return Reply.attachment("a \"b\"\r\né日.html", out -> out.write(PAGE.getBytes(UTF_8)));
   }
 
   private static Reply failingAfter(int bytes) {
@@ -163,7 +163,7 @@ class ConsoleServerTest {
     for (String response : List.of(send("GET /api/stored", host(), token()), send(link, host()))) {
       assertThat(response)
           .contains(PAGE, "Content-Type: application/octet-stream", "nosniff", "; sandbox\r\n")
-          .contains("attachment; filename*=UTF-8''a%20%22b%22%0D%0A.html\r\n");
+          .contains("attachment; filename*=UTF-8''a%20%22b%22%0D%0A%C3%A9%E6%97%A5.html\r\n");
     }
     assertThat(send(link, host())).as("a second use").startsWith("HTTP/1.1 403");
   }
