@@ -168,6 +168,8 @@ public final class ChangeFeed {
         switch (change.getScope()) {
           case TREE -> FileChange.Scope.TREE;
           case IMPLICIT -> FileChange.Scope.IMPLICIT;
+          case MARKER_SET -> FileChange.Scope.MARKER_SET;
+          case MARKER_REMOVED -> FileChange.Scope.MARKER_REMOVED;
           case ENTRY, UNRECOGNIZED -> FileChange.Scope.ENTRY;
         };
     return new FileChange(

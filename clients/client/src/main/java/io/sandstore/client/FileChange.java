@@ -27,7 +27,11 @@ public record FileChange(
     /** A directory that was moved, cloned or deleted with its entries, which are not reported. */
     TREE,
     /** An empty directory that {@link ImplicitDirectories} created. */
-    IMPLICIT
+    IMPLICIT,
+    /** Of {@link Kind#ATTRIBUTES}: an S3 gateway has stored the directory's folder marker. */
+    MARKER_SET,
+    /** Of {@link Kind#ATTRIBUTES}: an S3 gateway has deleted the directory's folder marker. */
+    MARKER_REMOVED
   }
 
   /** What became of it. */

@@ -104,6 +104,11 @@ class MinioProtocolTest {
       }
     }
 
+    String nextOther(String repeatable) throws IOException {
+      String event = next();
+      return event.equals(repeatable) ? nextOther(repeatable) : event;
+    }
+
     void assertAborted() {
       assertThatThrownBy(() -> lines.transferTo(Writer.nullWriter()))
           .isInstanceOf(IOException.class);
@@ -128,6 +133,10 @@ class MinioProtocolTest {
       new Snapshots(door.client).create("/events", "s");
       ask("DELETE", "/events/in/a/b").send();
       assertThat(listener.next()).isEqualTo("Delete in/a/b");
+      ask("PUT", "/events/in/").body("").send();
+      assertThat(listener.next()).isEqualTo("Put in/ 0");
+      ask("DELETE", "/events/in/").send();
+      assertThat(listener.nextOther("Put in/ 0")).isEqualTo("Delete in/");
       door.client.rename("/events/staged", "/events/in");
       assertThat(listener.next()).isEqualTo("Put in/moved 10");
       write("/events/in/file");

@@ -45,8 +45,8 @@ public final class BucketEvents {
     void accept(Event event) throws IOException;
   }
 
-  /** A name that one command has added. */
-  private record Addition(String position, String path) {}
+  /** A key, and the position of a command that has changed it. */
+  private record Step(String position, String key) {}
 
   private final ObjectStore store;
   private final String bucket;
@@ -72,7 +72,7 @@ public final class BucketEvents {
 
   /** Waits up to a second for changes, and passes on the events that are due. */
   void poll(Sink sink) throws IOException {
-    List<FileChange> changes = feed.next(WAIT).stream().filter(this::isRelevant).toList();
+    List<FileChange> changes = simplify(feed.next(WAIT).stream().filter(this::isRelevant).toList());
     if (store.requireBucket(bucket).inode() != directory) {
       throw S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " was replaced");
     }
@@ -82,10 +82,6 @@ public final class BucketEvents {
                 .filter(change -> change.kind() != Kind.CONTENT && change.scope() != Scope.TREE)
                 .map(BucketEvents::key)
                 .toList());
-    Set<Addition> additions = new HashSet<>();
-    changes.stream()
-        .filter(change -> change.kind() == Kind.ADDED && change.type() == FileType.REGULAR)
-        .forEach(change -> additions.add(new Addition(change.position(), change.path())));
     Optional<String> lostTree = Optional.empty();
     for (FileChange change : changes) {
       String key = key(change);
@@ -96,9 +92,9 @@ public final class BucketEvents {
         addTree(key, change.position(), sink);
       } else if (change.scope() == Scope.TREE) {
         lostTree = Optional.of(key);
-      } else if (change.kind() == Kind.ADDED) {
+      } else if (change.kind() == Kind.ADDED || change.scope() == Scope.MARKER_SET) {
         add(change, now, sink);
-      } else if (!additions.contains(new Addition(change.position(), change.path()))) {
+      } else {
         remove(change, now, sink);
       }
     }
@@ -113,6 +109,40 @@ public final class BucketEvents {
     }
   }
 
+  /**
+   * Drops the removal of a file that is replaced, both halves of a move between the two names of a
+   * key, and the creation of a directory for its marker.
+   */
+  private static List<FileChange> simplify(List<FileChange> changes) {
+    Set<Step> added = new HashSet<>();
+    Map<Step, Long> removed = new HashMap<>();
+    Set<Long> marked = new HashSet<>();
+    for (FileChange change : changes) {
+      if (change.scope() == Scope.MARKER_SET) {
+        marked.add(change.inode());
+      } else if (change.type() == FileType.REGULAR && change.kind() == Kind.ADDED) {
+        added.add(step(change));
+      } else if (change.type() == FileType.REGULAR && change.kind() == Kind.REMOVED) {
+        removed.put(step(change), change.inode());
+      }
+    }
+    return changes.stream()
+        .filter(
+            change ->
+                switch (change.kind()) {
+                  case ADDED ->
+                      removed.getOrDefault(step(change), 0L) != change.inode()
+                          && (change.scope() == Scope.TREE || !marked.contains(change.inode()));
+                  case REMOVED -> change.scope() == Scope.TREE || !added.contains(step(change));
+                  case CONTENT, ATTRIBUTES -> true;
+                })
+        .toList();
+  }
+
+  private static Step step(FileChange change) {
+    return new Step(change.position(), key(change));
+  }
+
   private static S3Exception treeRemoved(String prefix) {
     return S3Error.CONFLICT.with(
         "directory " + prefix + " was moved or deleted in one step, so its keys are unknown");
@@ -125,18 +155,21 @@ public final class BucketEvents {
 
   /** A change without a path is a write to a hard link, which can be anywhere in the cluster. */
   private boolean isRelevant(FileChange change) {
-    if (change.path().isEmpty() || change.kind() == Kind.ATTRIBUTES) {
+    if (change.path().isEmpty() || (change.kind() == Kind.ATTRIBUTES && change.scope() == Scope.ENTRY)) {
       return false;
     }
     String key = key(change);
-    boolean selected = change.kind() == Kind.REMOVED ? filter.removals() : filter.creations();
     if (change.scope() == Scope.TREE) {
-      return selected && filter.overlaps(key);
+      return (change.kind() == Kind.ADDED ? filter.creations() : filter.removals())
+          && filter.overlaps(key);
+    }
+    if (change.kind() == Kind.CONTENT && !filter.creations()) {
+      return false;
     }
     boolean isObject =
         switch (change.type()) {
           case REGULAR, SYMLINK -> true;
-          case DIRECTORY -> change.scope() == Scope.ENTRY && key.endsWith("/");
+          case DIRECTORY -> change.scope() != Scope.IMPLICIT && key.endsWith("/");
           default -> false;
         };
     return isObject && filter.matches(key);
@@ -145,7 +178,7 @@ public final class BucketEvents {
   private void add(FileChange change, Optional<StoredObject> now, Sink sink) throws IOException {
     String key = key(change);
     boolean regular = change.type() == FileType.REGULAR;
-    if (!filter.creations() || (!regular && now.isEmpty())) {
+    if (!filter.creations() || (!regular && now.isEmpty() && change.kind() == Kind.ADDED)) {
       return;
     }
     Optional<StoredObject> added = now.filter(found -> !regular || isSame(found, change));
@@ -159,7 +192,7 @@ public final class BucketEvents {
 
   private void remove(FileChange change, Optional<StoredObject> now, Sink sink) throws IOException {
     if (now.filter(found -> isSame(found, change)).isPresent()) {
-      return; // The file has moved to the other name of its key.
+      return; // It is back, or it is an empty directory that remains a key without its marker.
     }
     String key = key(change);
     Optional<String> unreported = written.remove(key);

@@ -337,7 +337,7 @@ final class FileOperations {
       boolean sidecars = state.level.includes(FeatureLevel.RELEASE_0_5);
       Inode changed = state.xattrs.set(op, state.time.dateMs(), state.caller, caches, sidecars);
       PartialUploads.xattrChanged(state, changed.id(), op.getName());
-      state.changes.attributes(changed);
+      state.changes.xattr(changed, op.getName(), op.getRemove());
       return Outcomes.attributes(changed);
     }
   }

@@ -4,6 +4,7 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.Changes;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
@@ -86,9 +87,13 @@ public final class Names {
     if (!tree.isEmpty(inode)) {
       return Change.Scope.TREE;
     }
-    return namespace.xattrs.values.get(new Keys.Xattr(inode.id(), ObjectRules.IMPLICIT)) == null
-        ? Change.Scope.ENTRY
-        : Change.Scope.IMPLICIT;
+    return hasXattr(inode, ObjectRules.IMPLICIT) && !hasXattr(inode, Changes.MARKER)
+        ? Change.Scope.IMPLICIT
+        : Change.Scope.ENTRY;
+  }
+
+  private boolean hasXattr(Inode inode, String name) {
+    return namespace.xattrs.values.get(new Keys.Xattr(inode.id(), name)) != null;
   }
 
   // --- Making ---

@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.effect;
 import com.google.protobuf.ByteString;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.Changes;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
@@ -17,7 +18,7 @@ import java.util.Set;
 final class PrefixRules {
 
   /** The S3 gateway stores the folder marker of a directory in this attribute. */
-  private static final String FOLDER = "user.s3.folder";
+  private static final String FOLDER = Changes.MARKER;
 
   private static final int ALL = Access.READ | Access.WRITE | Access.EXECUTE;
   private static final int OWNER_ALL = 0700;

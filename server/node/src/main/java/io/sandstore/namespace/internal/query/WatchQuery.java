@@ -120,6 +120,10 @@ final class WatchQuery {
       return below(event.directory()).map(path -> change(event, path, event.name()));
     }
     Inode inode = tree.inodes.get(event.inode());
+    Changes.Event removal = lastEntries.get(event.inode());
+    if (inode == null && removal != null && event.scope() != Change.Scope.ENTRY) {
+      return below(removal.directory()).map(path -> change(event, path, removal.name()));
+    }
     if (inode == null || inode.links() == 0 || inode.id() == Inode.ROOT) {
       return Optional.empty();
     }

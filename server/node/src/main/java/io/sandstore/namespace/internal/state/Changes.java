@@ -16,8 +16,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Changes {
 
-  /** About 1.5 MB. A watcher that falls farther behind must look at everything anew. */
+  /** About 2 MB. A watcher that falls farther behind must look at everything anew. */
   static final int KEPT_MAX = 16_384;
+
+  /** The extended attribute in which the S3 gateway stores a directory's folder marker. */
+  public static final String MARKER = "user.s3.folder";
 
   /** A place in the log: an entry, and a command in it, counted from 1. */
   public record Position(long index, int command) implements Comparable<Position> {
@@ -98,6 +101,12 @@ public final class Changes {
 
   public void attributes(Inode inode) {
     keep(Change.Kind.ATTRIBUTES, 0, "", inode, Change.Scope.ENTRY);
+  }
+
+  /** Records that an extended attribute was set or removed. */
+  public void xattr(Inode inode, String name, boolean removed) {
+    Change.Scope marker = removed ? Change.Scope.MARKER_REMOVED : Change.Scope.MARKER_SET;
+    keep(Change.Kind.ATTRIBUTES, 0, "", inode, name.equals(MARKER) ? marker : Change.Scope.ENTRY);
   }
 
   private void keep(Change.Kind kind, long directory, String name, Inode inode, Change.Scope scope) {
