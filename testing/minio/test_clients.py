@@ -9,17 +9,20 @@ import subprocess
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from datetime import UTC, datetime
+from http.client import IncompleteRead
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote, quote_plus
+from urllib.parse import quote, quote_plus, urlencode, urlsplit
 
 import boto3
 import pytest
 from botocore.exceptions import ClientError
 from minio.commonconfig import SnowballObject, Tags
-from minio.credentials import AssumeRoleProvider
+from minio.credentials import AssumeRoleProvider, Credentials
 from minio.error import S3Error
+from minio.signer import presign_v4
 from stores import ROOT, Store, run
 from urllib3.exceptions import ProtocolError
 
@@ -96,6 +99,18 @@ def test_concurrent_writers_lose_no_event(sand: Store, bucket: str) -> None:
             assert all(event["eventName"].endswith(name) for event in seen.result())
 
 
+def test_presigned_stream_ends_when_its_url_expires(sand: Store, bucket: str) -> None:
+    query = {"events": "s3:ObjectCreated:*"}
+    unsigned = urlsplit(f"{sand.url}/{bucket}?{urlencode(query)}")
+    url = presign_v4(
+        method="GET", url=unsigned, region="us-east-1", credentials=Credentials(sand.key, sand.secret), date=datetime.now(UTC), expires=3
+    ).geturl()
+    response = sand.send(url.removeprefix(sand.url))
+    assert response.status == 200
+    with pytest.raises(IncompleteRead):
+        response.read()
+
+
 def test_both_clients_report_a_gap(sand: Store, bucket: str) -> None:
     sand.put(bucket, "tree/a")
     events = listen(sand, bucket, prefix="tree/")
@@ -134,7 +149,7 @@ def test_everyday_mc_commands_work(sand: Store, bucket: str, tmp_path: Path) -> 
     ]:
         run("mc", *command.split())
     run("mc", "alias", "set", "public", sand.url, "", "")
-    run("mc", "mirror", f"public/{bucket}", str(tmp_path / "public"))
+    run("mc", "mirror", "-a", f"public/{bucket}", str(tmp_path / "public"))
     assert (tmp_path / "public/d/a").read_text() == (tmp_path / "signed/d/a").read_text() == "data"
     assert "not supported" in run("mc", "find", f"public/{bucket}", "--tags=a=b", check=False)
     run("mc", "rb", "--force", at)
@@ -219,3 +234,15 @@ def test_download_name_has_the_same_bytes(sand: Store, control: Store, bucket: s
         url = store.sdk.presigned_get_object(bucket, "a", response_headers={"response-content-disposition": value})
         header = store.send(url.removeprefix(store.url)).headers["Content-Disposition"]
         assert header.encode("latin-1").decode() == value
+
+
+def test_gateway_serves_requests_with_all_listeners_open(sand: Store, bucket: str) -> None:
+    target = f"/{bucket}?events=s3%3AObjectCreated%3A%2A"
+    with ExitStack() as opened:
+        responses = [opened.enter_context(sand.get(target)) for _ in range(129)]
+        assert responses[-1].status == 503
+        sand.put(bucket, "a")
+        served = [each for each in responses if each.status == 200]
+        assert len(served) > 100  # Those of earlier tests may still count.
+        for each in served:
+            assert any(b'"key":"a"' in line for line in each)

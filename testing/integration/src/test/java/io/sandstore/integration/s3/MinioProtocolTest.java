@@ -18,11 +18,14 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.Writer;
 import java.net.URI;
+import java.net.URLConnection;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
@@ -73,14 +76,13 @@ class MinioProtocolTest {
 
     static Listener open(Gateway gateway, String key, String secret, String bucket, String query)
         throws Exception {
-      long expires = Instant.now().getEpochSecond() + 600;
-      String signature = Visitor.sign(secret, "GET\n\n\n" + expires + "\n/" + bucket);
-      String url =
-          "http://127.0.0.1:%d/%s?%s&AWSAccessKeyId=%s&Expires=%d&Signature=%s"
-              .formatted(
-                  gateway.port(), bucket, query, key, expires, URLEncoder.encode(signature, UTF_8));
-      return new Listener(
-          new BufferedReader(new InputStreamReader(URI.create(url).toURL().openStream(), UTF_8)));
+      String date = DateTimeFormatter.RFC_1123_DATE_TIME.format(Instant.now().atOffset(ZoneOffset.UTC));
+      String signature = Visitor.sign(secret, "GET\n\n\n" + date + "\n/" + bucket);
+      URI uri = URI.create("http://127.0.0.1:%d/%s?%s".formatted(gateway.port(), bucket, query));
+      URLConnection http = uri.toURL().openConnection();
+      http.setRequestProperty("Date", date);
+      http.setRequestProperty("Authorization", "AWS " + key + ":" + signature);
+      return new Listener(new BufferedReader(new InputStreamReader(http.getInputStream(), UTF_8)));
     }
 
     static Listener open(String bucket, String query) throws Exception {
@@ -212,6 +214,12 @@ class MinioProtocolTest {
     assertThat(ask("GET", "/missing?" + ALL).send()).isEqualTo("404 NoSuchBucket");
     try (Visitor visitor = new Visitor(door.gateway.port())) {
       assertThat(visitor.status("/plain?" + ALL)).isEqualTo(403);
+      long expires = Instant.now().getEpochSecond() + 600;
+      String signature = URLEncoder.encode(Visitor.sign("GET\n\n\n" + expires + "\n/plain"), UTF_8);
+      String listing = "/plain?AWSAccessKeyId=%s&Expires=%d&Signature=%s&".formatted(S3Door.KEY, expires, signature);
+      assertThat(visitor.status(listing)).isEqualTo(200);
+      assertThat(visitor.status(listing + ALL)).isEqualTo(403);
+      assertThat(visitor.status(listing + "metadata=true")).isEqualTo(403);
       assertThat(visitor.send("POST", "/", "Action=AssumeRole").body())
           .contains("<ErrorResponse ", "<Code>NotImplemented<");
       assertThat(visitor.get("/minio/admin/v3/info").body())

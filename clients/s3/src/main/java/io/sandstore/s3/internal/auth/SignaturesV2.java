@@ -53,6 +53,10 @@ record SignaturesV2(KeyRing keys, Supplier<Instant> now) {
     String signature;
     String date;
     if (isPresigned(query)) {
+      if (Uris.has(query, "events") || query.contains(new Uris.Parameter("metadata", "true"))) {
+        throw S3Error.ACCESS_DENIED.with( // The holder of a URL could append either.
+            "version 2 does not sign events or metadata: presign the URL with version 4");
+      }
       key = single(query, "AWSAccessKeyId");
       signature = single(query, "Signature").replace(' ', '+');
       date = single(query, "Expires");

@@ -194,6 +194,10 @@ public final class BucketEvents {
     if (now.filter(found -> isSame(found, change)).isPresent()) {
       return; // It is back, or it is an empty directory that remains a key without its marker.
     }
+    String name = change.path().substring(change.path().lastIndexOf('/') + 1);
+    if (KeyNames.isMarked(name) && now.filter(found -> !found.path().endsWith("/" + name)).isPresent()) {
+      return; // An older version has gone, which the key's other name was hiding.
+    }
     String key = key(change);
     Optional<String> unreported = written.remove(key);
     if (unreported.isPresent()) {

@@ -22,8 +22,10 @@ import org.eclipse.jetty.io.Content;
  */
 public final class Listeners {
 
-  static final int LISTENERS_MAX = 256;
-  static final int PER_USER_MAX = 64;
+  /** Each keeps a request waiting on the gateway's connection, of which a node serves 256. */
+  static final int LISTENERS_MAX = 128;
+
+  static final int PER_USER_MAX = 32;
 
   private static final int BUFFER_CHARS = 32 << 10;
   private static final long PING_NANOS = 1_000_000_000;
@@ -41,7 +43,7 @@ public final class Listeners {
    * silently after a complete response, and report an error only if the connection is aborted.
    *
    * @param user empty for one of the gateway's own keys
-   * @param authorization fails once the listener's key is revoked
+   * @param authorization fails once the listener's key is revoked or its URL expires
    */
   public void serve(Exchange exchange, BucketEvents events, String user, Task authorization)
       throws IOException {

@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.server;
 
+import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.auth.Signatures;
@@ -167,7 +168,11 @@ public final class S3Handler extends Handler.Abstract {
         Exchange exchange = exchange(message, target, parameters, seal, in);
         Operation operation = operation(exchange);
         if (operation == Operation.LISTEN_BUCKET_NOTIFICATION) {
-          listen(backend, exchange, seal);
+          Message sent = Message.of(request);
+          String hostedBucket = target.hosted() ? target.bucket() : "";
+          listen(backend, exchange, seal.user(), presigned // Such a stream ends with its URL.
+              ? () -> backend.signatures().verify(sent, parameters, hostedBucket)
+              : () -> backend.signatures().requireUnrevoked(seal));
         } else {
           backend.dispatcher().answer(operation, exchange, seal.user());
         }
@@ -175,13 +180,13 @@ public final class S3Handler extends Handler.Abstract {
     }
 
     /** Listeners have their own limit, so that they cannot keep other requests out. */
-    private void listen(Backend backend, Exchange exchange, Seal seal) throws IOException {
-      BucketEvents events = backend.dispatcher().listen(exchange, seal.user());
+    private void listen(Backend backend, Exchange exchange, String user, Task authorization) throws IOException {
+      BucketEvents events = backend.dispatcher().listen(exchange, user);
       listens = true;
       inFlight.decrementAndGet();
       try {
         listeners.serve(
-            exchange, events, seal.user(), () -> backend.signatures().requireUnrevoked(seal));
+            exchange, events, user, authorization);
       } finally {
         inFlight.incrementAndGet();
       }

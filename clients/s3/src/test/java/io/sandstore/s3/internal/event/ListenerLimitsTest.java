@@ -16,11 +16,11 @@ class ListenerLimitsTest {
     for (int i = 0; i < Listeners.PER_USER_MAX; i++) {
       listeners.admit("ann");
     }
-    assertThatThrownBy(() -> listeners.admit("ann")).hasMessageContaining("64 for one user");
+    assertThatThrownBy(() -> listeners.admit("ann")).hasMessageContaining("32 for one user");
     for (int i = Listeners.PER_USER_MAX; i < Listeners.LISTENERS_MAX; i++) {
       listeners.admit("");
     }
-    assertThatThrownBy(() -> listeners.admit("bob")).hasMessageContaining("serves 256");
+    assertThatThrownBy(() -> listeners.admit("bob")).hasMessageContaining("serves 128");
     listeners.release("ann");
     listeners.admit("bob");
   }
