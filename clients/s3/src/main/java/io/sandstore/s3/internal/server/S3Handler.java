@@ -1,6 +1,6 @@
 package io.sandstore.s3.internal.server;
 
-import io.sandstore.client.internal.Attempts.Task;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.auth.Signatures;
@@ -180,7 +180,7 @@ public final class S3Handler extends Handler.Abstract {
     }
 
     /** Listeners have their own limit, so that they cannot keep other requests out. */
-    private void listen(Backend backend, Exchange exchange, String user, Task authorization) throws IOException {
+    private void listen(Backend backend, Exchange exchange, String user, Attempts.Task authorization) throws IOException {
       BucketEvents events = backend.dispatcher().listen(exchange, user);
       listens = true;
       inFlight.decrementAndGet();
