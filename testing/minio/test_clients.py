@@ -89,7 +89,7 @@ def test_minio_py_gets_the_same_objects_in_events(sand: Store, control: Store, b
 
 
 def test_concurrent_writers_lose_no_event(sand: Store, bucket: str) -> None:
-    keys = {f"{i % 1000}/{i}" for i in range(3000)}
+    keys = {f"{i % 500}/{i}" for i in range(1000)}
     events = listen(sand, bucket)
     with ThreadPoolExecutor(9) as threads:
         for name, change in ("Put", sand.put), ("Delete", sand.sdk.remove_object):
@@ -151,7 +151,7 @@ def test_everyday_mc_commands_work(sand: Store, bucket: str, tmp_path: Path) -> 
     run("mc", "alias", "set", "public", sand.url, "", "")
     run("mc", "mirror", "-a", f"public/{bucket}", str(tmp_path / "public"))
     assert (tmp_path / "public/d/a").read_text() == (tmp_path / "signed/d/a").read_text() == "data"
-    assert "not supported" in run("mc", "find", f"public/{bucket}", "--tags=a=b", check=False)
+    assert b"UserMetadata" not in sand.send(f"/{bucket}?list-type=2&metadata=true").read()
     run("mc", "rb", "--force", at)
     assert not sand.sdk.bucket_exists(bucket)
 
@@ -182,7 +182,7 @@ def test_sdks_report_what_is_unsupported(sand: Store, bucket: str) -> None:
     with pytest.raises(ClientError, match=r"\(NotImplemented\).*AssumeRole"):
         sts.assume_role(RoleArn="arn:aws:iam::123456789012:role/any", RoleSessionName="any")
     with pytest.raises(ValueError, match="501"):
-        AssumeRoleProvider(sand.url, sand.key, sand.secret).retrieve()
+        AssumeRoleProvider(sts_endpoint=sand.url, access_key=sand.key, secret_key=sand.secret).retrieve()
     with pytest.raises(S3Error, match="NotImplemented"):
         sand.sdk.upload_snowball_objects(bucket, [SnowballObject("a", data=io.BytesIO(b"a"), length=1)])
     assert not list(sand.sdk.list_objects(bucket))

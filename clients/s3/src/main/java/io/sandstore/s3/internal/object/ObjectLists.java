@@ -31,7 +31,7 @@ public final class ObjectLists {
 
   private final Source source;
 
-  /** The source that also reads headers and tags. Public listings and origins have none. */
+  /** The source that also reads headers and tags. Public callers may not read tags, and an origin lists none. */
   private final Optional<Source> withMetadata;
 
   /**
@@ -73,11 +73,7 @@ Listing.of(store, bucket, rest, xattrs));
     if (exchange.has("encoding-type") && !exchange.parameter("encoding-type").equals("url")) {
       throw S3Error.INVALID_ARGUMENT.with("encoding-type must be url");
     }
-    boolean metadata = exchange.parameter("metadata").equals("true");
-    if (metadata && withMetadata.isEmpty()) {
-      throw S3Error.NOT_IMPLEMENTED.with(
-          "a listing with metadata is not supported for public access or attached buckets");
-    }
+    boolean metadata = exchange.parameter("metadata").equals("true") && withMetadata.isPresent();
     ObjectPage found =
         (metadata ? withMetadata.get() : source).list(exchange.bucket(), query, marker, start);
     boolean encodes = exchange.parameter("encoding-type").equals("url");
