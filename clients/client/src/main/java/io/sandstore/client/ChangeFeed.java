@@ -59,8 +59,8 @@ public final class ChangeFeed {
 
   /**
    * Makes this feed also report changes in directories that were removed since, and find names in
-   * directories of any size, by listing them if necessary. Has no effect on nodes older than release
-   * 0.5.0.
+   * directories of any size, by listing them if necessary. Has no effect on nodes older than
+   * release 0.5.0.
    *
    * @return this feed
    */

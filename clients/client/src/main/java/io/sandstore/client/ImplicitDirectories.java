@@ -19,8 +19,8 @@ import java.util.List;
 /**
  * Directories that exist only to hold files, as the prefixes of an object store do, and may be
  * removed once they are empty. A directory stops being implicit when its mode or owner changes or
- * it gets an extended attribute. From feature level 12 on, it also does when an unconditional unlink,
- * an rmdir or a rename empties it. Thread-safe.
+ * it gets an extended attribute. From feature level 12 on, it also does when an unconditional
+ * unlink, an rmdir or a rename empties it. Thread-safe.
  *
  * <p>From feature level 10 on, creating and removing one are atomic.
  */
@@ -36,9 +36,9 @@ public final class ImplicitDirectories {
   }
 
   /**
-   * Creates one. Fails as {@link SandstoreClient#mkdir} does. From feature level 12 on, it takes the
-   * mode and group of a parent that a group or everyone may write, and the parent's owner if that
-   * user could not write it otherwise.
+   * Creates one. Fails as {@link SandstoreClient#mkdir} does. From feature level 12 on, it takes
+   * the mode and group of a parent that a group or everyone may write, and the parent's owner if
+   * that user could not write it otherwise.
    */
   public void create(String path, int mode) throws IOException {
     Mkdir.Builder op =

@@ -154,7 +154,8 @@ public final class Signatures {
       }
       signingKeys.put(id, key);
     }
-    return Optional.of(new Seal(key, claim.time, claim.scope, claim.signature, known.user(), known.name()));
+    return Optional.of(
+        new Seal(key, claim.time, claim.scope, claim.signature, known.user(), known.name()));
   }
 
   static S3Exception mismatch() {

@@ -39,7 +39,8 @@ public final class ObjectLists {
    */
   public ObjectLists(ObjectStore store, boolean links) {
     this.source = source(store, links, WholeFiles.SUMS, WholeFiles.OVERWRITES, WholeFiles.ARRIVED);
-    this.withMetadata = links ? Optional.of(source(store, true, Attributes.xattrNames())) : Optional.empty();
+    this.withMetadata =
+        links ? Optional.of(source(store, true, Attributes.xattrNames())) : Optional.empty();
   }
 
   public ObjectLists(Source source) {
@@ -49,12 +50,11 @@ public final class ObjectLists {
 
   private static Source source(ObjectStore store, boolean links, String... xattrs) {
     return (bucket, asked, marker, next) -> {
-          var query = new Listing.Query(asked.prefix(), "", asked.delimiter(), asked.most(), links);
-          Listing.Query rest =
-              next.map(query::from).orElse(marker.isEmpty() ? query : query.behind(marker));
-          return ObjectPage.of(
-Listing.of(store, bucket, rest, xattrs));
-        };
+      var query = new Listing.Query(asked.prefix(), "", asked.delimiter(), asked.most(), links);
+      Listing.Query rest =
+          next.map(query::from).orElse(marker.isEmpty() ? query : query.behind(marker));
+      return ObjectPage.of(Listing.of(store, bucket, rest, xattrs));
+    };
   }
 
   public void list(Exchange exchange) throws IOException {
@@ -148,7 +148,8 @@ Listing.of(store, bucket, rest, xattrs));
     object
         .attributes()
         .tags()
-        .forEach((key, value) -> tags.add(Uris.encode(key, false) + "=" + Uris.encode(value, false)));
+        .forEach(
+            (key, value) -> tags.add(Uris.encode(key, false) + "=" + Uris.encode(value, false)));
     xml.close().optional("UserTags", tags.toString());
   }
 }

@@ -77,7 +77,7 @@ public record OriginBucket(BucketClient client, String bucket, String prefix, St
                 object.lastModified(),
                 OriginVersion.unquote(requireNonNullElse(object.eTag(), "")),
                 object.size(),
- Attributes.NONE));
+                Attributes.NONE));
       }
     }
     List<String> prefixes =

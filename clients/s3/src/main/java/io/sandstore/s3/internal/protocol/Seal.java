@@ -15,7 +15,8 @@ import javax.crypto.spec.SecretKeySpec;
  * @param signature of the headers
  * @param user whose key it is; empty: the gateway's own
  */
-public record Seal(SecretKeySpec key, String time, String scope, String signature, String user, String accessKey) {
+public record Seal(
+    SecretKeySpec key, String time, String scope, String signature, String user, String accessKey) {
 
   /** Of nothing. */
   public static final String EMPTY_HASH =

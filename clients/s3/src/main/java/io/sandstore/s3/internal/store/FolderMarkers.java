@@ -96,7 +96,8 @@ record FolderMarkers(ObjectStore store) {
 
   /** Removes the marker of a directory, which itself stays. */
   void remove(FileStat directory) throws IOException {
-    Errnos.of(Errno.ENODATA, Errno.ESTALE).tolerate(() -> xattrs(directory).remove(Attributes.FOLDER));
+    Errnos.of(Errno.ENODATA, Errno.ESTALE)
+        .tolerate(() -> xattrs(directory).remove(Attributes.FOLDER));
   }
 
   /** Removes the marker that a file for the same key may hide. */

@@ -20,8 +20,8 @@ import java.util.stream.Stream;
  *
  * <p>A symbolic link to a file is an object. A link to a directory is never entered, so a recursive
  * copy or delete stays inside the bucket. A directory that is empty or has a folder marker is an
- * object whose key ends with a slash. Whatever disappears meanwhile is left out, and so is an unreadable directory unless the
- * prefix leads into it.
+ * object whose key ends with a slash. Whatever disappears meanwhile is left out, and so is an
+ * unreadable directory unless the prefix leads into it.
  */
 public final class KeyStream {
 

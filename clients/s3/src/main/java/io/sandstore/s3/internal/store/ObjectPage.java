@@ -16,7 +16,8 @@ public record ObjectPage(
   /**
    * @param attributes as far as the listing has requested them
    */
-  public record Entry(String key, Instant modified, String etag, long size, Attributes attributes) {}
+  public record Entry(
+      String key, Instant modified, String etag, long size, Attributes attributes) {}
 
   public static ObjectPage of(Listing listing) {
     return new ObjectPage(
@@ -28,6 +29,11 @@ public record ObjectPage(
 
   private static Entry entry(KeyStream.Found found) {
     StoredObject object = StoredObject.of(found.path(), found.file());
-    return new Entry(found.from(), object.listedTime(), object.etag(), object.file().size(), object.attributes());
+    return new Entry(
+        found.from(),
+        object.listedTime(),
+        object.etag(),
+        object.file().size(),
+        object.attributes());
   }
 }

@@ -72,7 +72,9 @@ record ObjectRemoval(ObjectStore store, String bucket, String key, ObjectName na
     }
     long overwrites = link.isEmpty() ? object.attributes().overwrites() : 0;
     String beside = store.path(bucket, name.beside());
-    if (!store.secondNames().unlink(object.path(), link.orElse(object.file()), overwrites, beside)) {
+    if (!store
+        .secondNames()
+        .unlink(object.path(), link.orElse(object.file()), overwrites, beside)) {
       return false;
     }
     if (isMarker) {

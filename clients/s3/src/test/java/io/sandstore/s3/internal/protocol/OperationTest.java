@@ -35,7 +35,8 @@ class OperationTest {
       assertThat(of("GET", "", name, "authorization")).isEqualTo(Operation.LIST_OBJECTS);
     }
     assertThat(of("GET", "", "events", "host")).isEqualTo(Operation.LISTEN_BUCKET_NOTIFICATION);
-    assertThatThrownBy(() -> of("PUT", "key", "partNumber", "host")).hasMessageContaining("uploadId");
+    assertThatThrownBy(() -> of("PUT", "key", "partNumber", "host"))
+        .hasMessageContaining("uploadId");
   }
 
   @Test

@@ -61,7 +61,9 @@ final class PrefixRules {
    */
   void keepIfEmptied(Inode directory) {
     Keys.Xattr mark = new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT);
-    if (inForce() && state.xattrs.values.get(mark) != null && state.tree.isEmpty(directory)
+    if (inForce()
+        && state.xattrs.values.get(mark) != null
+        && state.tree.isEmpty(directory)
         && !new Bindings(state).isBound(directory)) {
       state.xattrs.drop(mark);
     }
