@@ -242,10 +242,14 @@ public final class KeyStream {
         nodes.add(new Found(key, entry, path));
       }
     } else if (entry.stat().isDirectory() && !mark.equals(KeyNames.OBJECT)) {
-      nodes.add(
+      Below below =
           mark.equals(KeyNames.CONTINUED)
               ? new Below(key, path, Optional.empty())
-              : new Below(key + "/", path, Optional.of(entry).filter(KeyDirectories::hasMarker)));
+              : new Below(key + "/", path, Optional.of(entry).filter(KeyDirectories::hasMarker));
+      // A later name can have earlier keys: those of "a-" precede "a/".
+      if (KeyNames.ORDER.compare(below.from, query.start()) >= 0 || query.start().startsWith(below.from)) {
+        nodes.add(below);
+      }
     }
   }
 }

@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.effect;
 import com.google.protobuf.ByteString;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.Changes;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
@@ -17,9 +18,10 @@ import java.util.Set;
 final class PrefixRules {
 
   /** The S3 gateway stores the folder marker of a directory in this attribute. */
-  private static final String FOLDER = "user.s3.folder";
+  private static final String FOLDER = Changes.MARKER;
 
   private static final int ALL = Access.READ | Access.WRITE | Access.EXECUTE;
+  private static final int DEFAULT_MODE = 0755;
   private static final int OWNER_ALL = 0700;
   private static final int GROUP_WRITE = 020;
   private static final int OTHER_WRITE = 002;
@@ -44,14 +46,22 @@ final class PrefixRules {
     if (!inForce()) {
       return created;
     }
-    boolean shared = (parent.mode() & (GROUP_WRITE | OTHER_WRITE)) != 0;
-    int mode = shared ? (parent.mode() & ~Access.SET_UID) | OWNER_ALL : created.mode();
+    boolean shared = isShared(parent);
+    int mode = inheritedMode(parent, created.mode());
     Inode own =
         created.withOwner(
             mode, created.uid(), shared ? parent.gid() : created.gid(), created.ctimeMs());
     return ownerMay(parent, NO_GROUP, own, ALL)
         ? own
         : created.withOwner(mode, parent.uid(), parent.gid(), created.ctimeMs());
+  }
+
+  private static boolean isShared(Inode directory) {
+    return (directory.mode() & (GROUP_WRITE | OTHER_WRITE)) != 0;
+  }
+
+  private static int inheritedMode(Inode parent, int otherwise) {
+    return isShared(parent) ? (parent.mode() & ~Access.SET_UID) | OWNER_ALL : otherwise;
   }
 
   /**
@@ -61,10 +71,8 @@ final class PrefixRules {
    */
   void keepIfEmptied(Inode directory) {
     Keys.Xattr mark = new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT);
-    if (inForce()
-        && state.xattrs.values.get(mark) != null
-        && state.tree.isEmpty(directory)
-        && !new Bindings(state).isBound(directory)) {
+    if (inForce() && state.xattrs.values.get(mark) != null && state.tree.isEmpty(directory)
+        && new ObjectRules(state).isImplicit(directory)) {
       state.xattrs.drop(mark);
     }
   }
@@ -73,6 +81,7 @@ final class PrefixRules {
   boolean isPlain(Inode directory, Inode parent) {
     return hasOnly(directory, Set.of(ObjectRules.IMPLICIT))
         && state.quotas.projectAt(directory).isEmpty()
+        && state.schedules.of(directory.id()).isEmpty()
         && state.locks.files.get(directory.id()) == null
         && !wasGivenOwnMode(directory, parent)
         && !restricts(directory, parent)
@@ -93,21 +102,21 @@ final class PrefixRules {
         .allMatch(key -> xattrs.contains(key.name()));
   }
 
-  /** The mark starts with the original mode. A recursive chmod also changes the parent. */
+  /** The mark starts with the original mode. After a recursive chmod, a new prefix may get the same. */
   private boolean wasGivenOwnMode(Inode directory, Inode parent) {
     ByteString mark = state.xattrs.values.get(new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT));
     return mark != null
         && !mark.toStringUtf8().startsWith(Integer.toOctalString(directory.mode()) + " ")
-        && directory.mode() != parent.mode();
+        && directory.mode() != inheritedMode(parent, DEFAULT_MODE);
   }
 
-  /** Returns true if a directory is read-only, or keeps out a reader that its parent lets in. */
-  private static boolean restricts(Inode directory, Inode parent) {
+  /** Returns true if a directory is read-only, or keeps out a reader that a new prefix lets in. */
+  private boolean restricts(Inode directory, Inode parent) {
     int denied = ~directory.mode() & READERS;
-    int allowed = parent.mode() & READERS;
-    boolean hides =
-        directory.gid() == parent.gid() ? (denied & allowed) != 0 : denied != 0 && allowed != 0;
-    return hides || (directory.mode() & OWNER_ALL) != OWNER_ALL;
+    int allowed = directory.gid() == parent.gid() ? inheritedMode(parent, DEFAULT_MODE) : READERS;
+    return (denied & allowed) != 0
+        || (directory.mode() & OWNER_ALL) != OWNER_ALL
+        || !ownerMay(parent, parent.gid(), directory, Access.READ | Access.EXECUTE);
   }
 
   /** Returns true if a directory is shared in a way that a new prefix would not inherit. */

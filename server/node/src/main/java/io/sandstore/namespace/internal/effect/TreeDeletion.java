@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
@@ -45,6 +46,7 @@ final class TreeDeletion {
   private final List<TreeRecord> deletedSnapshots = new ArrayList<>();
   private final List<TreeWalk.Entry> detached = new ArrayList<>();
   private final List<TreeWalk.Entry> directoriesOfDetached = new ArrayList<>();
+  private final Set<Long> parents = new TreeSet<>();
   private final Set<Long> credited = new HashSet<>();
 
   final SavedWeights saving;
@@ -101,6 +103,7 @@ final class TreeDeletion {
   }
 
   void add(Inode directory, TreeWalk.Entry top) {
+    parents.add(directory.id());
     boolean isDirectory = top.inode().isDirectory();
     saving.ignoreSnapshotsOf(top.inode().id());
     if (isDirectory && detaches && !takeFromBudget(top.inode())) {
@@ -118,6 +121,16 @@ final class TreeDeletion {
     tops.add(checked(directory, top));
     if (isDirectory) {
       walk.forEach(top.inode(), (parent, entry) -> descendants.add(checked(parent, entry)));
+    }
+  }
+
+  /** Makes the S3 prefixes that the applied plan has left empty visible as keys. */
+  void keepEmptiedPrefixes() {
+    for (long id : parents) {
+      Inode directory = tree.inodes.get(id);
+      if (directory != null) {
+        new PrefixRules(state).keepIfEmptied(directory);
+      }
     }
   }
 

@@ -169,6 +169,7 @@ class ExpiryTest {
           AccountBook accounts = addOwner(bucket);
           bucket.put("closed/x", "read-only/x", "top");
           bucket.own("closed", 0700, 0, 0);
+          bucket.own("read-only", 0755, 0, 0);
           setRules(bucket, "ann", ON + "<Prefix>closed/</Prefix>" + PAST, ON + "<Filter/>" + PAST);
           sweep(bucket);
           assertThat(bucket.keys("")).containsExactly("closed/x", "read-only/x");

@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.BatchWriter;
+import io.sandstore.client.NewFile;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
@@ -14,10 +16,13 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.wire.Account;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -96,11 +101,13 @@ class PrefixesTest {
           mkdir(bucket, "t/group", 0775, ANN, LAB);
           mkdir(bucket, "t/setgid", 02755, ANN, LAB);
           mkdir(bucket, "t/world", 0777, ANN, ANN);
-          kept.addAll(List.of("private", "read-only", "home", "group", "setgid", "world"));
+          kept.addAll(List.of("private/inner", "of-root/closed", "read-only", "home", "group", "setgid", "world"));
           mkdir(bucket, "t/plain", 0755, ANN, LAB);
           mkdir(bucket, "t/umask-002", 0775, ANN, ANN);
           mkdir(bucket, "t/by-root", 0755, 0, 0);
           mkdir(bucket, "t/private/inner", 0750, ANN, LAB);
+          mkdir(bucket, "t/of-root", 0700, ANN, LAB);
+          mkdir(bucket, "t/of-root/closed", 0700, 0, 0);
           AccountBook accounts = new AccountBook(bucket.client());
           Account.User.Builder user = Account.User.newBuilder().setRole("user").setUid(600);
           accounts.addUser("reader", user.addTrees(accounts.tree(path("t/grant"), false)));
@@ -138,6 +145,36 @@ class PrefixesTest {
 
           assertThat(bucket.tree()).containsExactly("prefix/", "src/", "src/limited/");
           assertThat(quotas.list()).hasSize(2);
+        });
+  }
+
+  @Test
+  void prefixThatAMountOrAMergeEmptiedIsAKey() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.put("src/merged/x", "src/unlinked/x");
+          Workspaces workspaces = new Workspaces(bucket.client());
+          workspaces.clone(path("src"), path("ws"));
+          bucket.client().unlink(path("ws/merged/x"));
+          bucket.client().unlink(path("src/unlinked/x"));
+          workspaces.merge(path("ws"), path("src"), Optional.empty());
+          assertThat(bucket.keys("src/")).containsExactly("src/merged/", "src/unlinked/");
+        });
+  }
+
+  @Test
+  void batchMemberIsRejectedWhileItsPlainNameHasAFile() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.put("a", "b/x");
+          BatchWriter hidden = new BatchWriter(bucket.client());
+          hidden.add(NewFile.of(path("c"), ByteBuffer.allocate(1)));
+          hidden.add(NewFile.of(path(".s3o-a"), ByteBuffer.allocate(1)).unlessFileAt(path("a")));
+          assertThatThrownBy(hidden::commit).isInstanceOfSatisfying(BatchWriter.RejectedException.class, e -> assertThat(e.reason().errno()).isEqualTo(Errno.EEXIST));
+          BatchWriter beside = new BatchWriter(bucket.client());
+          beside.add(NewFile.of(path(".s3o-b"), ByteBuffer.allocate(1)).unlessFileAt(path("b")));
+          beside.commit();
+          assertThat(bucket.keys("")).containsExactly("a", "b", "b/x");
         });
   }
 
