@@ -5,6 +5,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.TarReader;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -48,6 +49,10 @@ final class BatchUpload {
       this.data = ByteBuffer.wrap(body, offset, length);
       this.sums = Attributes.value(Attributes.NONE.withSums(Map.of(Sum.MD5, md5.done())).sums());
       this.path = name.path();
+    }
+
+    boolean isBeside() {
+      return !path.equals(name.path());
     }
   }
 
@@ -114,15 +119,21 @@ final class BatchUpload {
           store.directories().create(store.path(bucket), directory);
         }
         batch.commit();
+        for (Upload upload : uploads.values()) {
+          if (upload.isBeside()) {
+            store.restoreName(bucket, upload.name); // The directory may be gone by now.
+          }
+        }
         return;
       } catch (BatchWriter.RejectedException e) {
         Errno errno = e.reason().errno();
-        if (attempt == ATTEMPTS_MAX || !(errno == Errno.EISDIR || Errnos.MISSING.has(e.reason()))) {
+        boolean wrongName = errno == Errno.EISDIR || errno == Errno.EEXIST;
+        if (attempt == ATTEMPTS_MAX || !(wrongName || Errnos.MISSING.has(e.reason()))) {
           pruneDirectories();
           throw rejection(List.copyOf(uploads.values()).get(e.index()), e.reason());
         }
         store.requireBucket(bucket);
-        if (errno == Errno.EISDIR) {
+        if (wrongName) {
           avoidDirectories();
         }
       } catch (PosixException e) {
@@ -147,26 +158,24 @@ final class BatchUpload {
         .detail("Key", upload.key);
   }
 
-  private BatchWriter pack() throws PosixException {
+  private BatchWriter pack() throws IOException {
     BatchWriter batch = new BatchWriter(store.client());
     for (Upload upload : uploads.values()) {
-      batch.add(
+      NewFile file =
           NewFile.of(store.path(bucket, upload.path), upload.data)
               .withXattr(WholeFiles.SUMS, upload.sums)
-              .keepingPermissions(0777, upload.name.besideInSameDirectory()));
+              .keepingPermissions(0777, upload.name.besideInSameDirectory());
+      // An older version that has moved back would hide this one.
+      boolean guarded = upload.isBeside() && store.client().parts().level().includesNow(ClusterLevel.RELEASE_0_5);
+      batch.add(guarded ? file.unlessFileAt(store.path(bucket, upload.name.path())) : file);
     }
     return batch;
   }
 
   private void avoidDirectories() throws IOException {
     for (Upload upload : uploads.values()) {
-      if (store
-          .directories()
-          .lstat(store.path(bucket, upload.path))
-          .filter(FileStat::isDirectory)
-          .isPresent()) {
-        upload.path = upload.name.beside();
-      }
+      Optional<FileStat> plain = store.directories().lstat(store.path(bucket, upload.name.path()));
+      upload.path = plain.filter(FileStat::isDirectory).isPresent() ? upload.name.beside() : upload.name.path();
     }
   }
 

@@ -20,8 +20,8 @@ import java.util.stream.Stream;
  *
  * <p>A symbolic link to a file is an object. A link to a directory is never entered, so a recursive
  * copy or delete stays inside the bucket. A directory that is empty or has a folder marker is an
- * object whose key ends with a slash. Whatever disappears meanwhile is left out, and so is an unreadable directory unless the
- * prefix leads into it.
+ * object whose key ends with a slash. Whatever disappears meanwhile is left out, and so is an
+ * unreadable directory unless the prefix leads into it.
  */
 public final class KeyStream {
 
@@ -242,10 +242,14 @@ public final class KeyStream {
         nodes.add(new Found(key, entry, path));
       }
     } else if (entry.stat().isDirectory() && !mark.equals(KeyNames.OBJECT)) {
-      nodes.add(
+      Below below =
           mark.equals(KeyNames.CONTINUED)
               ? new Below(key, path, Optional.empty())
-              : new Below(key + "/", path, Optional.of(entry).filter(KeyDirectories::hasMarker)));
+              : new Below(key + "/", path, Optional.of(entry).filter(KeyDirectories::hasMarker));
+      // A later name can have earlier keys: those of "a-" precede "a/".
+      if (KeyNames.ORDER.compare(below.from, query.start()) >= 0 || query.start().startsWith(below.from)) {
+        nodes.add(below);
+      }
     }
   }
 }

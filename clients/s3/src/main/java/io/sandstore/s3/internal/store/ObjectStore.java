@@ -357,7 +357,8 @@ public record ObjectStore(
     throw contended();
   }
 
-  private void restoreName(String bucket, ObjectName name) throws IOException {
+  /** Gives an object its plain name if that is free. */
+  public void restoreName(String bucket, ObjectName name) throws IOException {
     secondNames()
         .restore(KeyDirectories.join(path(bucket), name.directories()), name.path().getLast());
   }

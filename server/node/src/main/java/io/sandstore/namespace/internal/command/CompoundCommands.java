@@ -116,7 +116,8 @@ public record CompoundCommands(
     for (int i = 0; i < op.getStepsCount(); i++) {
       Publish step = op.getSteps(i).getPublish();
       try {
-        if (step.hasUnlessFile() && state.level.includes(FeatureLevel.RELEASE_0_4)) {
+        boolean checksOtherName = step.hasUnlessFile() && state.level.includes(FeatureLevel.RELEASE_0_4);
+        if (checksOtherName && !state.level.includes(FeatureLevel.RELEASE_0_5)) {
           throw new Refused(Errno.EINVAL, Reason.BATCH_DEPENDENCY);
         }
         Tree.Place place = names.placeToPublish(step);
@@ -127,6 +128,9 @@ public record CompoundCommands(
         Keys.Dentry target = place.key();
         List<Keys.Dentry> path = new ArrayList<>();
         state.tree.resolve(step.getTo(), false, path::add);
+        if (checksOtherName) {
+          state.tree.resolve(step.getUnlessFile(), true, path::add);
+        }
         if (used.contains(target) || !Collections.disjoint(replaced, path)) {
           throw new Refused(Errno.EINVAL, Reason.BATCH_CONFLICT);
         }

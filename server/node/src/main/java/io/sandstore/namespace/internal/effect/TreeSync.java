@@ -477,6 +477,7 @@ public final class TreeSync {
     if (revival != null) {
       revival.apply();
     }
+    deletion.keepEmptiedPrefixes();
   }
 
   /** The rest of the record may have changed with its bindings. */
