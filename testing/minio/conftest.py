@@ -25,7 +25,14 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> None:
 def control(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
     with socket.create_server(("127.0.0.1", 0)) as free:
         store = Store("control", free.getsockname()[1], "control", uuid.uuid4().hex)
-    command = ["minio", "server", "--quiet", "--address", store.address, str(tmp_path_factory.mktemp("minio"))]
+    command = [
+        "minio",
+        "server",
+        "--quiet",
+        "--address",
+        store.address,
+        str(tmp_path_factory.mktemp("minio")),
+    ]
     keys = {"MINIO_ROOT_USER": store.key, "MINIO_ROOT_PASSWORD": store.secret}
     with subprocess.Popen(command, env=os.environ | keys) as server:
         try:

@@ -103,7 +103,12 @@ def test_presigned_stream_ends_when_its_url_expires(sand: Store, bucket: str) ->
     query = {"events": "s3:ObjectCreated:*"}
     unsigned = urlsplit(f"{sand.url}/{bucket}?{urlencode(query)}")
     url = presign_v4(
-        method="GET", url=unsigned, region="us-east-1", credentials=Credentials(sand.key, sand.secret), date=datetime.now(UTC), expires=3
+        method="GET",
+        url=unsigned,
+        region="us-east-1",
+        credentials=Credentials(sand.key, sand.secret),
+        date=datetime.now(UTC),
+        expires=3,
     ).geturl()
     response = sand.send(url.removeprefix(sand.url))
     assert response.status == 200
@@ -177,7 +182,11 @@ def test_mc_reports_what_is_unsupported(sand: Store, bucket: str, command: str) 
 
 def test_sdks_report_what_is_unsupported(sand: Store, bucket: str) -> None:
     sts = boto3.client(
-        "sts", "us-east-1", endpoint_url=sand.url, aws_access_key_id=sand.key, aws_secret_access_key=sand.secret
+        "sts",
+        "us-east-1",
+        endpoint_url=sand.url,
+        aws_access_key_id=sand.key,
+        aws_secret_access_key=sand.secret,
     )
     with pytest.raises(ClientError, match=r"\(NotImplemented\).*AssumeRole"):
         sts.assume_role(RoleArn="arn:aws:iam::123456789012:role/any", RoleSessionName="any")
@@ -209,7 +218,9 @@ def spellings(text: str) -> set[str]:
     }
 
 
-def test_every_spelling_that_minio_accepts_has_the_same_result(sand: Store, control: Store, bucket: str) -> None:
+def test_every_spelling_that_minio_accepts_has_the_same_result(
+    sand: Store, control: Store, bucket: str
+) -> None:
     requests = [(f"/{bucket}?{a}", f"/{bucket}?{b}") for a, b in [("z=2&z=1", "z=2&z=1"), ("&z=1&", "z=1")]]
     for key in KEYS:
         for store in sand, control:
@@ -231,7 +242,9 @@ def test_download_name_has_the_same_bytes(sand: Store, control: Store, bucket: s
     value = 'attachment; filename="résumé 日本.pdf"'
     for store in control, sand:
         store.put(bucket, "a")
-        url = store.sdk.presigned_get_object(bucket, "a", response_headers={"response-content-disposition": value})
+        url = store.sdk.presigned_get_object(
+            bucket, "a", response_headers={"response-content-disposition": value}
+        )
         header = store.send(url.removeprefix(store.url)).headers["Content-Disposition"]
         assert header.encode("latin-1").decode() == value
 

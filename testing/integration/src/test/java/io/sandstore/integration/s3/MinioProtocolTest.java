@@ -76,7 +76,8 @@ class MinioProtocolTest {
 
     static Listener open(Gateway gateway, String key, String secret, String bucket, String query)
         throws Exception {
-      String date = DateTimeFormatter.RFC_1123_DATE_TIME.format(Instant.now().atOffset(ZoneOffset.UTC));
+      String date =
+          DateTimeFormatter.RFC_1123_DATE_TIME.format(Instant.now().atOffset(ZoneOffset.UTC));
       String signature = Visitor.sign(secret, "GET\n\n\n" + date + "\n/" + bucket);
       URI uri = URI.create("http://127.0.0.1:%d/%s?%s".formatted(gateway.port(), bucket, query));
       URLConnection http = uri.toURL().openConnection();
@@ -216,7 +217,9 @@ class MinioProtocolTest {
       assertThat(visitor.status("/plain?" + ALL)).isEqualTo(403);
       long expires = Instant.now().getEpochSecond() + 600;
       String signature = URLEncoder.encode(Visitor.sign("GET\n\n\n" + expires + "\n/plain"), UTF_8);
-      String listing = "/plain?AWSAccessKeyId=%s&Expires=%d&Signature=%s&".formatted(S3Door.KEY, expires, signature);
+      String listing =
+          "/plain?AWSAccessKeyId=%s&Expires=%d&Signature=%s&"
+              .formatted(S3Door.KEY, expires, signature);
       assertThat(visitor.status(listing)).isEqualTo(200);
       assertThat(visitor.status(listing + ALL)).isEqualTo(403);
       assertThat(visitor.status(listing + "metadata=true")).isEqualTo(403);

@@ -155,7 +155,8 @@ public final class BucketEvents {
 
   /** A change without a path is a write to a hard link, which can be anywhere in the cluster. */
   private boolean isRelevant(FileChange change) {
-    if (change.path().isEmpty() || (change.kind() == Kind.ATTRIBUTES && change.scope() == Scope.ENTRY)) {
+    if (change.path().isEmpty()
+        || (change.kind() == Kind.ATTRIBUTES && change.scope() == Scope.ENTRY)) {
       return false;
     }
     String key = key(change);
@@ -195,7 +196,8 @@ public final class BucketEvents {
       return; // It is back, or it is an empty directory that remains a key without its marker.
     }
     String name = change.path().substring(change.path().lastIndexOf('/') + 1);
-    if (KeyNames.isMarked(name) && now.filter(found -> !found.path().endsWith("/" + name)).isPresent()) {
+    if (KeyNames.isMarked(name)
+        && now.filter(found -> !found.path().endsWith("/" + name)).isPresent()) {
       return; // An older version has gone, which the key's other name was hiding.
     }
     String key = key(change);

@@ -42,7 +42,9 @@ record Event(String name, String key, String position, Optional<StoredObject> ob
 
   private void describe(ObjectNode subject, StoredObject found) {
     Map<String, String> headers = ObjectMetadata.headers(key, found.attributes());
-    subject.put("size", found.file().isDirectory() ? 0 : found.file().size()).put("eTag", found.etag());
+    subject
+        .put("size", found.file().isDirectory() ? 0 : found.file().size())
+        .put("eTag", found.etag());
     subject.put("contentType", headers.get("content-type"));
     headers.forEach(subject.putObject("userMetadata")::put);
   }

@@ -31,7 +31,10 @@ public final class ObjectLists {
 
   private final Source source;
 
-  /** The source that also reads headers and tags. Public callers may not read tags, and an origin lists none. */
+  /**
+   * The source that also reads headers and tags. Public callers may not read tags, and an origin
+   * lists none.
+   */
   private final Optional<Source> withMetadata;
 
   /**

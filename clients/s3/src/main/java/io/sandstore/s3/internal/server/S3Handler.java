@@ -170,9 +170,13 @@ public final class S3Handler extends Handler.Abstract {
         if (operation == Operation.LISTEN_BUCKET_NOTIFICATION) {
           Message sent = Message.of(request);
           String hostedBucket = target.hosted() ? target.bucket() : "";
-          listen(backend, exchange, seal.user(), presigned // Such a stream ends with its URL.
-              ? () -> backend.signatures().verify(sent, parameters, hostedBucket)
-              : () -> backend.signatures().requireUnrevoked(seal));
+          listen(
+              backend,
+              exchange,
+              seal.user(),
+              presigned // Such a stream ends with its URL.
+                  ? () -> backend.signatures().verify(sent, parameters, hostedBucket)
+                  : () -> backend.signatures().requireUnrevoked(seal));
         } else {
           backend.dispatcher().answer(operation, exchange, seal.user());
         }
@@ -180,13 +184,14 @@ public final class S3Handler extends Handler.Abstract {
     }
 
     /** Listeners have their own limit, so that they cannot keep other requests out. */
-    private void listen(Backend backend, Exchange exchange, String user, Attempts.Task authorization) throws IOException {
+    private void listen(
+        Backend backend, Exchange exchange, String user, Attempts.Task authorization)
+        throws IOException {
       BucketEvents events = backend.dispatcher().listen(exchange, user);
       listens = true;
       inFlight.decrementAndGet();
       try {
-        listeners.serve(
-            exchange, events, user, authorization);
+        listeners.serve(exchange, events, user, authorization);
       } finally {
         inFlight.incrementAndGet();
       }

@@ -71,7 +71,9 @@ final class PrefixRules {
    */
   void keepIfEmptied(Inode directory) {
     Keys.Xattr mark = new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT);
-    if (inForce() && state.xattrs.values.get(mark) != null && state.tree.isEmpty(directory)
+    if (inForce()
+        && state.xattrs.values.get(mark) != null
+        && state.tree.isEmpty(directory)
         && new ObjectRules(state).isImplicit(directory)) {
       state.xattrs.drop(mark);
     }
@@ -102,7 +104,9 @@ final class PrefixRules {
         .allMatch(key -> xattrs.contains(key.name()));
   }
 
-  /** The mark starts with the original mode. After a recursive chmod, a new prefix may get the same. */
+  /**
+   * The mark starts with the original mode. After a recursive chmod, a new prefix may get the same.
+   */
   private boolean wasGivenOwnMode(Inode directory, Inode parent) {
     ByteString mark = state.xattrs.values.get(new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT));
     return mark != null

@@ -109,7 +109,8 @@ public final class Changes {
     keep(Change.Kind.ATTRIBUTES, 0, "", inode, name.equals(MARKER) ? marker : Change.Scope.ENTRY);
   }
 
-  private void keep(Change.Kind kind, long directory, String name, Inode inode, Change.Scope scope) {
+  private void keep(
+      Change.Kind kind, long directory, String name, Inode inode, Change.Scope scope) {
     Event event =
         new Event(
             now,
