@@ -39,8 +39,8 @@ public final class ChangeFeed {
   private final MetadataClient metadata;
   private final long directory;
   private final boolean recursive;
+  private final FeedNames names;
   private LogPosition after;
-  private Optional<FeedNames> names = Optional.empty();
 
   /** From now on, or from a position. */
   ChangeFeed(
@@ -54,19 +54,8 @@ public final class ChangeFeed {
     this.metadata = metadata;
     this.directory = directory;
     this.recursive = recursive;
+    this.names = new FeedNames(metadata);
     this.after = from.isPresent() ? parse(from.get()) : now();
-  }
-
-  /**
-   * Makes this feed also report changes in directories that were removed since, and find names in
-   * directories of any size, by listing them if necessary. Has no effect on nodes older than
-   * release 0.5.0.
-   *
-   * @return this feed
-   */
-  public ChangeFeed complete() {
-    names = Optional.of(new FeedNames(metadata));
-    return this;
   }
 
   private static LogPosition parse(String text) throws PosixException {
@@ -100,16 +89,29 @@ public final class ChangeFeed {
    *     from now. ENOTDIR or ESTALE as well if the directory is gone: then {@link #isGone}
    */
   public List<FileChange> next(Duration wait) throws IOException {
+    return poll(wait, false).stream().map(ChangeFeed::change).toList();
+  }
+
+  /**
+   * Like {@link #next}, but also reports changes in directories that were removed since, and finds
+   * names in directories of any size, by listing them if necessary. Nodes older than release 0.5.0
+   * do neither.
+   */
+  public List<ScopedChange> nextComplete(Duration wait) throws IOException {
+    return poll(wait, true).stream().map(ChangeFeed::scoped).toList();
+  }
+
+  private List<Change> poll(Duration wait, boolean complete) throws IOException {
     long end = clock.nanos() + wait.toNanos();
     while (true) {
       long leftMs = Math.max(0, (end - clock.nanos()) / 1_000_000);
       Answer answer;
       try {
-        answer =
-            askWithNames(
-                Watch.newBuilder()
-                    .setAfter(after)
-                    .setWaitMs((int) Math.min(leftMs, ASK_LIMIT.toMillis())));
+        Watch.Builder watch =
+            Watch.newBuilder()
+                .setAfter(after)
+                .setWaitMs((int) Math.min(leftMs, ASK_LIMIT.toMillis()));
+        answer = complete ? askWithNames(watch) : ask(watch);
       } catch (PosixException e) {
         if (e.errno() == Errno.ESTALE && !isGone()) {
           after = now();
@@ -118,7 +120,7 @@ public final class ChangeFeed {
       }
       after = answer.getPosition();
       if (answer.getChangesCount() > 0 || leftMs == 0) {
-        return answer.getChangesList().stream().map(ChangeFeed::change).toList();
+        return answer.getChangesList();
       }
     }
   }
@@ -136,11 +138,8 @@ public final class ChangeFeed {
 
   /** If an entry goes before its name is found, the next answer has that name. */
   private Answer askWithNames(Watch.Builder watch) throws IOException {
-    if (names.isEmpty()) {
-      return ask(watch);
-    }
     for (int attempt = 0; attempt < NAMING_ATTEMPTS_MAX; attempt++) {
-      Optional<Answer> named = names.get().resolve(ask(watch.setComplete(true)));
+      Optional<Answer> named = names.resolve(ask(watch.setComplete(true)));
       if (named.isPresent()) {
         return named.get();
       }
@@ -164,20 +163,25 @@ public final class ChangeFeed {
           case CONTENT -> FileChange.Kind.CONTENT;
           case ATTRIBUTES, KIND_UNKNOWN, UNRECOGNIZED -> FileChange.Kind.ATTRIBUTES;
         };
-    FileChange.Scope scope =
-        switch (change.getScope()) {
-          case TREE -> FileChange.Scope.TREE;
-          case IMPLICIT -> FileChange.Scope.IMPLICIT;
-          case MARKER_SET -> FileChange.Scope.MARKER_SET;
-          case MARKER_REMOVED -> FileChange.Scope.MARKER_REMOVED;
-          case ENTRY, UNRECOGNIZED -> FileChange.Scope.ENTRY;
-        };
     return new FileChange(
         kind,
         directory + separator + change.getName(),
         change.getInode(),
         change.getType(),
-        text(change.getAt()),
-        scope);
+        text(change.getAt()));
+  }
+
+  private static ScopedChange scoped(Change change) {
+    ScopedChange.Scope scope =
+        switch (change.getScope()) {
+          case TREE -> ScopedChange.Scope.TREE;
+          case IMPLICIT -> ScopedChange.Scope.IMPLICIT;
+          case MARKER_SET -> ScopedChange.Scope.MARKER_SET;
+          case MARKER_REMOVED -> ScopedChange.Scope.MARKER_REMOVED;
+          case ENTRY, UNRECOGNIZED -> ScopedChange.Scope.ENTRY;
+        };
+    FileChange plain = change(change);
+    return new ScopedChange(
+        plain.kind(), plain.path(), plain.inode(), plain.type(), plain.position(), scope);
   }
 }

@@ -10,29 +10,8 @@ import io.sandstore.wire.FileType;
  *     attributes one of the file's names, and empty if that is not known: a file that has several
  *     (of which only root is told), or one in a very large directory
  * @param position from which a watcher goes on behind this change
- * @param scope always {@link Scope#ENTRY} from nodes older than release 0.5.0
  */
-public record FileChange(
-    Kind kind, String path, long inode, FileType type, String position, Scope scope) {
-
-  /** Creates a change of a single entry. */
-  public FileChange(Kind kind, String path, long inode, FileType type, String position) {
-    this(kind, path, inode, type, position, Scope.ENTRY);
-  }
-
-  /** The extent of a change. */
-  public enum Scope {
-    /** A file or an empty directory. */
-    ENTRY,
-    /** A directory that was moved, cloned or deleted with its entries, which are not reported. */
-    TREE,
-    /** An empty directory that {@link ImplicitDirectories} created. */
-    IMPLICIT,
-    /** Of {@link Kind#ATTRIBUTES}: an S3 gateway has stored the directory's folder marker. */
-    MARKER_SET,
-    /** Of {@link Kind#ATTRIBUTES}: an S3 gateway has deleted the directory's folder marker. */
-    MARKER_REMOVED
-  }
+public record FileChange(Kind kind, String path, long inode, FileType type, String position) {
 
   /** What became of it. */
   public enum Kind {

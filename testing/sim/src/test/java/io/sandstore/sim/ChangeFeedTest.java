@@ -73,6 +73,12 @@ class ChangeFeedTest {
         });
   }
 
+  private static List<String> complete(ChangeFeed feed) throws IOException {
+    return feed.nextComplete(Duration.ZERO).stream()
+        .map(each -> each.kind() + " " + each.path())
+        .toList();
+  }
+
   @Test
   void completeFeedReportsChangesInRemovedDirectoriesThatTheCallerCouldList() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of());
@@ -84,13 +90,13 @@ class ChangeFeedTest {
             client.mkdir("/d/private", 0700);
             write(client, "/d/a/b/f");
             write(client, "/d/private/f");
-            ChangeFeed feed = client.as(Identity.of(1001, 100)).watch("/d", true).complete();
+            ChangeFeed feed = client.as(Identity.of(1001, 100)).watch("/d", true);
             client.unlink("/d/a/b/f");
             client.unlink("/d/private/f");
             for (String directory : List.of("/d/a/b", "/d/a", "/d/private")) {
               client.rmdir(directory);
             }
-            assertThat(told(feed))
+            assertThat(complete(feed))
                 .containsExactly("REMOVED a/b/f", "REMOVED a/b", "REMOVED a", "REMOVED private");
           }
         });
@@ -108,12 +114,12 @@ class ChangeFeedTest {
             for (int i = 0; i < 200; i++) {
               client.mkdirs("/d/$" + i);
             }
-            ChangeFeed feed = client.watch("/d", true).complete();
+            ChangeFeed feed = client.watch("/d", true);
             for (int i = 0; i < 200; i++) {
               write(client, "/d/$" + i + "/f");
               expected.addAll(List.of("ADDED $" + i + "/f", "CONTENT $" + i + "/f"));
             }
-            assertThat(told(feed)).isEqualTo(expected);
+            assertThat(complete(feed)).isEqualTo(expected);
           }
         });
   }

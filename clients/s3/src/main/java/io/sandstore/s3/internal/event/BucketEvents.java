@@ -1,10 +1,10 @@
 package io.sandstore.s3.internal.event;
 
 import io.sandstore.client.ChangeFeed;
-import io.sandstore.client.FileChange;
 import io.sandstore.client.FileChange.Kind;
-import io.sandstore.client.FileChange.Scope;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.ScopedChange;
+import io.sandstore.client.ScopedChange.Scope;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
@@ -67,12 +67,13 @@ public final class BucketEvents {
     this.filter = filter;
     this.directory = store.requireBucket(bucket).inode();
     client.access(store.path(bucket), SandstoreClient.READ | SandstoreClient.EXECUTE);
-    this.feed = client.watch(store.path(bucket), true).complete();
+    this.feed = client.watch(store.path(bucket), true);
   }
 
   /** Waits up to a second for changes, and passes on the events that are due. */
   void poll(Sink sink) throws IOException {
-    List<FileChange> changes = simplify(feed.next(WAIT).stream().filter(this::isRelevant).toList());
+    List<ScopedChange> changes =
+        simplify(feed.nextComplete(WAIT).stream().filter(this::isRelevant).toList());
     if (store.requireBucket(bucket).inode() != directory) {
       throw S3Error.NO_SUCH_BUCKET.with("bucket " + bucket + " was replaced");
     }
@@ -83,7 +84,7 @@ public final class BucketEvents {
                 .map(BucketEvents::key)
                 .toList());
     Optional<String> lostTree = Optional.empty();
-    for (FileChange change : changes) {
+    for (ScopedChange change : changes) {
       String key = key(change);
       Optional<StoredObject> now = objects.getOrDefault(key, Optional.empty());
       if (change.kind() == Kind.CONTENT) {
@@ -113,11 +114,11 @@ public final class BucketEvents {
    * Drops the removal of a file that is replaced, both halves of a move between the two names of a
    * key, and the creation of a directory for its marker.
    */
-  private static List<FileChange> simplify(List<FileChange> changes) {
+  private static List<ScopedChange> simplify(List<ScopedChange> changes) {
     Set<Step> added = new HashSet<>();
     Map<Step, Long> removed = new HashMap<>();
     Set<Long> marked = new HashSet<>();
-    for (FileChange change : changes) {
+    for (ScopedChange change : changes) {
       if (change.scope() == Scope.MARKER_SET) {
         marked.add(change.inode());
       } else if (change.type() == FileType.REGULAR && change.kind() == Kind.ADDED) {
@@ -139,7 +140,7 @@ public final class BucketEvents {
         .toList();
   }
 
-  private static Step step(FileChange change) {
+  private static Step step(ScopedChange change) {
     return new Step(change.position(), key(change));
   }
 
@@ -148,13 +149,13 @@ public final class BucketEvents {
         "directory " + prefix + " was moved or deleted in one step, so its keys are unknown");
   }
 
-  private static String key(FileChange change) {
+  private static String key(ScopedChange change) {
     return KeyNames.keyOf(
         List.of(change.path().split("/", -1)), change.type() == FileType.DIRECTORY);
   }
 
   /** A change without a path is a write to a hard link, which can be anywhere in the cluster. */
-  private boolean isRelevant(FileChange change) {
+  private boolean isRelevant(ScopedChange change) {
     if (change.path().isEmpty()
         || (change.kind() == Kind.ATTRIBUTES && change.scope() == Scope.ENTRY)) {
       return false;
@@ -176,7 +177,7 @@ public final class BucketEvents {
     return isObject && filter.matches(key);
   }
 
-  private void add(FileChange change, Optional<StoredObject> now, Sink sink) throws IOException {
+  private void add(ScopedChange change, Optional<StoredObject> now, Sink sink) throws IOException {
     String key = key(change);
     boolean regular = change.type() == FileType.REGULAR;
     if (!filter.creations() || (!regular && now.isEmpty() && change.kind() == Kind.ADDED)) {
@@ -191,7 +192,8 @@ public final class BucketEvents {
     }
   }
 
-  private void remove(FileChange change, Optional<StoredObject> now, Sink sink) throws IOException {
+  private void remove(ScopedChange change, Optional<StoredObject> now, Sink sink)
+      throws IOException {
     if (now.filter(found -> isSame(found, change)).isPresent()) {
       return; // It is back, or it is an empty directory that remains a key without its marker.
     }
@@ -213,7 +215,7 @@ public final class BucketEvents {
     }
   }
 
-  private static boolean isSame(StoredObject object, FileChange change) {
+  private static boolean isSame(StoredObject object, ScopedChange change) {
     return object.file().inode() == change.inode();
   }
 
