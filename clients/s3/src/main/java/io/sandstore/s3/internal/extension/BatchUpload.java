@@ -166,7 +166,8 @@ final class BatchUpload {
               .withXattr(WholeFiles.SUMS, upload.sums)
               .keepingPermissions(0777, upload.name.besideInSameDirectory());
       // An older version that has moved back would hide this one.
-      boolean guarded = upload.isBeside() && store.client().parts().level().includesNow(ClusterLevel.RELEASE_0_5);
+      boolean guarded =
+          upload.isBeside() && store.client().parts().level().includesNow(ClusterLevel.RELEASE_0_5);
       batch.add(guarded ? file.unlessFileAt(store.path(bucket, upload.name.path())) : file);
     }
     return batch;
@@ -175,7 +176,10 @@ final class BatchUpload {
   private void avoidDirectories() throws IOException {
     for (Upload upload : uploads.values()) {
       Optional<FileStat> plain = store.directories().lstat(store.path(bucket, upload.name.path()));
-      upload.path = plain.filter(FileStat::isDirectory).isPresent() ? upload.name.beside() : upload.name.path();
+      upload.path =
+          plain.filter(FileStat::isDirectory).isPresent()
+              ? upload.name.beside()
+              : upload.name.path();
     }
   }
 

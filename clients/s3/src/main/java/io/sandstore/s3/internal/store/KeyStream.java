@@ -247,7 +247,8 @@ public final class KeyStream {
               ? new Below(key, path, Optional.empty())
               : new Below(key + "/", path, Optional.of(entry).filter(KeyDirectories::hasMarker));
       // A later name can have earlier keys: those of "a-" precede "a/".
-      if (KeyNames.ORDER.compare(below.from, query.start()) >= 0 || query.start().startsWith(below.from)) {
+      if (KeyNames.ORDER.compare(below.from, query.start()) >= 0
+          || query.start().startsWith(below.from)) {
         nodes.add(below);
       }
     }

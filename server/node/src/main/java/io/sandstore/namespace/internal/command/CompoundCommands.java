@@ -116,7 +116,8 @@ public record CompoundCommands(
     for (int i = 0; i < op.getStepsCount(); i++) {
       Publish step = op.getSteps(i).getPublish();
       try {
-        boolean checksOtherName = step.hasUnlessFile() && state.level.includes(FeatureLevel.RELEASE_0_4);
+        boolean checksOtherName =
+            step.hasUnlessFile() && state.level.includes(FeatureLevel.RELEASE_0_4);
         if (checksOtherName && !state.level.includes(FeatureLevel.RELEASE_0_5)) {
           throw new Refused(Errno.EINVAL, Reason.BATCH_DEPENDENCY);
         }

@@ -101,7 +101,15 @@ class PrefixesTest {
           mkdir(bucket, "t/group", 0775, ANN, LAB);
           mkdir(bucket, "t/setgid", 02755, ANN, LAB);
           mkdir(bucket, "t/world", 0777, ANN, ANN);
-          kept.addAll(List.of("private/inner", "of-root/closed", "read-only", "home", "group", "setgid", "world"));
+          kept.addAll(
+              List.of(
+                  "private/inner",
+                  "of-root/closed",
+                  "read-only",
+                  "home",
+                  "group",
+                  "setgid",
+                  "world"));
           mkdir(bucket, "t/plain", 0755, ANN, LAB);
           mkdir(bucket, "t/umask-002", 0775, ANN, ANN);
           mkdir(bucket, "t/by-root", 0755, 0, 0);
@@ -170,7 +178,10 @@ class PrefixesTest {
           BatchWriter hidden = new BatchWriter(bucket.client());
           hidden.add(NewFile.of(path("c"), ByteBuffer.allocate(1)));
           hidden.add(NewFile.of(path(".s3o-a"), ByteBuffer.allocate(1)).unlessFileAt(path("a")));
-          assertThatThrownBy(hidden::commit).isInstanceOfSatisfying(BatchWriter.RejectedException.class, e -> assertThat(e.reason().errno()).isEqualTo(Errno.EEXIST));
+          assertThatThrownBy(hidden::commit)
+              .isInstanceOfSatisfying(
+                  BatchWriter.RejectedException.class,
+                  e -> assertThat(e.reason().errno()).isEqualTo(Errno.EEXIST));
           BatchWriter beside = new BatchWriter(bucket.client());
           beside.add(NewFile.of(path(".s3o-b"), ByteBuffer.allocate(1)).unlessFileAt(path("b")));
           beside.commit();
