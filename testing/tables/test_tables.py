@@ -147,7 +147,9 @@ def test_dataset_from_the_mount_is_read_and_deleted_by_pyarrow(bucket: Path, bob
     assert os.listdir(bucket) == []
 
 
-def test_partitions_from_duckdb_are_read_over_s3_and_deleted_by_aws(bucket: Path, bob: User) -> None:
+def test_partitions_from_duckdb_are_read_over_s3_and_deleted_by_aws(
+    cluster: Cluster, bucket: Path, bob: User
+) -> None:
     db = connect()
     db.register("source", ROWS)
     db.sql(f"COPY source TO '{bucket}/table' (FORMAT parquet, PARTITION_BY day)")
@@ -155,7 +157,8 @@ def test_partitions_from_duckdb_are_read_over_s3_and_deleted_by_aws(bucket: Path
     table = ds.dataset(f"{bucket.name}/table", filesystem=bob.arrow()).to_table()
     assert sum(table["value"].to_pylist()) == TOTAL
 
-    bob.aws("s3", "rm", "--recursive", f"s3://{bucket.name}/table")
+    assert (bucket / "table").stat().st_mode & 0o777 == 0o755  # DuckDB's choice, so the group cannot delete.
+    User(cluster.key, cluster.secret, cluster.ca).aws("s3", "rm", "--recursive", f"s3://{bucket.name}/table")
     assert os.listdir(bucket) == []
 
 
