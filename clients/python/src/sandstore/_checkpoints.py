@@ -247,7 +247,7 @@ class Checkpoints:
                     continue
                 keys = [each.key for each in children(self.client, self.bucket, directory.key)]
                 found.extend(filter(None, map(self._containing, keys)))
-                if not keys:
+                if keys in ([], [directory.key]):
                     self.client.delete(self.bucket, directory.key)  # Has no effect unless it is empty.
             candidates = [each for each in found if not recent.retains(each)]
             current = self._read()[0] if candidates else recent
