@@ -1,6 +1,7 @@
 package io.sandstore.client;
 
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.metadata.FeedNames;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.host.Clock;
 import io.sandstore.rpc.PosixException;
@@ -32,10 +33,13 @@ public final class ChangeFeed {
   private static final Pattern POSITION = Pattern.compile("(\\d{1,19})\\.(\\d{1,9})");
   private static final Duration ASK_LIMIT = Duration.ofMillis(1500);
 
+  private static final int NAMING_ATTEMPTS_MAX = 3;
+
   private final Clock clock;
   private final MetadataClient metadata;
   private final long directory;
   private final boolean recursive;
+  private final FeedNames names;
   private LogPosition after;
 
   /** From now on, or from a position. */
@@ -50,6 +54,7 @@ public final class ChangeFeed {
     this.metadata = metadata;
     this.directory = directory;
     this.recursive = recursive;
+    this.names = new FeedNames(metadata);
     this.after = from.isPresent() ? parse(from.get()) : now();
   }
 
@@ -84,16 +89,29 @@ public final class ChangeFeed {
    *     from now. ENOTDIR or ESTALE as well if the directory is gone: then {@link #isGone}
    */
   public List<FileChange> next(Duration wait) throws IOException {
+    return poll(wait, false).stream().map(ChangeFeed::change).toList();
+  }
+
+  /**
+   * Like {@link #next}, but also reports changes in directories that were removed since, and finds
+   * names in directories of any size, by listing them if necessary. Nodes older than release 0.5.0
+   * do neither.
+   */
+  public List<ScopedChange> nextComplete(Duration wait) throws IOException {
+    return poll(wait, true).stream().map(ChangeFeed::scoped).toList();
+  }
+
+  private List<Change> poll(Duration wait, boolean complete) throws IOException {
     long end = clock.nanos() + wait.toNanos();
     while (true) {
       long leftMs = Math.max(0, (end - clock.nanos()) / 1_000_000);
       Answer answer;
       try {
-        answer =
-            ask(
-                Watch.newBuilder()
-                    .setAfter(after)
-                    .setWaitMs((int) Math.min(leftMs, ASK_LIMIT.toMillis())));
+        Watch.Builder watch =
+            Watch.newBuilder()
+                .setAfter(after)
+                .setWaitMs((int) Math.min(leftMs, ASK_LIMIT.toMillis()));
+        answer = complete ? askWithNames(watch) : ask(watch);
       } catch (PosixException e) {
         if (e.errno() == Errno.ESTALE && !isGone()) {
           after = now();
@@ -102,7 +120,7 @@ public final class ChangeFeed {
       }
       after = answer.getPosition();
       if (answer.getChangesCount() > 0 || leftMs == 0) {
-        return answer.getChangesList().stream().map(ChangeFeed::change).toList();
+        return answer.getChangesList();
       }
     }
   }
@@ -116,6 +134,17 @@ public final class ChangeFeed {
   /** Behind the last change that was returned; another feed of the cluster goes on from there. */
   public String position() {
     return text(after);
+  }
+
+  /** If an entry goes before its name is found, the next answer has that name. */
+  private Answer askWithNames(Watch.Builder watch) throws IOException {
+    for (int attempt = 0; attempt < NAMING_ATTEMPTS_MAX; attempt++) {
+      Optional<Answer> named = names.resolve(ask(watch.setComplete(true)));
+      if (named.isPresent()) {
+        return named.get();
+      }
+    }
+    throw new PosixException(Errno.ESTALE, "cannot find the name of a changed file: rescan");
   }
 
   private Answer ask(Watch.Builder watch) throws IOException {
@@ -140,5 +169,19 @@ public final class ChangeFeed {
         change.getInode(),
         change.getType(),
         text(change.getAt()));
+  }
+
+  private static ScopedChange scoped(Change change) {
+    ScopedChange.Scope scope =
+        switch (change.getScope()) {
+          case TREE -> ScopedChange.Scope.TREE;
+          case IMPLICIT -> ScopedChange.Scope.IMPLICIT;
+          case MARKER_SET -> ScopedChange.Scope.MARKER_SET;
+          case MARKER_REMOVED -> ScopedChange.Scope.MARKER_REMOVED;
+          case ENTRY, UNRECOGNIZED -> ScopedChange.Scope.ENTRY;
+        };
+    FileChange plain = change(change);
+    return new ScopedChange(
+        plain.kind(), plain.path(), plain.inode(), plain.type(), plain.position(), scope);
   }
 }

@@ -90,6 +90,14 @@ public final class NewFile {
     return with(publish().setExpected(Expected.getDefaultInstance()));
   }
 
+  /**
+   * Returns a copy that is rejected with EEXIST while another path leads to a regular file. That
+   * path's directory must exist. An atomic batch accepts it from feature level 12 on.
+   */
+  public NewFile unlessFileAt(String otherPath) {
+    return with(publish().setUnlessFile(Location.newBuilder().setPath(otherPath)));
+  }
+
   /** See {@link WholeFiles#keepingPermissions}. */
   public NewFile keepingPermissions(int modeMask, String otherName) {
     return with(

@@ -53,6 +53,10 @@ record SignaturesV2(KeyRing keys, Supplier<Instant> now) {
     String signature;
     String date;
     if (isPresigned(query)) {
+      if (Uris.has(query, "events") || query.contains(new Uris.Parameter("metadata", "true"))) {
+        throw S3Error.ACCESS_DENIED.with( // The holder of a URL could append either.
+            "version 2 does not sign events or metadata: presign the URL with version 4");
+      }
       key = single(query, "AWSAccessKeyId");
       signature = single(query, "Signature").replace(' ', '+');
       date = single(query, "Expires");
@@ -88,7 +92,7 @@ record SignaturesV2(KeyRing keys, Supplier<Instant> now) {
     SecretKeySpec key = new SecretKeySpec(known.secret().getBytes(UTF_8), "HmacSHA1");
     for (String text : texts) {
       if (Seal.same(Base64.getEncoder().encodeToString(Seal.hmac(key, text)), signature)) {
-        return new Seal(key, "", "", signature, known.user());
+        return new Seal(key, "", "", signature, known.user(), known.name());
       }
     }
     throw Signatures.mismatch();

@@ -52,6 +52,15 @@ public record Attributes(
 
   public static final String HEADERS = "user.s3.headers";
   public static final String TAGS = "user.s3.tags";
+
+  /** Makes a directory an object: its headers, sums and tags in one value (feature level 12). */
+  public static final String FOLDER = "user.s3.folder";
+
+  /** The prefixes of the lines in {@link #FOLDER}, and the attribute that a file has them in. */
+  private static final Map<String, String> FOLDER_SECTIONS =
+      Map.of("header ", HEADERS, "sum ", WholeFiles.SUMS, "tag ", TAGS);
+
+  static final String[] OF_DIRECTORY = {FOLDER, HEADERS, TAGS, WholeFiles.ARRIVED};
   static final String[] ALL = {
     WholeFiles.SUMS, HEADERS, TAGS, WholeFiles.OVERWRITES, WholeFiles.ARRIVED
   };
@@ -59,6 +68,9 @@ public record Attributes(
 
   /** The entry of {@link #sums} for an ETag that is not the MD5 of the bytes. */
   private static final String ETAG = "x-etag";
+
+  /** An MD5 and a number of parts. The ETag of a file is longer. */
+  private static final int S3_ETAG_LENGTH_MAX = 38;
 
   private static final Pattern ETAG_FORMAT = Pattern.compile("[0-9a-f]{32,60}(-[0-9]{1,5})?");
 
@@ -82,6 +94,11 @@ public record Attributes(
     this(headers, sums, tags, 0, Optional.empty());
   }
 
+  /** Returns the names of all extended attributes that {@link #of} reads. */
+  public static String[] xattrNames() {
+    return ALL.clone();
+  }
+
   public static Attributes of(Map<String, byte[]> xattrs) {
     Map<String, String> headers = lines(xattrs.get(HEADERS));
     Map<String, String> sums = lines(xattrs.get(WholeFiles.SUMS));
@@ -103,6 +120,34 @@ public record Attributes(
         lines(xattrs.get(TAGS)),
         WholeFiles.overwrites(xattrs),
         WholeFiles.arrived(xattrs));
+  }
+
+  /** Like {@link #of}, for a directory that has {@link #FOLDER}. */
+  static Attributes ofFolder(Map<String, byte[]> xattrs) {
+    Map<String, String> all = lines(xattrs.get(FOLDER));
+    Map<String, byte[]> unpacked = new TreeMap<>(xattrs);
+    FOLDER_SECTIONS.forEach(
+        (prefix, xattr) -> {
+          Map<String, String> section = new TreeMap<>();
+          all.forEach(
+              (name, value) -> {
+                if (name.startsWith(prefix)) {
+                  section.put(name.substring(prefix.length()), value);
+                }
+              });
+          unpacked.put(xattr, value(section));
+        });
+    return of(unpacked);
+  }
+
+  /** Returns the value of {@link #FOLDER}. */
+  byte[] folderValue() {
+    Map<String, byte[]> xattrs = xattrs();
+    Map<String, String> all = new TreeMap<>(Map.of("version", "1"));
+    FOLDER_SECTIONS.forEach(
+        (prefix, xattr) ->
+            lines(xattrs.get(xattr)).forEach((name, value) -> all.put(prefix + name, value)));
+    return value(all);
   }
 
   /** True of a header, in lower case, that is given back as it came. */
@@ -201,6 +246,11 @@ public record Attributes(
     }
     return Optional.ofNullable(sums.get(Sum.MD5.header()))
         .map(md5 -> HexFormat.of().formatHex(Base64.getDecoder().decode(md5)));
+  }
+
+  /** Returns true unless the bytes, or those of which they are a copy, came through S3. */
+  public boolean isWrittenAsFile() {
+    return storedEtag().filter(etag -> etag.length() <= S3_ETAG_LENGTH_MAX).isEmpty();
   }
 
   /** Returns the stored ETag, or else one that identifies this version of the file. */

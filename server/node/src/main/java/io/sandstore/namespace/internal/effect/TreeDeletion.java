@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.tree.internal.SnapshotPurposes;
+import io.sandstore.wire.Change;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayList;
@@ -16,6 +17,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
@@ -44,6 +46,7 @@ final class TreeDeletion {
   private final List<TreeRecord> deletedSnapshots = new ArrayList<>();
   private final List<TreeWalk.Entry> detached = new ArrayList<>();
   private final List<TreeWalk.Entry> directoriesOfDetached = new ArrayList<>();
+  private final Set<Long> parents = new TreeSet<>();
   private final Set<Long> credited = new HashSet<>();
 
   final SavedWeights saving;
@@ -100,6 +103,7 @@ final class TreeDeletion {
   }
 
   void add(Inode directory, TreeWalk.Entry top) {
+    parents.add(directory.id());
     boolean isDirectory = top.inode().isDirectory();
     saving.ignoreSnapshotsOf(top.inode().id());
     if (isDirectory && detaches && !takeFromBudget(top.inode())) {
@@ -117,6 +121,16 @@ final class TreeDeletion {
     tops.add(checked(directory, top));
     if (isDirectory) {
       walk.forEach(top.inode(), (parent, entry) -> descendants.add(checked(parent, entry)));
+    }
+  }
+
+  /** Makes the S3 prefixes that the applied plan has left empty visible as keys. */
+  void keepEmptiedPrefixes() {
+    for (long id : parents) {
+      Inode directory = tree.inodes.get(id);
+      if (directory != null) {
+        new PrefixRules(state).keepIfEmptied(directory);
+      }
     }
   }
 
@@ -231,6 +245,6 @@ final class TreeDeletion {
 
   private void report(TreeWalk.Entry top) {
     tree.touch(top.key().parent(), top.inode().isDirectory() ? -1 : 0, state.time.dateMs());
-    state.changes.removed(top.key(), top.inode());
+    state.changes.removed(top.key(), top.inode(), Change.Scope.TREE);
   }
 }

@@ -62,6 +62,7 @@ class ExpiryTest {
           Attributes tagged = new Attributes(Map.of(), Map.of(), Map.of("k", "v"));
           bucket.store().put(NAME, "tagged", new byte[1], tagged, ALWAYS);
           bucket.client().mkdir(path("old/empty"), 0700);
+          bucket.store().put(NAME, "old/deep/", new byte[0], Attributes.NONE, ALWAYS);
           bucket.client().symlink("../older", path("old/link"));
           bucket.client().symlink("../young", path("old/directory-link"));
           setRules(
@@ -168,6 +169,7 @@ class ExpiryTest {
           AccountBook accounts = addOwner(bucket);
           bucket.put("closed/x", "read-only/x", "top");
           bucket.own("closed", 0700, 0, 0);
+          bucket.own("read-only", 0755, 0, 0);
           setRules(bucket, "ann", ON + "<Prefix>closed/</Prefix>" + PAST, ON + "<Filter/>" + PAST);
           sweep(bucket);
           assertThat(bucket.keys("")).containsExactly("closed/x", "read-only/x");
