@@ -27,7 +27,6 @@ COPY server server
 COPY profiles profiles
 RUN --mount=type=cache,target=/root/.m2 $BUILD -am -pl "$(echo server/*/pom.xml | tr ' ' ,)"
 COPY tools tools
-COPY extensions extensions
 COPY deploy/docker/sbom.sh /sbom/
 # The commit that --version prints. Declared here so that a new commit does not invalidate the layers above.
 ARG COMMIT
@@ -38,9 +37,12 @@ RUN --mount=type=cache,target=/root/.m2 $BUILD ${COMMIT:+-Dsandstore.commit=$COM
 
 FROM --platform=$TARGETOS/$TARGETARCH $JDK_IMAGE AS runtime
 COPY tools/devcluster/src/main/resources/jvm-options.env /jvm-options.env
+COPY deploy/docker/runtime.sh /
+COPY extensions /extensions
 # The JDK's own archive is made with the native access that a node has: else each start logs errors about it.
-RUN jlink --output /opt/jre --strip-java-debug-attributes --no-header-files --no-man-pages --compress zip-6 \
-    --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.net,jdk.unsupported,jdk.jcmd,jdk.jfr \
+RUN more=$(sh /runtime.sh modules /extensions) \
+    && jlink --output /opt/jre --strip-java-debug-attributes --no-header-files --no-man-pages --compress zip-6 \
+    --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.net,jdk.unsupported,jdk.jcmd,jdk.jfr$more \
     && . /jvm-options.env && /opt/jre/bin/java $jvm_archive_writer -Xshare:dump
 COPY --from=build /src/tools/cli/target/lib /opt/sandstore
 # BoringSSL where the JVM finds it even if /tmp is full, or may not hold programs, as with Compose.
@@ -50,21 +52,14 @@ RUN library=META-INF/native/libconscrypt_openjdk_jni-linux-$(uname -m | sed s/aa
 RUN mkdir /tmp/rocksdb && cd /tmp/rocksdb && set -- /opt/sandstore/rocksdbjni-*.jar \
     && jar xf "$1" org "librocksdbjni-linux$(uname -m | sed 's/x86_64/64/; s/aarch64/-&/').so" \
     && mv ./*.so /opt/jre/lib && jar --create --date 2000-01-01T00:00:00Z --file "$1" org
-COPY --from=build /src/extensions /opt/sandstore/extensions
+RUN sh /runtime.sh libraries /opt/sandstore /extensions /opt/jre \
+    && mkdir /opt/sandstore/extensions && find /extensions -maxdepth 1 -iname '*.jar' -exec install -m 644 -t /opt/sandstore/extensions {} +
 # ENTRYPOINT cannot expand a variable, so it reads an argument file.
 RUN . /jvm-options.env && echo "$jvm_image" >/opt/sandstore/jvm.options && chmod 644 /opt/sandstore/jvm.options
 # The AOT cache, from a temporary cluster on loopback. A node also starts without it, only more slowly.
 RUN . /jvm-options.env; /opt/jre/bin/java $jvm_common $jvm_client_heap $jvm_short_lived -Dsandstore.log=ERROR \
       -cp /opt/sandstore/sandstore-cli-current.jar io.sandstore.cli.internal.training.AotCaches /opt/sandstore 3 --servers-only \
     || echo "warning: continuing without an AOT cache"
-ARG PROFILE
-# What the profile is made of, if it is not one of those that were copied.
-ARG PROFILE_PARTS=
-# Checks that a node runs with this profile and the cache.
-RUN . /jvm-options.env; export SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS; \
-    /opt/jre/bin/java -XX:AOTCache=/opt/sandstore/servers.aot $jvm_archived $jvm_collector \
-      -cp "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*" \
-      io.sandstore.cli.Main node --check-profile "$PROFILE"
 
 FROM --platform=$TARGETOS/$TARGETARCH $BASE_IMAGE AS node
 ARG BASE_IMAGE
@@ -72,6 +67,7 @@ COPY --from=runtime /opt/jre /opt/jre
 RUN --mount=from=build,source=/sbom,target=/sbom sh /sbom/sbom.sh json /sbom/jars >/opt/sbom.cdx.json
 COPY --from=runtime /opt/sandstore /opt/sandstore
 ARG PROFILE
+# The profile's parts, if it is not one of those that were copied.
 ARG PROFILE_PARTS=
 # The JVM decodes arguments and file names in the locale's encoding.
 ENV SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS LC_ALL=C.UTF-8
@@ -79,6 +75,13 @@ ENV SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS LC_ALL=C.U
 LABEL io.sandstore.profile=$PROFILE io.sandstore.sbom=/opt/sbom.cdx.json org.opencontainers.image.title=sandstore-node \
   org.opencontainers.image.base.name=$BASE_IMAGE
 USER 10001:10001
+# Stores and reads a block as a node would. As with Compose, no library can be loaded from the JVM's temporary
+# directory: /dev/shm is mounted noexec.
+RUN --mount=type=tmpfs,target=/tmp /opt/jre/bin/java @/opt/sandstore/jvm.options -XX:AOTCache=/opt/sandstore/servers.aot \
+      -Djava.io.tmpdir=/dev/shm -Dsandstore.checkDirectory=/tmp \
+      -cp "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*" \
+      io.sandstore.cli.Main node --check-profile "$PROFILE" \
+    || { echo "the profile $PROFILE does not work in the image; for modules and native libraries, see extensions/README.md"; exit 1; }
 EXPOSE 9070 9080
 # The heap and the buffers of jvm-options.env, with what a JVM takes besides, fit
 # into 640 MiB. A profile that keeps blocks in memory takes SANDSTORE_MEMORY_MB more, which 'make

@@ -70,15 +70,23 @@ man: build ## generate man pages in target/man
 	@$(JAVA_HOME)/bin/java -cp 'tools/generators/target/classes:tools/cli/target/lib/*' io.sandstore.cli.ManPages target/man
 	@echo "read one: man -l target/man/man1/sandstore-put.1"
 
-.PHONY: dist install-client
+.PHONY: dist install-client install-sdk
 # Some shells set ARCH for other tools, so only the command line counts.
 dist: man ## build target/dist/sandstore-VERSION-OS-ARCH.tar.gz, which has its own Java runtime; ARCH=arm64 or amd64 builds for Linux, in Docker
 	@deploy/dist/$(if $(and $(ARCH),$(filter command,$(origin ARCH))),build-in-docker.sh '$(ARCH)',build.sh)
 
+# $(call install,MODULE,ARTIFACTS) installs a module and its dependencies.
+define install
+@mkdir -p target
+@$(MVN) -Ppublish -Dsdk -Dmdep.skip -Dmaven.test.skip=true -pl $(1) -am $(MAVEN_FLAGS) install > target/install.log 2>&1 || { grep ERROR target/install.log | head -40; echo "the build failed; full log: target/install.log"; exit 1; }
+@for artifact in $(2); do echo "installed io.sandstore:$$artifact:$$(sed -n 's|^  <version>\(.*\)</version>$$|\1|p' pom.xml)"; done
+endef
+
 install-client: | jdk tools ## install the Java client with sources and Javadoc into the local Maven repository
-	@mkdir -p target
-	@$(MVN) -Ppublish -Dmaven.test.skip=true -pl clients/client -am $(MAVEN_FLAGS) install > target/install.log 2>&1 || { grep ERROR target/install.log | head -40; echo "the build failed; full log: target/install.log"; exit 1; }
-	@echo "installed io.sandstore:sandstore-client:$$(sed -n 's|^  <version>\(.*\)</version>$$|\1|p' pom.xml)"
+	$(call install,clients/client,sandstore-client)
+
+install-sdk: | jdk tools ## install the component interfaces and their check, with sources and Javadoc, into the local Maven repository
+	$(call install,testing/sim,sandstore-replication sandstore-sim)
 
 .PHONY: reference record-surface
 GENERATE = $(JAVA_HOME)/bin/java --enable-native-access=ALL-UNNAMED -Dsandstore.log=ERROR -cp 'tools/generators/target/classes:tools/cli/target/lib/*'
@@ -133,8 +141,13 @@ release-check: | jdk tools ## run all long suites on this commit, except those t
 	@$(LONG) --release $(SUITE)
 
 # A JVM that tracks all threads keeps those of every simulated process that was killed, and all they hold.
+SIMULATE = $(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED --enable-native-access=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'testing/sim/target/classes:tools/cli/target/lib/*:extensions/*'
 sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (count), STEPS=2000, PROFILE=raft
-	@$(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'testing/sim/target/classes:tools/cli/target/lib/*:extensions/*' io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
+	@$(SIMULATE) io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
+
+.PHONY: check-component
+check-component: build ## check the medium, codec and eviction policy that a profile file names: PROFILE=mine.conf, SEED=1 (first seed), SEEDS=12 (count)
+	@$(SIMULATE) -Dsandstore.log=OFF io.sandstore.sim.ComponentCheck '$(PROFILE)' '$(or $(SEED),1)' '$(or $(SEEDS),12)'
 
 .PHONY: fuzz
 fuzz: | jdk tools ## fuzz the parsers with Jazzer: DURATION=10m each, FUZZERS=Form,Raft.log or list; INPUTS=1000000 runs the mutant tests instead

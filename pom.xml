@@ -123,7 +123,7 @@
 
   <profiles>
     <profile>
-      <!-- Attaches sources and Javadoc: for 'make install-client'. -->
+      <!-- Attaches sources and Javadoc: for 'make install-client' and 'make install-sdk'. -->
       <id>publish</id>
       <build>
         <plugins>

@@ -22,8 +22,10 @@ cp deploy/dist/sandstore.service "$home/share/systemd"
 find extensions -name '*.jar' -exec cp {} "$home/extensions" \;
 
 # The same modules as in the image.
+runtime() { PATH=$jdk/bin:$PATH sh deploy/docker/runtime.sh "$@"; }
+more=$(runtime modules extensions)
 "$jdk/bin/jlink" --output "$home/runtime" --strip-java-debug-attributes --no-header-files --no-man-pages \
-  --add-modules "$(sed -n 's/^ *--add-modules \([a-z.,]*\).*/\1/p' Dockerfile)"
+  --add-modules "$(sed -n 's/^ *--add-modules \([a-z.,]*\).*/\1/p' Dockerfile)$more"
 # shellcheck disable=SC2086 # the options are words
 "$home/runtime/bin/java" $jvm_archive_writer -Xshare:dump >/dev/null
 
@@ -36,6 +38,7 @@ find extensions -name '*.jar' -exec cp {} "$home/extensions" \;
   "$jdk/bin/jar" cf "$1" org
 )
 rm -r "$home/rocksdb"
+runtime libraries "$home/lib/jars" extensions "$home/runtime"
 
 tools/create-aot-caches.sh 3 "$home"
 rm -f "$home/lib/jars/.built"

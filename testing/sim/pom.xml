@@ -16,18 +16,6 @@
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-node</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-profiles</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>
-    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-chain</artifactId><version>${project.version}</version><scope>test</scope></dependency>
-    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-s3</artifactId><version>${project.version}</version><scope>test</scope></dependency>
-    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-mount</artifactId><version>${project.version}</version><scope>test</scope></dependency>
-    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-mcp</artifactId><version>${project.version}</version><scope>test</scope></dependency>
-    <dependency>
-      <!-- Only for fuzzing its parsers, which need no library. -->
-      <groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version><scope>test</scope>
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-    </dependency>
-    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-testkit</artifactId><version>${project.version}</version><scope>test</scope></dependency>
-    <dependency><groupId>com.code-intelligence</groupId><artifactId>jazzer-junit</artifactId><scope>test</scope></dependency>
-    <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
   </dependencies>
 
   <build>
@@ -61,6 +49,25 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- Off in 'make install-sdk', which would otherwise build and install these modules too. -->
+      <id>test-dependencies</id>
+      <activation><property><name>!sdk</name></property></activation>
+      <dependencies>
+        <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-chain</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+        <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-s3</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+        <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-mount</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+        <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-mcp</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+        <dependency>
+          <!-- Only for fuzzing its parsers, which need no library. -->
+          <groupId>io.sandstore</groupId><artifactId>sandstore-cli</artifactId><version>${project.version}</version><scope>test</scope>
+          <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+        </dependency>
+        <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-testkit</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+        <dependency><groupId>com.code-intelligence</groupId><artifactId>jazzer-junit</artifactId><scope>test</scope></dependency>
+        <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
+      </dependencies>
+    </profile>
     <profile>
       <!-- Tests that are named run where the others do: -Dtest takes the place of both lists. -->
       <id>named-tests</id>

@@ -268,6 +268,8 @@ class ArchitectureTest {
             "io.sandstore.chain..",
             "io.sandstore.block..",
             "io.sandstore.profile..")
+        .and()
+        .doNotHaveFullyQualifiedName("io.sandstore.sim.ComponentCheck") // checks a profile's parts
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(

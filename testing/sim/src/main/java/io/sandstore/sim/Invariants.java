@@ -102,10 +102,10 @@ final class Invariants {
     this.simulation = simulation;
   }
 
-  /** The block that a file is for; none if it has many. */
-  private static OptionalLong blockAt(String path) {
+  /** Returns the block in a file; empty if it has many, or an outside medium chose its name. */
+  private OptionalLong blockAt(String path) {
     String name = path.substring(path.lastIndexOf('/') + 1);
-    return name.matches("[0-9a-f]{16}")
+    return !simulation.hasMedium && name.matches("[0-9a-f]{16}")
         ? OptionalLong.of(Long.parseUnsignedLong(name, 16))
         : OptionalLong.empty();
   }
@@ -149,7 +149,12 @@ final class Invariants {
       seen = now;
       replicas.forEach(replica -> furthest = Math.max(furthest, replica.applied()));
       if (cameOrWent || changes++ % COMPARED_EVERY == 0) {
-        blocksPresent(replicas);
+        var _ =
+            simulation.probe.now(
+                () -> {
+                  blocksPresent(replicas);
+                  return true;
+                });
       }
     }
     acknowledgedReadable(replicas, workloads, cameOrWent);
@@ -258,7 +263,11 @@ final class Invariants {
         Query.newBuilder().setLayout(Layout.newBuilder().setInode(inode).setLength(size)).build();
     ByteBuffer content = ByteBuffer.allocate(Math.toIntExact(size));
     for (Extent extent : primary.namespace().ask(layout).getExtentsList()) {
-      if (!copy(extent, content, replicas)) {
+      Optional<Boolean> copied = simulation.probe.now(() -> copy(extent, content, replicas));
+      if (copied.isEmpty()) {
+        return;
+      }
+      if (!copied.get()) {
         if (replicas.size() == simulation.members().size()
             && !damaged.contains(extent.getBlock())
             && !awaitsReplay(extent.getBlock(), primary, replicas)) {

@@ -62,6 +62,7 @@ final class Member {
     this.build = build;
     World world = simulation.world;
     this.disk = new SimDisk(new Random(world.random.nextLong()));
+    this.disk.atomicRenames = simulation.hasMedium;
     this.process = new SimProcess(world, name, simulation.network, clocks);
     begin(process);
   }

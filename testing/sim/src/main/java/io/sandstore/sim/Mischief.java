@@ -114,7 +114,7 @@ final class Mischief {
                     path.startsWith("blocks/")
                         && simulation.invariants.mayDamage(member.name, path));
         if (block != null) {
-          fault("damage in a block");
+          fault(Simulation.BLOCK_DAMAGE);
           simulation.invariants.damaged(member.name, block);
         }
       }

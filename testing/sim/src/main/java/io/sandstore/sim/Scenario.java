@@ -183,6 +183,32 @@ record Scenario(
         weights);
   }
 
+  /** Returns the variant for checking a component: more corruption and more power losses. */
+  Scenario forComponents() {
+    int total = weights.values().stream().mapToInt(Integer::intValue).sum();
+    Map<Fault, Integer> more = new EnumMap<>(weights);
+    more.computeIfPresent(Fault.BLOCK_DAMAGE, (_, weight) -> weight + 1 + total / 2);
+    more.computeIfPresent(Fault.POWER_LOSS_OF_ALL, (_, weight) -> weight + 1 + total / 6);
+    more.computeIfPresent(Fault.POWER_LOSS_OF_ONE, (_, weight) -> weight + 1 + total / 6);
+    return new Scenario(
+        nodes,
+        snapshotBytes,
+        clockSpread,
+        crashRate,
+        forceNanos,
+        thinkNanos,
+        faultNanos,
+        delayNanos,
+        loss,
+        duplication,
+        lateness,
+        streamBreaks,
+        slowWriter,
+        losesAllLogs,
+        rolls,
+        Map.copyOf(more));
+  }
+
   Fault pick(Random random) {
     int total = weights.values().stream().mapToInt(Integer::intValue).sum();
     int at = random.nextInt(total);

@@ -9,9 +9,11 @@ import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
@@ -61,6 +63,9 @@ final class SimDisk implements Disk {
 
   /** Disks with the same id claim to be one file system. */
   String id = "";
+
+  /** If set, a power loss never leaves a renamed file under both its old and its new name. */
+  boolean atomicRenames;
 
   private long created;
   private boolean lost;
@@ -273,8 +278,24 @@ final class SimDisk implements Disk {
         durableNames.remove(path);
       }
     }
+    if (atomicRenames) {
+      dropFormerNames();
+    }
     names.clear();
     names.putAll(durableNames);
+  }
+
+  private void dropFormerNames() {
+    Set<Data> named = new HashSet<>();
+    names.forEach(
+        (path, data) -> {
+          if (data.equals(durableNames.get(path))) {
+            named.add(data);
+          }
+        });
+    durableNames
+        .entrySet()
+        .removeIf(e -> named.contains(e.getValue()) && !e.getValue().equals(names.get(e.getKey())));
   }
 
   private boolean tear(Data data) {
@@ -402,7 +423,7 @@ final class SimDisk implements Disk {
   }
 
   private static int damageable(String path, Data data) {
-    return path.contains("/log-") ? data.newestWrite : data.size;
+    return path.contains("/log-") && !path.startsWith("blocks/") ? data.newestWrite : data.size;
   }
 
   List<String> paths(String prefix) {
@@ -449,6 +470,9 @@ final class SimDisk implements Disk {
     public void write(ByteBuffer from, long position) throws IOException {
       observer.before(Change.WRITE, path);
       int count = from.remaining();
+      if (position + count > Integer.MAX_VALUE) {
+        throw new IllegalArgumentException("simulated files are limited to 2 GiB: " + path);
+      }
       int at = (int) position;
       if (at + count > data.size && at + count - data.size > freeBytes()) {
         throw new NoRoomException("No space left on device (simulated)");

@@ -9,6 +9,7 @@ import io.sandstore.config.NodeConfig;
 import io.sandstore.config.Squash;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Discovery;
+import io.sandstore.node.Inspection;
 import io.sandstore.node.Node;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Settings;
@@ -71,14 +72,28 @@ public final class Simulation {
   /** Among the faults of a summary: blocks that were compacted while faults occurred. */
   static final String COMPACTED = "compacted block";
 
+  /** Among the faults of a summary: flipped bits and bad sectors in files below blocks/. */
+  static final String BLOCK_DAMAGE = "damage in a block";
+
+  /** A run that must corrupt a block takes up to so many times its steps. */
+  private static final int EXTENSION_MAX = 50;
+
   static final long ROOMY = Long.MAX_VALUE;
 
   /** Something that must never happen, with the seed that shows it. */
   public static final class Violation extends AssertionError {
     private static final long serialVersionUID = 1;
 
+    private final String what;
+
     Violation(long seed, String what) {
       super("seed " + seed + ": " + what);
+      this.what = what;
+    }
+
+    /** Returns the message without the seed. */
+    String what() {
+      return what;
     }
   }
 
@@ -107,6 +122,13 @@ public final class Simulation {
   final Scenario scenario;
   final SimNetwork network;
 
+  /** True if an outside medium stores the blocks, in files of which nothing is known. */
+  final boolean hasMedium;
+
+  final boolean hasCodec;
+  final Probe probe;
+  private final boolean checksComponents;
+
   /** Half of the clusters have nothing to agree by beside their disks, as with a fixed list. */
   private final Views views;
 
@@ -128,17 +150,33 @@ public final class Simulation {
   private boolean looking;
   private long lookedAt;
   private @Nullable Violation seen;
+  private @Nullable CompletableFuture<Boolean> audit;
 
   /**
    * @param profile its name, followed by {@code +resize} for a run with membership changes
    * @throws IllegalArgumentException if there is no profile of that name
    */
   public Simulation(long seed, String profile) {
+    this(
+        seed,
+        Profile.named(profile.replace(Resizer.SUFFIX, "")),
+        profile.endsWith(Resizer.SUFFIX),
+        false);
+  }
+
+  /**
+   * @param checksComponents whether disk faults are frequent, and continue until a block is corrupt
+   */
+  Simulation(long seed, Profile profile, boolean resizes, boolean checksComponents) {
     this.seed = seed;
-    boolean resizes = profile.endsWith(Resizer.SUFFIX);
-    this.profile = Profile.named(profile.replace(Resizer.SUFFIX, ""));
+    this.profile = profile;
+    this.hasMedium = ComponentCheck.hasMedium(profile);
+    this.hasCodec = ComponentCheck.hasCodec(profile);
+    this.checksComponents = checksComponents;
     this.world = new World(seed);
+    this.probe = new Probe(world, hasMedium);
     Scenario drawn = Scenario.of(world.random).within(this.profile);
+    drawn = checksComponents ? drawn.forComponents() : drawn;
     this.scenario = resizes ? drawn.forResizing() : drawn;
     this.network = new SimNetwork(world);
     this.records = new SimViews(world);
@@ -351,6 +389,12 @@ public final class Simulation {
       run(Resizer.RUN_TIME, this::failed);
     }
     run(Duration.ofMinutes(30), () -> world.steps() >= steps || failed());
+    if (checksComponents) {
+      long most = world.steps() + EXTENSION_MAX * steps;
+      run(
+          Duration.ofMinutes(30),
+          () -> faults.containsKey(BLOCK_DAMAGE) || world.steps() >= most || failed());
+    }
     faults.put(COMPACTED, compactedBlocks());
     heal();
     rolls.finish();
@@ -709,7 +753,12 @@ public final class Simulation {
   private void rollBackTooLate() {
     Member member = members().getFirst();
     rolls.back(member);
-    if (!run(RISE_LIMIT, () -> failed() || member.build == Rolls.NEWER || isNotTakenIn(member))) {
+    if (!run(
+        RISE_LIMIT,
+        () ->
+            failed()
+                || member.build == Rolls.NEWER
+                || probe.now(() -> isNotTakenIn(member)).orElse(false))) {
       throw violation("OlderBuildEnds: the level has risen, and yet it goes on: " + describe());
     }
     if (member.build != Rolls.NEWER) {
@@ -779,8 +828,9 @@ public final class Simulation {
         || files(member).stream().anyMatch(name -> name.endsWith(".tmp"));
   }
 
-  private static List<String> files(Member member) {
+  private List<String> files(Member member) {
     return Stream.of("", "raft", "blocks")
+        .filter(directory -> !hasMedium || !directory.equals("blocks"))
         .flatMap(directory -> member.disk.list(directory).stream())
         .toList();
   }
@@ -800,9 +850,17 @@ public final class Simulation {
         == 1;
   }
 
+  /** The audit of a medium that waits takes many steps, and is read at a later call. */
   private boolean clean() {
-    return members.values().stream()
-        .allMatch(m -> m.inspect().orElseThrow().blocksAreAsReferenced());
+    if (audit == null) {
+      List<Inspection> all = members.values().stream().map(m -> m.inspect().orElseThrow()).toList();
+      audit = probe.start(() -> all.stream().allMatch(Inspection::blocksAreAsReferenced));
+    }
+    Optional<Boolean> result = Probe.resultOf(audit);
+    if (result.isPresent()) {
+      audit = null;
+    }
+    return result.orElse(false);
   }
 
   /**
@@ -851,7 +909,7 @@ public final class Simulation {
     members.values().forEach(this::kill);
     long blocks = blocks(); // what the kill itself took was not forced
     boolean serves = run(Duration.ofSeconds(40), this::settled);
-    if (serves || blocks() != blocks) {
+    if (serves || (!hasMedium && blocks() != blocks)) {
       throw violation(
           "OneCluster: all logs were lost, and yet it goes on with %d of %d blocks: %s"
               .formatted(blocks(), blocks, describe()));
@@ -866,7 +924,10 @@ public final class Simulation {
     StringBuilder text = new StringBuilder();
     for (Member member : members.values()) {
       text.append('\n').append(member.name).append(": ");
-      text.append(member.inspect().map(Object::toString).orElse("not in the cluster"));
+      text.append(
+          probe
+              .now(() -> member.inspect().map(Object::toString).orElse("not in the cluster"))
+              .orElse("waits for its medium"));
       text.append(' ').append(member.process.haltedBy());
     }
     return text.toString();

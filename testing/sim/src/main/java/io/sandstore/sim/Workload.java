@@ -501,6 +501,12 @@ final class Workload extends Load {
   private byte[] bytes(int size) {
     byte[] bytes = new byte[size];
     random.nextBytes(bytes);
+    if (simulation.hasCodec && random.nextInt(4) > 0) {
+      // A node stores incompressible data without its codec.
+      for (int i = 0; i < size; i++) {
+        bytes[i] = i % 8 == 0 ? bytes[i] : (byte) ' ';
+      }
+    }
     return bytes;
   }
 

@@ -1,5 +1,9 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.client.ClientConfig;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.config.TlsFiles;
 import io.sandstore.control.Metrics;
@@ -22,12 +26,16 @@ import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.NodeMemory;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
@@ -65,6 +73,7 @@ import picocli.CommandLine.Command;
 public final class NodeCommand implements Callable<Integer> {
 
   private static final Logger log = LoggerFactory.getLogger(NodeCommand.class);
+  private static final String CHECK_ADDRESS = "127.0.0.1:9070";
 
   @picocli.CommandLine.Option(
       names = "--variables",
@@ -80,7 +89,7 @@ public final class NodeCommand implements Callable<Integer> {
       names = "--check-profile",
       paramLabel = "PROFILE",
       description =
-          "start a temporary single node with this profile, wait until it is ready, and exit")
+          "start a temporary single node with this profile, store and read a block, and exit")
   String checked = "";
 
   @picocli.CommandLine.Option(
@@ -152,12 +161,14 @@ public final class NodeCommand implements Callable<Integer> {
 
   /** Shows that an image has what its profile needs, before it is pushed anywhere. */
   private static void checkProfile(String profile) throws Exception {
-    Path data = Files.createTempDirectory("sandstore-check");
+    String parent =
+        System.getProperty("sandstore.checkDirectory", System.getProperty("java.io.tmpdir"));
+    Path data = Files.createTempDirectory(Path.of(parent), "sandstore-check");
     Map<String, String> environment =
         Map.of(
             "SANDSTORE_NAME", "check-0",
-            "SANDSTORE_MEMBERS", "check-0=127.0.0.1:9070",
-            "SANDSTORE_LISTEN", "127.0.0.1:9070",
+            "SANDSTORE_MEMBERS", "check-0=" + CHECK_ADDRESS,
+            "SANDSTORE_LISTEN", CHECK_ADDRESS,
             "SANDSTORE_HTTP", "127.0.0.1:9080",
             "SANDSTORE_DATA_DIR", data.toString(),
             "SANDSTORE_PROFILE", profile,
@@ -183,9 +194,25 @@ public final class NodeCommand implements Callable<Integer> {
         }
         host.clock().sleep(Duration.ofMillis(20));
       }
+      storeAndRead(config.profile().name());
     }
     LocalCluster.wipe(data);
     System.out.println("profile " + config.profile().name() + " works");
+  }
+
+  /** The file is too large to travel in the log, and compressible so that a codec is used. */
+  private static void storeAndRead(String profile) throws IOException {
+    byte[] written = "a line of text\n".repeat(20_000).getBytes(StandardCharsets.UTF_8);
+    Host host = JvmHost.create(2, Telemetry.NONE, Optional.empty());
+    try (SandstoreClient client = new SandstoreClient(host, ClientConfig.of(CHECK_ADDRESS))) {
+      try (SandFile file = client.open("/check", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0600)) {
+        file.write(ByteBuffer.wrap(written));
+        file.fsync();
+      }
+      if (!Arrays.equals(client.readAll("/check"), written)) {
+        throw new IOException("profile " + profile + ": a file was read back with other bytes");
+      }
+    }
   }
 
   /** A node is whom its certificate names, and nobody else. */

@@ -1,0 +1,69 @@
+package io.sandstore.sim;
+
+import static io.sandstore.sim.BrokenRule.require;
+
+import io.sandstore.component.Component;
+import io.sandstore.replication.Profile;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Checks the rules of {@link Component} that all providers share. */
+final class ProviderContract {
+
+  private static final List<String> ODD_VALUES = List.of("", "x", "-1", "0", "99999999999999999999");
+
+  private ProviderContract() {}
+
+  static void check(Component provider, Map<String, String> options) {
+    BrokenRule.check("Describes", () -> describes(provider));
+    BrokenRule.check("ChecksOptions", () -> checksOptions(provider, options));
+  }
+
+  private static void describes(Component provider) {
+    describes(provider.name(), provider.description());
+    Set<String> names = new HashSet<>();
+    for (Component.Option option : provider.options()) {
+      describes(option.name(), option.description());
+      require(names.add(option.name()), "Describes", "two options are named %s", option.name());
+    }
+  }
+
+  private static void describes(String name, String description) {
+    require(Profile.isName(name), "Describes", "'%s' is not a valid name", name);
+    require(
+        !description.isBlank() && description.lines().count() == 1,
+        "Describes",
+        "the description of %s must be one line",
+        name);
+  }
+
+  /** Any exception other than the documented one fails. */
+  private static void checksOptions(Component provider, Map<String, String> options) {
+    for (String name : options.keySet()) {
+      for (String value : ODD_VALUES) {
+        Map<String, String> changed = new HashMap<>(options);
+        changed.put(name, value);
+        var _ = accepts(provider, changed);
+      }
+    }
+  }
+
+  /** Returns the defaults, or the given options if the defaults alone are not valid. */
+  static Map<String, String> otherOptions(Component provider, Map<String, String> options) {
+    Map<String, String> defaults = new HashMap<>();
+    provider.options().forEach(option -> defaults.put(option.name(), option.defaultValue()));
+    return accepts(provider, defaults) ? Map.copyOf(defaults) : options;
+  }
+
+  private static boolean accepts(Component provider, Map<String, String> options) {
+    try {
+      provider.check(Map.copyOf(options));
+      return true;
+    } catch (IllegalArgumentException e) {
+      return false;
+    }
+  }
+}
