@@ -41,7 +41,7 @@ public interface BlockCodec {
   /**
    * Returns the original chunk. The argument may be corrupt: then this may throw or return any
    * bytes, but must terminate and must not allocate much more than {@code length}. The node
-   * verifies the result's checksum, and repairs the block if it is wrong.
+   * verifies the result's checksum, and repairs a corrupt block from another node.
    *
    * @param length of the original chunk
    */

@@ -16,7 +16,7 @@ public interface Component {
    * must be readable with any values. They are not secret: logs and manifests show them.
    *
    * @param name 1 to 32 characters from a-z, 0-9 and -, not starting with -
-   * @param defaultValue the value if the profile sets none
+   * @param defaultValue the value if the profile sets none; it must pass {@link #check}
    * @param description one line for {@code sandstore profile show}
    */
   record Option(String name, String defaultValue, String description) {}

@@ -216,4 +216,7 @@ public interface BlockPlane extends Closeable {
    * proportion to them.
    */
   Optional<String> audit() throws IOException;
+
+  /** Releases the store, after this plane and the log that writes to it have been closed. */
+  default void closeStore() throws IOException {}
 }

@@ -32,6 +32,12 @@ public enum Format {
   /** Version 2 of the identity file: that of a node which has changed its profile. */
   IDENTITY_V2(11),
 
+  /**
+   * Blocks that a codec has encoded. A profile with a codec writes them at any level, because
+   * earlier releases reject that profile.
+   */
+  ENCODED_BLOCKS(12),
+
   /** {@code Batch.elapsed_ms}. A replica that ignores it computes different times. */
   ELAPSED_TIME(1),
 

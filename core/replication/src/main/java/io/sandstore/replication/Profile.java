@@ -1,5 +1,6 @@
 package io.sandstore.replication;
 
+import io.sandstore.component.EvictionPolicy;
 import io.sandstore.host.Disk;
 import io.sandstore.host.internal.Digests;
 import io.sandstore.wire.Configuration;
@@ -51,6 +52,29 @@ public interface Profile {
     return parts().stream()
         .map(part -> part.key + ":" + part.value)
         .collect(Collectors.joining(","));
+  }
+
+  /** The node variable with the eviction policy and the options of components. */
+  String OPTIONS = "SANDSTORE_PROFILE_OPTIONS";
+
+  /** Lists the eviction policy, unless it is the default, and the options of components. */
+  default List<Part> options() {
+    return List.of();
+  }
+
+  /**
+   * Returns this profile with other options. They are no part of {@link #form}.
+   *
+   * @param line a value of {@link #OPTIONS}; it replaces all of the profile's own options
+   * @throws IllegalArgumentException for an unknown option or an invalid value
+   */
+  default Profile withOptions(String line) {
+    throw new IllegalArgumentException("profile %s has no options".formatted(name()));
+  }
+
+  /** Opens the policy that orders cache files for eviction. */
+  default EvictionPolicy eviction() {
+    return EvictionPolicy.LEAST_RECENTLY_USED;
   }
 
   /** What those who use it can rely on, each in a sentence. */

@@ -212,6 +212,9 @@ public interface BlockStore extends BlockSink {
    */
   List<Long> shard(int shard) throws IOException;
 
+  /** Releases the store's resources. No data depends on it. */
+  default void close() throws IOException {}
+
   /** The size of a slice in a store that can list its blocks in order. */
   int SLICE_BLOCKS = 1024;
 

@@ -39,7 +39,7 @@ public final class ConvertingBlockStore implements BlockStore {
 
   /** Returns the segments together with the block files on their disk, if there are any. */
   public static BlockStore over(SegmentBlockStore segments) throws IOException {
-    FileBlockStore files = new FileBlockStore(segments.host, segments.disk, 0);
+    FileBlockStore files = new FileBlockStore(segments.host, segments.disk, 0, segments.codec);
     var _ = files.takeFound(); // Frees the list, which the move would make wrong.
     return files.count() == 0 ? segments : new ConvertingBlockStore(segments, files);
   }

@@ -1,5 +1,7 @@
 package io.sandstore.block;
 
+import io.sandstore.component.BlockCodec;
+import io.sandstore.host.ChunkSums;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
@@ -21,15 +23,32 @@ abstract class DiskBlockStore extends CommonBlockStore {
   final Disk disk;
   final Reserve reserve;
   final StagedBlocks staged;
+  final Optional<BlockCodec> codec;
+  final BlockEncoder encoder;
 
   /** Blocks that failed a scrub. Their cached bytes prove nothing. */
   private final Set<Long> failedScrub = ConcurrentHashMap.newKeySet();
 
-  DiskBlockStore(Host host, Disk disk, long reserveBytes) {
+  DiskBlockStore(Host host, Disk disk, long reserveBytes, Optional<BlockCodec> codec) {
     super(host);
     this.disk = disk;
     this.reserve = new Reserve(host.clock(), disk, reserveBytes);
     this.staged = new StagedBlocks(host.clock());
+    this.codec = codec;
+    this.encoder = new BlockEncoder(codec, host.telemetry());
+  }
+
+  @Override
+  final void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
+    encoder.write(data, sums, payload -> store(id, payload, purpose));
+  }
+
+  /** Stores a block durably, replacing a corrupt one. Calls for one id do not overlap. */
+  abstract void store(long id, Payload payload, Purpose purpose) throws IOException;
+
+  /** Returns true if an open block stays readable, so that its file can be sent without a copy. */
+  boolean sendsFiles() {
+    return true;
   }
 
   /** Finds a block on the disk; to be closed by the caller. */
@@ -45,7 +64,7 @@ abstract class DiskBlockStore extends CommonBlockStore {
   abstract List<Long> kept(int shard) throws IOException;
 
   @Override
-  public final long totalBytes() throws IOException {
+  public long totalBytes() throws IOException {
     return disk.totalBytes();
   }
 
@@ -116,13 +135,39 @@ abstract class DiskBlockStore extends CommonBlockStore {
       return new BufferPool.Lease(ByteBuffer.wrap(small, offset, length).slice(), () -> {});
     }
     try (StoredBlock block = require(id)) {
-      return block.read(host, offset, length);
+      if (!block.encoded()) {
+        return block.read(host, offset, length);
+      }
+      BufferPool.Lease chunks = load(block, offset, length).bytes();
+      return new BufferPool.Lease(
+          chunks.buffer().slice(offset % CHUNK_BYTES, length), chunks.release());
     }
+  }
+
+  /** Reads, decodes and verifies the chunks that contain a range. */
+  private Chunks load(StoredBlock block, int offset, int length) throws IOException {
+    if (!block.encoded()) {
+      return block.load(host, Span.of(block.id(), offset, length, block.length()));
+    }
+    EncodedBlock encoded = decoded(block);
+    return encoded.load(Span.of(block.id(), offset, length, encoded.length()));
+  }
+
+  private EncodedBlock decoded(StoredBlock block) throws IOException {
+    if (codec.isEmpty()) {
+      throw new IOException("block " + block.id() + " is encoded, but the profile has no codec");
+    }
+    return new EncodedBlock(host, codec.get(), block);
   }
 
   @Override
   public final Chunks find(long id, int offset, int length) throws IOException {
     StoredBlock block = require(id);
+    if (block.encoded() || !sendsFiles()) {
+      try (block) {
+        return load(block, offset, length);
+      }
+    }
     try {
       return block.find(offset, length);
     } catch (IOException | RuntimeException e) {
@@ -138,20 +183,21 @@ abstract class DiskBlockStore extends CommonBlockStore {
 
   @Override
   public final boolean scrub(long id) throws IOException {
-    return isStaged(id) || isWhole(id, _ -> true, true);
+    return isStaged(id) || isWhole(id, Optional.empty(), true);
   }
 
   @Override
   final boolean isWhole(long id) throws IOException {
-    return isWhole(id, bytes -> true);
+    return isWhole(id, Optional.empty(), failedScrub.contains(id));
+  }
+
+  /** Returns true if the block is intact and has these bytes. */
+  final boolean isWhole(long id, ByteBuffer expected) throws IOException {
+    return isWhole(id, Optional.of(expected), failedScrub.contains(id));
   }
 
   /** An error of the disk may pass: a block is not given up for one. */
-  final boolean isWhole(long id, Predicate<ByteBuffer> expected) throws IOException {
-    return isWhole(id, expected, failedScrub.contains(id));
-  }
-
-  private boolean isWhole(long id, Predicate<ByteBuffer> expected, boolean uncached)
+  private boolean isWhole(long id, Optional<ByteBuffer> expected, boolean uncached)
       throws IOException {
     boolean whole = false;
     for (int i = 0; i < READ_ATTEMPTS && !whole && isKept(id); i++) {
@@ -165,16 +211,21 @@ abstract class DiskBlockStore extends CommonBlockStore {
     return whole;
   }
 
-  private boolean looksWhole(long id, Predicate<ByteBuffer> expected, boolean uncached)
+  private boolean looksWhole(long id, Optional<ByteBuffer> expected, boolean uncached)
       throws IOException {
     try {
       Optional<StoredBlock> found = uncached ? openUncached(id) : open(id);
       if (found.isEmpty()) {
         return false;
       }
-      try (StoredBlock block = found.get();
-          BufferPool.Lease bytes = block.read(host, 0, block.length())) {
-        return expected.test(bytes.buffer());
+      try (StoredBlock block = found.get()) {
+        // Verifying needs no codec: the encoder has checked that these stored bytes decode.
+        int length =
+            expected.isPresent() && block.encoded() ? decoded(block).length() : block.length();
+        try (BufferPool.Lease bytes =
+            expected.isPresent() ? load(block, 0, length).bytes() : block.read(host, 0, length)) {
+          return expected.map(bytes.buffer()::equals).orElse(true);
+        }
       }
     } catch (CorruptBlockException e) {
       return false;

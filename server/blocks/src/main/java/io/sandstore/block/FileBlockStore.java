@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.component.BlockCodec;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
@@ -23,23 +24,12 @@ import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 
 /**
- * Blocks on this member's disk, a file each, named by their id alone.
- *
- * <pre>
- *   magic 8 | version 4 | length 4 | id 8 | chunk bytes 4 | crc 4 | crc per chunk | data
- * </pre>
- *
- * <p>The header's crc covers the header and the chunks' crcs, in every version there will be, so
- * that a damaged version is not taken for another one; a read checks the chunks it touches.
- * Thread-safe. A failed force halts the process.
+ * Stores each block in a file that is named by its id, after a {@link BlockHeader}. Thread-safe. A
+ * failed fsync halts the process.
  */
 public final class FileBlockStore extends DiskBlockStore {
 
-  public static final int VERSION = 1;
-  private static final long MAGIC = 0x53414E44424C4B31L; // SANDBLK1
-  private static final int HEADER_BYTES = 32;
-  private static final int HEADER_BYTES_MAX =
-      HEADER_BYTES + 4 * (Frame.PAYLOAD_BYTES_MAX / CHUNK_BYTES);
+  public static final int VERSION = BlockHeader.VERSION_PLAIN;
   private static final String DIRECTORY = "blocks";
   private static final HexFormat HEX = HexFormat.of();
 
@@ -54,7 +44,13 @@ public final class FileBlockStore extends DiskBlockStore {
    * @param reserveBytes no block is taken when less than this would be free: the log needs it
    */
   public FileBlockStore(Host host, Disk disk, long reserveBytes) throws IOException {
-    super(host, disk, reserveBytes);
+    this(host, disk, reserveBytes, Optional.empty());
+  }
+
+  /** Opens a store that encodes its blocks if a codec is given. */
+  public FileBlockStore(Host host, Disk disk, long reserveBytes, Optional<BlockCodec> codec)
+      throws IOException {
+    super(host, disk, reserveBytes, codec);
     LongStream.Builder all = LongStream.builder();
     for (int shard = 0; shard < 256; shard++) {
       kept(shard).forEach(all::add);
@@ -95,15 +91,15 @@ public final class FileBlockStore extends DiskBlockStore {
   // --- Writing ---
 
   @Override
-  void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
+  void store(long id, Payload payload, Purpose purpose) throws IOException {
     // Only a quarter of the reserve: at half of it, the node rejects new files.
     boolean moves = purpose == Purpose.COMPACTED;
     boolean hasFiles = moves ? reserve.hasFilesToLend() : reserve.hasFiles();
-    if ((moves ? reserve.forMoves(4) : reserve.beyond()) < data.remaining() || !hasFiles) {
+    if ((moves ? reserve.forMoves(4) : reserve.beyond()) < payload.length() || !hasFiles) {
       throw new NoRoomException("no space left");
     }
     drop(id);
-    write(id, data, sums, true);
+    write(id, payload, true);
     staged.arrived(id);
     count.incrementAndGet();
   }
@@ -124,13 +120,17 @@ public final class FileBlockStore extends DiskBlockStore {
     }
   }
 
-  private void write(long id, ByteBuffer data, ChunkSums sums, boolean durable) throws IOException {
+  private void write(long id, Payload payload, boolean durable) throws IOException {
     String path = path(id);
     try (DiskFile file = disk.open(path, true)) {
-      ByteBuffer header = header(id, data.remaining(), sums);
+      ByteBuffer header = BlockHeader.of(id, payload);
       int headerBytes = header.remaining();
       file.write(header, 0);
-      file.write(data.duplicate(), headerBytes);
+      file.write(payload.data().duplicate(), headerBytes);
+      long end = (long) headerBytes + payload.length();
+      if (codec.isPresent() && file.size() > end) {
+        file.truncate(end); // Before a restart, other options may have given a longer encoding.
+      }
       if (durable) {
         force(file, path);
       }
@@ -149,22 +149,6 @@ public final class FileBlockStore extends DiskBlockStore {
       host.halt().halt("cannot fsync block " + path + ": " + e.getMessage(), e);
       throw new IllegalStateException("the process was halted", e);
     }
-  }
-
-  private static ByteBuffer header(long id, int length, ChunkSums sums) {
-    ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES + 4 * sums.crcs().size());
-    header.putLong(MAGIC).putInt(VERSION).putInt(length).putLong(id).putInt(CHUNK_BYTES);
-    header.putInt(0);
-    sums.crcs().forEach(header::putInt);
-    header.flip();
-    return header.putInt(28, headerCrc(header));
-  }
-
-  /** Of all but itself. */
-  private static int headerCrc(ByteBuffer header) {
-    ByteBuffer covered = ByteBuffer.allocate(header.limit() - 4);
-    covered.put(header.slice(0, 28)).put(header.slice(32, header.limit() - 32)).flip();
-    return Crc32c.of(covered, Telemetry.NONE);
   }
 
   // --- Small blocks from the log ---
@@ -186,8 +170,7 @@ public final class FileBlockStore extends DiskBlockStore {
    */
   private void writeSmall(long id, byte[] data) throws IOException {
     boolean there = isKept(id);
-    ByteBuffer bytes = ByteBuffer.wrap(data);
-    write(id, bytes, ChunkSums.of(bytes, host.telemetry()), false);
+    write(id, encoder.encode(data), false);
     count.addAndGet(there ? 0 : 1);
   }
 
@@ -226,39 +209,14 @@ public final class FileBlockStore extends DiskBlockStore {
   }
 
   private static StoredBlock stored(DiskFile file, long id) throws IOException {
-    ByteBuffer header = readHeader(file, id);
-    List<Integer> crcs = new ArrayList<>();
-    for (int at = HEADER_BYTES; at < header.limit(); at += 4) {
-      crcs.add(header.getInt(at));
-    }
-    return new StoredBlock(id, file, header.limit(), header.getInt(12), crcs);
-  }
-
-  private static ByteBuffer readHeader(DiskFile file, long id) throws IOException {
     long size = file.size();
-    if (size < HEADER_BYTES) {
-      throw new CorruptBlockException("block " + id + " is truncated");
-    }
-    ByteBuffer header = ByteBuffer.allocate((int) Math.min(size, HEADER_BYTES_MAX));
-    StoredBlock.readFully(id, file, header, 0);
-    int length = header.getInt(12);
-    long headerBytes = HEADER_BYTES + 4L * Span.chunks(length);
-    boolean sane =
-        header.getLong(0) == MAGIC
-            && header.getLong(16) == id
-            && header.getInt(24) == CHUNK_BYTES
-            && length > 0
-            && headerBytes <= header.position()
-            && size == headerBytes + length;
-    if (!sane || headerCrc(header.flip().limit((int) headerBytes)) != header.getInt(28)) {
+    ByteBuffer start = ByteBuffer.allocate((int) Math.min(size, BlockHeader.BYTES_MAX));
+    StoredBlock.readFully(id, file, start, 0);
+    StoredBlock block = BlockHeader.parse(id, file, start.flip());
+    if (size != block.position() + block.length()) {
       throw new CorruptBlockException("block " + id + " has a corrupt header");
     }
-    if (header.getInt(8) != VERSION) {
-      throw new IOException(
-          "block %d has format version %d; this release reads version %d"
-              .formatted(id, header.getInt(8), VERSION));
-    }
-    return header;
+    return block;
   }
 
   @Override

@@ -118,7 +118,7 @@ final class FileMover {
       try {
         Optional<Adopted> block = read(id);
         block.ifPresent(batch::add);
-        length = block.map(found -> found.data().remaining()).orElse(0);
+        length = block.map(found -> found.payload().length()).orElse(0);
         obsolete.add(id);
       } catch (CorruptBlockException e) {
         if (segments.isStaged(id)) {
@@ -162,11 +162,8 @@ final class FileMover {
     if (found.isEmpty()) {
       return Optional.empty();
     }
-    try (StoredBlock block = found.get();
-        BufferPool.Lease lease = block.read(host, 0, block.length())) {
-      ByteBuffer data = ByteBuffer.allocate(block.length()).put(lease.buffer()).flip();
-      return Optional.of(
-          new Adopted(id, data, new ChunkSums(BlockStore.CHUNK_BYTES, block.crcs())));
+    try (StoredBlock block = found.get()) {
+      return Optional.of(new Adopted(id, block.payload(host)));
     }
   }
 }

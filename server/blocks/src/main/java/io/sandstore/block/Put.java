@@ -17,6 +17,7 @@ final class Put {
   final long id;
   final int length;
   final List<Integer> crcs;
+  final boolean encoded;
 
   /** Fills a buffer with the block's data. */
   final Consumer<ByteBuffer> source;
@@ -29,10 +30,12 @@ final class Put {
   private @Nullable IOException failure;
 
   /** Writes a new block from memory. */
-  Put(SegmentSpace space, long id, ByteBuffer data, ChunkSums sums) {
+  Put(SegmentSpace space, long id, Payload payload) {
+    ByteBuffer data = payload.data();
     this.id = id;
     this.length = data.remaining();
-    this.crcs = sums.crcs();
+    this.crcs = payload.sums().crcs();
+    this.encoded = payload.encoded();
     this.source = into -> into.put(data.duplicate());
     this.nativeData = Optional.of(data).filter(ByteBuffer::isDirect).map(ByteBuffer::slice);
     this.index = place -> space.put(id, place);
@@ -43,6 +46,7 @@ final class Put {
     this.id = entry.id();
     this.length = entry.length();
     this.crcs = entry.crcs();
+    this.encoded = entry.encoded();
     this.source = into -> Segment.readInto(from.segment().file, entry.data(), into);
     this.nativeData = Optional.empty();
     this.index = place -> space.move(entry.id(), from.place(), place);

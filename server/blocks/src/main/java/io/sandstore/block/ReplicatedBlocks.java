@@ -469,4 +469,9 @@ public final class ReplicatedBlocks implements BlockPlane {
       connected.repair.close();
     }
   }
+
+  @Override
+  public void closeStore() throws IOException {
+    store.close();
+  }
 }

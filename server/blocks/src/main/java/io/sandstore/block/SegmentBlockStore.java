@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.component.BlockCodec;
 import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.block.SegmentWriter.Kind;
@@ -79,7 +80,14 @@ public final class SegmentBlockStore extends DiskBlockStore {
    */
   public SegmentBlockStore(Host host, Disk disk, long reserveBytes, long segmentBytes)
       throws IOException {
-    super(host, disk, reserveBytes);
+    this(host, disk, reserveBytes, segmentBytes, Optional.empty());
+  }
+
+  /** Opens a store that encodes its blocks if a codec is given. */
+  public SegmentBlockStore(
+      Host host, Disk disk, long reserveBytes, long segmentBytes, Optional<BlockCodec> codec)
+      throws IOException {
+    super(host, disk, reserveBytes, codec);
     long share = (disk.totalBytes() - reserveBytes) / SEGMENTS_OF_A_DISK;
     this.segmentBytes = (int) Math.max(SEGMENT_BYTES_MIN, Math.min(segmentBytes, share));
     this.writer = new SegmentWriter(host, disk, reserve, space, this.segmentBytes);
@@ -194,29 +202,29 @@ public final class SegmentBlockStore extends DiskBlockStore {
   // --- Writing ---
 
   @Override
-  void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
+  void store(long id, Payload payload, Purpose purpose) throws IOException {
     if (purpose == Purpose.COMPACTED) {
-      storeCompacted(id, data, sums);
+      storeCompacted(id, payload);
       return;
     }
-    writtenInWindow.addAndGet(data.remaining());
-    Put put = new Put(space, id, data, sums);
+    writtenInWindow.addAndGet(payload.length());
+    Put put = new Put(space, id, payload);
     queue.write(put);
     put.requireDone();
     staged.arrived(id);
   }
 
   /** On a full disk, shares the cleaner's space, but leaves it enough to empty one segment. */
-  private void storeCompacted(long id, ByteBuffer data, ChunkSums sums) throws IOException {
-    Put put = new Put(space, id, data, sums);
+  private void storeCompacted(long id, Payload payload) throws IOException {
+    Put put = new Put(space, id, payload);
     queue.write(put);
     try {
       put.requireDone();
     } catch (NoRoomException full) {
       writing.lock();
       try {
-        if (writer.roomToMove() - data.remaining() < segmentBytes
-            || writer.write(Kind.COLD, List.of(new Put(space, id, data, sums)), true) == 0) {
+        if (writer.roomToMove() - payload.length() < segmentBytes
+            || writer.write(Kind.COLD, List.of(new Put(space, id, payload)), true) == 0) {
           throw full;
         }
       } finally {
@@ -256,7 +264,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
       List<Put> puts = new ArrayList<>();
       for (Adopted block : blocks) {
         if (!isWhole(block.id) || space.isInRetired(block.id)) {
-          puts.add(new Put(space, block.id, block.data, block.sums));
+          puts.add(new Put(space, block.id, block.payload));
         }
       }
       write(puts);
@@ -270,7 +278,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
   }
 
   /** A block with the checksums that it was first stored with. */
-  record Adopted(long id, ByteBuffer data, ChunkSums sums) {}
+  record Adopted(long id, Payload payload) {}
 
   /** Recovery has synced the blocks that it found, except those in retired segments. */
   @Override
@@ -333,9 +341,8 @@ public final class SegmentBlockStore extends DiskBlockStore {
     List<Put> puts = new ArrayList<>();
     for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
       ByteBuffer bytes = ByteBuffer.wrap(block.getValue());
-      if (!isWhole(block.getKey(), bytes::equals) || space.isInRetired(block.getKey())) {
-        ChunkSums sums = ChunkSums.of(bytes, host.telemetry());
-        puts.add(new Put(space, block.getKey(), bytes, sums));
+      if (!isWhole(block.getKey(), bytes) || space.isInRetired(block.getKey())) {
+        puts.add(new Put(space, block.getKey(), encoder.encode(block.getValue())));
       }
     }
     writing.lock();
@@ -388,7 +395,7 @@ public final class SegmentBlockStore extends DiskBlockStore {
                   () ->
                       new CorruptBlockException(
                           "the metadata of block " + found.id() + " is corrupt"));
-      return new StoredBlock(entry.id(), this, entry.data(), entry.length(), entry.crcs());
+      return new StoredBlock(entry.id(), this, entry.data(), entry.length(), entry.crcs(), entry.encoded());
     }
 
     @Override

@@ -27,6 +27,8 @@ import java.util.Optional;
  * is full. The newer one counts, by its sequence, a number that grows with everything that is
  * written. The crcs of batches and entries also cover the segment's salt and their position in it:
  * nothing that an earlier use of the file left is taken for a part of this one.
+ *
+ * <p>The highest bit of an entry's length is set if the data is an {@link EncodedBlock}.
  */
 final class SegmentFormat {
 
@@ -42,6 +44,7 @@ final class SegmentFormat {
   private static final long LABEL_MAGIC = 0x53414E4453454731L; // SANDSEG1
   private static final long BATCH_MAGIC = 0x53414E4442415431L; // SANDBAT1
   private static final int ENTRY_FIXED_BYTES = 28;
+  private static final int ENCODED = 1 << 31;
 
   private SegmentFormat() {}
 
@@ -165,7 +168,7 @@ final class SegmentFormat {
    *
    * @param data position of its data in the segment
    */
-  record Entry(long id, long sequence, int length, int data, List<Integer> crcs) {
+  record Entry(long id, long sequence, int length, int data, List<Integer> crcs, boolean encoded) {
 
     /**
      * @param at in the buffer
@@ -173,7 +176,8 @@ final class SegmentFormat {
      */
     void encode(ByteBuffer into, int at, long salt, int position) {
       ByteBuffer entry = into.slice(at, entryBytes(length));
-      entry.putLong(id).putLong(sequence).putInt(length).putInt(data).putInt(0);
+      entry.putLong(id).putLong(sequence).putInt(encoded ? length | ENCODED : length);
+      entry.putInt(data).putInt(0);
       crcs.forEach(entry::putInt);
       while (entry.hasRemaining()) {
         entry.put((byte) 0);
@@ -186,7 +190,8 @@ final class SegmentFormat {
       if (bytes.limit() < ENTRY_FIXED_BYTES) {
         return Optional.empty();
       }
-      int length = bytes.getInt(16);
+      boolean encoded = (bytes.getInt(16) & ENCODED) != 0;
+      int length = bytes.getInt(16) & ~ENCODED;
       if (length <= 0
           || length > Frame.PAYLOAD_BYTES_MAX
           || entryBytes(length) > bytes.limit()
@@ -198,7 +203,7 @@ final class SegmentFormat {
         crcs.add(bytes.getInt(ENTRY_FIXED_BYTES + 4 * chunk));
       }
       return Optional.of(
-          new Entry(bytes.getLong(0), bytes.getLong(8), length, bytes.getInt(20), crcs));
+          new Entry(bytes.getLong(0), bytes.getLong(8), length, bytes.getInt(20), crcs, encoded));
     }
   }
 }

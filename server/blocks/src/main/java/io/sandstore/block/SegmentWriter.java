@@ -178,7 +178,7 @@ final class SegmentWriter {
     for (Put block : blocks) {
       int length = block.length;
       fill(batch, data, block).ifPresent(uncopied::add);
-      new Entry(block.id, sequence, length, segment.end + data, block.crcs)
+      new Entry(block.id, sequence, length, segment.end + data, block.crcs, block.encoded)
           .encode(batch, entry, segment.salt, segment.end + entry);
       Place place = new Place(segment.number, segment.end + entry, length);
       written.add(() -> block.written(place));

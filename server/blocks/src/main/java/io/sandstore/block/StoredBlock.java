@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.host.ChunkSums;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.FileRegion;
@@ -13,8 +14,10 @@ import java.util.List;
  *
  * @param position of its data there
  * @param crcs of each of its chunks
+ * @param encoded true if the data, which the length and checksums describe, is an {@link
+ *     EncodedBlock}
  */
-record StoredBlock(long id, DiskFile file, long position, int length, List<Integer> crcs)
+record StoredBlock(long id, DiskFile file, long position, int length, List<Integer> crcs, boolean encoded)
     implements AutoCloseable {
 
   /** A file with unrelated blocks, in which the kernel's read-ahead would be wasted. */
@@ -24,10 +27,32 @@ record StoredBlock(long id, DiskFile file, long position, int length, List<Integ
 
   private Span announce(int offset, int bytes) throws IOException {
     Span span = Span.of(id, offset, bytes, length);
-    if (file instanceof SharedFile shared) {
-      shared.willRead(position + span.start(), span.length());
-    }
+    willRead(span.start(), span.length());
     return span;
+  }
+
+  /** Hints that a range of the data will be read. */
+  void willRead(int offset, int bytes) {
+    if (file instanceof SharedFile shared && offset >= 0 && bytes > 0) {
+      shared.willRead(position + offset, bytes);
+    }
+  }
+
+  /** Reads and verifies the chunks of a span. The caller closes the result. */
+  BlockStore.Chunks load(Host host, Span span) throws IOException {
+    return BlockStore.Chunks.inMemory(read(host, span.start(), span.length()), crcsOf(span));
+  }
+
+  private List<Integer> crcsOf(Span span) {
+    return List.copyOf(crcs.subList(span.firstChunk(), Span.chunks(span.end())));
+  }
+
+  /** Returns a verified copy of the data as it is stored. */
+  Payload payload(Host host) throws IOException {
+    try (BufferPool.Lease lease = read(host, 0, length)) {
+      ByteBuffer data = ByteBuffer.allocate(length).put(lease.buffer()).flip();
+      return new Payload(data, new ChunkSums(BlockStore.CHUNK_BYTES, crcs), encoded);
+    }
   }
 
   /** Reads a part and checks it. */
@@ -64,8 +89,7 @@ record StoredBlock(long id, DiskFile file, long position, int length, List<Integ
   BlockStore.Chunks find(int offset, int bytes) throws IOException {
     Span span = announce(offset, bytes);
     return BlockStore.Chunks.onDisk(
-        new FileRegion(file, position + span.start(), span.length()),
-        List.copyOf(crcs.subList(span.firstChunk(), Span.chunks(span.end()))));
+        new FileRegion(file, position + span.start(), span.length()), crcsOf(span));
   }
 
   @Override

@@ -289,7 +289,13 @@ public record NodeConfig(
     String named = environment.getOrDefault("SANDSTORE_PROFILE", "").strip();
     String name = named.isEmpty() ? NodeKeys.STANDARD_PROFILE : named;
     String parts = environment.getOrDefault("SANDSTORE_PROFILE_PARTS", "").strip();
-    return parts.isEmpty() ? Profile.named(name) : Profile.of(name, parts);
+    Profile profile = parts.isEmpty() ? Profile.named(name) : Profile.of(name, parts);
+    String options = environment.getOrDefault(Profile.OPTIONS, "").strip();
+    try {
+      return options.isEmpty() ? profile : profile.withOptions(options);
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(Profile.OPTIONS + ": " + e.getMessage(), e);
+    }
   }
 
   /** Returns true if a node finds this profile by its name alone. */

@@ -37,6 +37,11 @@ final class NodeKeys {
               "components of a profile that is not built in, as printed by 'sandstore "
                   + "profile env'"),
           new Key(
+              "SANDSTORE_PROFILE_OPTIONS",
+              "",
+              "replaces the profile's eviction policy and component options, as in"
+                  + " codec.level:3,eviction:lru"),
+          new Key(
               "SANDSTORE_DISCOVERY",
               "static",
               "how nodes discover each other: static, dns or etcd"),

@@ -316,6 +316,7 @@ public final class Node implements Closeable {
             budget,
             uses,
             config.cache(),
+            profile.eviction(),
             !profile.survivesRestart());
     ExtentRewriter rewriter =
         new ExtentRewriter(
@@ -558,6 +559,7 @@ public final class Node implements Closeable {
       jobs.forEach(PeriodicJob::close);
       p.blocks().close();
       p.log().close();
+      p.blocks().closeStore();
     }
     metadata.ifPresent(SortedStore::close);
     traffic.close();

@@ -1,5 +1,7 @@
 package io.sandstore.profile;
 
+import io.sandstore.component.BlockCodec;
+import io.sandstore.component.BlockMedium;
 import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Settings;
@@ -42,6 +44,21 @@ public interface BlockKind {
     return count == replicas() ? Optional.of(this) : Optional.empty();
   }
 
+  /** Returns the provider of its medium; empty for a built-in store. */
+  default Optional<BlockMedium.Provider> medium() {
+    return Optional.empty();
+  }
+
+  /** Returns the provider of its codec; empty if it has none. */
+  default Optional<BlockCodec.Provider> codec() {
+    return Optional.empty();
+  }
+
+  /** Returns this kind with a codec, or empty if it supports none. */
+  default Optional<BlockKind> withCodec(BlockCodec.Provider codec) {
+    return Optional.empty();
+  }
+
   /** How it can make a block's copies. */
   Set<Parts.Copies> copies();
 
@@ -57,4 +74,10 @@ public interface BlockKind {
 
   /** Opens what keeps a node's blocks. Nothing runs yet. */
   BlockPlane blocks(Site site, Parts.Copies copies) throws IOException;
+
+  /** Like {@link #blocks(Site, Parts.Copies)}, with the options of its medium and codec. */
+  default BlockPlane blocks(Site site, Parts.Copies copies, ChosenComponents components)
+      throws IOException {
+    return blocks(site, copies);
+  }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.profile;
 
+import io.sandstore.component.EvictionPolicy;
 import io.sandstore.host.Disk;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.CommandLog;
@@ -184,7 +185,35 @@ public record ConfiguredProfile(
 
   @Override
   public BlockPlane blocks(Site site) throws IOException {
-    return made.blocks().blocks(site, made.copies());
+    return made.blocks().blocks(site, made.copies(), components());
+  }
+
+  /** Returns the components that this profile names, with their options. */
+  public ChosenComponents components() {
+    return ChosenComponents.of(made.blocks(), OptionLine.parse(ofNodes.getOrDefault(OPTIONS, "")));
+  }
+
+  @Override
+  public List<Part> options() {
+    return components().list();
+  }
+
+  @Override
+  public ConfiguredProfile withOptions(String line) {
+    return withOptions(OptionLine.parse(line));
+  }
+
+  ConfiguredProfile withOptions(Map<String, String> options) {
+    var _ = ChosenComponents.of(made.blocks(), options);
+    Map<String, String> variables = new TreeMap<>(ofNodes);
+    // Earlier releases reject the variable, so it is set only if needed.
+    variables.compute(OPTIONS, (_, _) -> options.isEmpty() ? null : OptionLine.format(options));
+    return new ConfiguredProfile(name, description, made, keys, variables);
+  }
+
+  @Override
+  public EvictionPolicy eviction() {
+    return components().openEviction();
   }
 
   @Override

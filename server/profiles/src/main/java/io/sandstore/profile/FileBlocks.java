@@ -1,5 +1,8 @@
 package io.sandstore.profile;
 
+import io.sandstore.component.BlockCodec;
+import io.sandstore.block.BlockStore;
+import java.util.Map;
 import io.sandstore.block.FileBlockStore;
 import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.replication.BlockPlane;
@@ -15,13 +18,30 @@ import org.jspecify.annotations.Nullable;
 class FileBlocks implements BlockKind {
 
   private final int replicas;
+  private final Optional<BlockCodec.Provider> codec;
 
   FileBlocks() {
-    this(ReplicatedBlocks.COPIES);
+    this(ReplicatedBlocks.COPIES, Optional.empty());
   }
 
-  FileBlocks(int replicas) {
+  FileBlocks(int replicas, Optional<BlockCodec.Provider> codec) {
     this.replicas = replicas;
+    this.codec = codec;
+  }
+
+  /** Returns the same kind of store with other replicas and another codec. */
+  FileBlocks with(int replicas, Optional<BlockCodec.Provider> codec) {
+    return new FileBlocks(replicas, codec);
+  }
+
+  @Override
+  public final Optional<BlockCodec.Provider> codec() {
+    return codec;
+  }
+
+  @Override
+  public final Optional<BlockKind> withCodec(BlockCodec.Provider other) {
+    return Optional.of(with(replicas, Optional.of(other)));
   }
 
   @Override
@@ -30,8 +50,8 @@ class FileBlocks implements BlockKind {
   }
 
   @Override
-  public Optional<BlockKind> withReplicas(int count) {
-    return Optional.of(new FileBlocks(count));
+  public final Optional<BlockKind> withReplicas(int count) {
+    return Optional.of(with(count, codec));
   }
 
   @Override
@@ -39,20 +59,25 @@ class FileBlocks implements BlockKind {
     return replicas == ReplicatedBlocks.COPIES ? members : replicas - 1;
   }
 
-  /** Returns the part of {@link #form} that describes replication. */
-  final String replication() {
-    return List.of("one copy", "two copies", "three copies").get(replicas - 1)
-        + " by members' slots";
-  }
-
   @Override
   public String name() {
     return "files";
   }
 
+  /** Returns the part of {@link #form} that describes the store. */
+  String layout() {
+    return "blocks in files of their own";
+  }
+
   @Override
-  public String form() {
-    return "blocks in files of their own, " + replication();
+  public final String form() {
+    return "%s, %s by members' slots%s"
+        .formatted(
+            layout(),
+            List.of("one copy", "two copies", "three copies").get(replicas - 1),
+            codec
+                .map(with -> ", codec %s version %d".formatted(with.name(), with.formatVersion()))
+                .orElse(""));
   }
 
   @Override
@@ -93,10 +118,19 @@ class FileBlocks implements BlockKind {
   }
 
   @Override
-  public BlockPlane blocks(Site site, Parts.Copies copies) throws IOException {
+  public final BlockPlane blocks(Site site, Parts.Copies copies) throws IOException {
+    return blocks(site, copies, ChosenComponents.of(this, Map.of()));
+  }
+
+  @Override
+  public final BlockPlane blocks(Site site, Parts.Copies copies, ChosenComponents components)
+      throws IOException {
+    return new ReplicatedBlocks(site, store(site, components), replicas);
+  }
+
+  BlockStore store(Site site, ChosenComponents components) throws IOException {
     long reserve = site.settings().bytes(ReplicatedBlocks.RESERVE);
-    return new ReplicatedBlocks(
-        site, new FileBlockStore(site.host(), site.disk(), reserve), replicas);
+    return new FileBlockStore(site.host(), site.disk(), reserve, components.openCodec());
   }
 
   @Override

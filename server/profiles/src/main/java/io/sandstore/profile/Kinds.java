@@ -3,7 +3,7 @@ package io.sandstore.profile;
 import io.sandstore.block.ReplicatedBlocks;
 import java.util.List;
 
-/** The kinds that a profile can be made of. A new one is added here, and nowhere else. */
+/** The built-in logs and block stores. {@link Providers} finds the components in other jars. */
 final class Kinds {
 
   static final List<LogKind> LOGS = List.of(new RaftLogKind(), new ChainLogKind());

@@ -1,5 +1,8 @@
 package io.sandstore.profile;
 
+import org.jspecify.annotations.Nullable;
+import io.sandstore.component.BlockCodec;
+import io.sandstore.component.BlockMedium;
 import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.replication.Profile;
 import java.util.ArrayList;
@@ -60,7 +63,7 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
 
   /** The keys by which a profile chooses, in the order in which they are shown. */
   static final List<String> KEYS =
-      List.of("log", "store", "metadata", "blocks", "replicas", "copies", "reads");
+      List.of("log", "store", "metadata", "blocks", "codec", "replicas", "copies", "reads");
 
   /**
    * @throws IllegalArgumentException with the reason why these do not go together
@@ -117,7 +120,7 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
    */
   static Parts of(Map<String, String> words) {
     LogKind log = chosen(words, "log", named(Kinds.LOGS, LogKind::name));
-    BlockKind blocks = chosen(words, "blocks", named(Kinds.BLOCKS, BlockKind::name));
+    BlockKind blocks = withCodec(blocks(words), words.get("codec"));
     Map<String, Store> stores = named(List.of(Store.values()), Parts::word);
     Map<String, Copies> copies = named(List.of(Copies.values()), Parts::word);
     Map<String, Reads> reads = named(List.of(Reads.values()), Parts::word);
@@ -128,6 +131,31 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
         words.containsKey("replicas") ? withReplicas(blocks, words) : blocks,
         words.containsKey("copies") ? chosen(words, "copies", copies) : Copies.STAR,
         words.containsKey("reads") ? chosen(words, "reads", reads) : Reads.PRIMARY);
+  }
+
+  private static BlockKind blocks(Map<String, String> words) {
+    Map<String, BlockKind> builtIn = named(Kinds.BLOCKS, BlockKind::name);
+    return Optional.ofNullable(words.get("blocks"))
+        .flatMap(new Providers<>("blocks", BlockMedium.Provider.class, builtIn.keySet())::named)
+        .<BlockKind>map(MediumBlocks::new)
+        .orElseGet(() -> chosen(words, "blocks", builtIn));
+  }
+
+  private static BlockKind withCodec(BlockKind blocks, @Nullable String name) {
+    Optional<BlockCodec.Provider> codec =
+        name == null
+            ? Optional.empty()
+            : new Providers<>("codec", BlockCodec.Provider.class, List.of("none")).named(name);
+    if (codec.isEmpty()) {
+      return blocks;
+    }
+    Optional<BlockKind> kind = blocks.withCodec(codec.get());
+    require(
+        kind.isPresent(),
+        "codec",
+        "is incompatible with blocks = %s, which stores nothing on disk".formatted(blocks.name()),
+        codec.get().name());
+    return kind.orElseThrow();
   }
 
   private static LogKind withMetadata(LogKind log, Map<String, String> words) {
@@ -204,6 +232,10 @@ public record Parts(LogKind log, Store store, BlockKind blocks, Copies copies, R
           new Profile.Part(
               "metadata", "rocksdb", "metadata is on disk, so only blocks take heap, not files"));
     }
+    blocks
+        .codec()
+        .ifPresent(
+            codec -> parts.add(new Profile.Part("codec", codec.name(), codec.description())));
     if (blocks.replicas() != ReplicatedBlocks.COPIES) {
       parts.add(
           new Profile.Part(

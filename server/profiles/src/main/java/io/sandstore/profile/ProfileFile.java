@@ -78,6 +78,7 @@ final class ProfileFile {
       String origin, String name, Map<String, TextFile.Line> entries) {
     Map<String, String> chosen = new TreeMap<>();
     Map<String, String> tuning = new TreeMap<>();
+    Map<String, String> options = new TreeMap<>();
     entries.forEach(
         (key, entry) -> {
           if (entry.text().isBlank()) {
@@ -85,18 +86,20 @@ final class ProfileFile {
           }
           if (Parts.KEYS.contains(key)) {
             chosen.put(key, entry.text());
+          } else if (ChosenComponents.isOption(key)) {
+            options.put(key, entry.text());
           } else if (key.startsWith(SETTING)) {
             tuning.put(key, entry.text());
           } else if (!key.equals(DESCRIPTION)) {
             throw entry.error(
-                "unknown key '%s'; valid keys are %s, %s and settings (%s...)"
+                "unknown key '%s'; valid keys are %s, eviction, %s, options (codec.level...) and settings (%s...)"
                     .formatted(key, String.join(", ", Parts.KEYS), DESCRIPTION, SETTING));
           }
         });
     try {
       TextFile.Line description = entries.get(DESCRIPTION);
       return ConfiguredProfile.of(
-          name, description == null ? "" : description.text(), Parts.of(chosen), tuning);
+          name, description == null ? "" : description.text(), Parts.of(chosen), tuning).withOptions(options);
     } catch (Refused e) {
       TextFile.Line entry = entries.get(e.key());
       String why = String.valueOf(e.getMessage());

@@ -1,5 +1,6 @@
 package io.sandstore.profile;
 
+import io.sandstore.component.BlockCodec;
 import io.sandstore.block.BlockStore;
 import io.sandstore.block.ConvertingBlockStore;
 import io.sandstore.block.ReplicatedBlocks;
@@ -27,13 +28,13 @@ final class SegmentBlocks extends FileBlocks {
 
   SegmentBlocks() {}
 
-  private SegmentBlocks(int replicas) {
-    super(replicas);
+  private SegmentBlocks(int replicas, Optional<BlockCodec.Provider> codec) {
+    super(replicas, codec);
   }
 
   @Override
-  public Optional<BlockKind> withReplicas(int count) {
-    return Optional.of(new SegmentBlocks(count));
+  FileBlocks with(int replicas, Optional<BlockCodec.Provider> codec) {
+    return new SegmentBlocks(replicas, codec);
   }
 
   @Override
@@ -42,8 +43,8 @@ final class SegmentBlocks extends FileBlocks {
   }
 
   @Override
-  public String form() {
-    return "blocks in segments, " + replication();
+  String layout() {
+    return "blocks in segments";
   }
 
   @Override
@@ -65,16 +66,15 @@ final class SegmentBlocks extends FileBlocks {
   }
 
   @Override
-  public BlockPlane blocks(Site site, Parts.Copies copies) throws IOException {
+  BlockStore store(Site site, ChosenComponents components) throws IOException {
     Settings settings = site.settings();
     SegmentBlockStore segments =
         new SegmentBlockStore(
             site.host(),
             site.disk(),
             settings.bytes(ReplicatedBlocks.RESERVE),
-            settings.bytes(SEGMENT));
-    BlockStore store =
-        site.identity().getConverted() ? ConvertingBlockStore.over(segments) : segments;
-    return new ReplicatedBlocks(site, store, replicas());
+            settings.bytes(SEGMENT),
+            components.openCodec());
+    return site.identity().getConverted() ? ConvertingBlockStore.over(segments) : segments;
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.eviction;
 
+import io.sandstore.component.EvictionPolicy;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
@@ -50,8 +51,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Takes files that are marked as a cache out of it, on the one member that coordinates: those whose
- * time is over, and, where more is used than should be or a writer found no room, those that were
- * not used for longest, down to one step below the mark. So do files that have lost a block. Each
+ * time is over, and, where more is used than should be or a writer found no room, those that the
+ * {@link EvictionPolicy} ranks highest, down to one step below the mark. So do files that have lost a block. Each
  * goes by a command that says what was chosen, and that the state machine checks.
  *
  * <p>What was used when is known approximately ({@link CacheUses}); nodes tell each other of it, so
@@ -59,8 +60,8 @@ import org.slf4j.LoggerFactory;
  * much must go.
  *
  * <p>A round runs once in {@link #EVERY} and for a writer that finds no room. It continues the walk
- * over the names where the last one stopped, so in a large namespace it evicts the least recently
- * used of a sample. Bounds: {@link #PAGE} names under the lock at a time and {@link #CHOSEN_MAX}
+ * over the names where the last one stopped, so in a large namespace it evicts the highest ranks
+ * of a sample. Bounds: {@link #PAGE} names under the lock at a time and {@link #CHOSEN_MAX}
  * files per round.
  */
 public final class Evictor extends PeriodicJob {
@@ -104,10 +105,11 @@ public final class Evictor extends PeriodicJob {
   /** Pages of a round that needs space. For a waiting writer it continues until it has a file. */
   private static final int SAMPLE_PAGES = 128;
 
-  private record Candidate(CacheFile file, boolean open, long idleMs) {
+  private record Candidate(CacheFile file, boolean open, long rank, long idleMs) {
     /** Whom to take first. */
     static final Comparator<Candidate> ORDER =
         Comparator.comparing(Candidate::open)
+            .thenComparing(Comparator.comparingLong(Candidate::rank).reversed())
             .thenComparing(Comparator.comparingLong(Candidate::idleMs).reversed())
             .thenComparingLong(candidate -> candidate.file.inode());
   }
@@ -138,6 +140,7 @@ public final class Evictor extends PeriodicJob {
   private final BlockPlane blocks;
   private final CacheUses uses;
   private final NodeConfig.Cache config;
+  private final EvictionPolicy policy;
   private final Semaphore turn = new Semaphore(1, true);
   private final CachePressure pressure;
   private final EmptiedDirectories emptied;
@@ -169,6 +172,7 @@ public final class Evictor extends PeriodicJob {
       Budget budget,
       CacheUses uses,
       NodeConfig.Cache config,
+      EvictionPolicy policy,
       boolean inMemory) {
     super("eviction", host.clock(), EVERY);
     this.inMemory = inMemory;
@@ -179,6 +183,7 @@ public final class Evictor extends PeriodicJob {
     this.blocks = blocks;
     this.uses = uses;
     this.config = config;
+    this.policy = new GuardedPolicy(policy);
     this.pressure =
         new CachePressure(clock, namespace, blocks, budget, config.highPercent(), inMemory);
     this.emptied = new EmptiedDirectories(clock, namespace);
@@ -516,7 +521,8 @@ public final class Evictor extends PeriodicJob {
           lost.add(file.entry(false));
         } else if (pressure.helps(file, needs)) {
           long idle = Math.clamp(now - file.changedMs(), 0, uses.idleMs(file.inode()));
-          first.add(new Candidate(file, isOpen(file) || idle < inUseMs, idle));
+          long rank = policy.rank(file.size(), idle);
+          first.add(new Candidate(file, isOpen(file) || idle < inUseMs, rank, idle));
           if (first.size() > CHOSEN_MAX) {
             first.remove();
           }

@@ -112,6 +112,13 @@ public final class IdentityFile {
       return identity.getProfile();
     }
     String was = identity.getProfile();
+    if (was.startsWith(profile.name() + "@") && !was.equals(profile.id())) {
+      throw new IOException(
+          ("the data directory belongs to profile %s, but this node runs profile %s, which has"
+                  + " another format (%s): restore the profile file, and the jars of the format"
+                  + " versions that wrote the data")
+              .formatted(was, profile.id(), profile.form()));
+    }
     if (!was.equals(profile.id()) && !(was.isEmpty() && profile.name().equals(FIRST_PROFILE))) {
       throw new IOException(
           ("the data directory belongs to profile %s, but this node runs profile %s:"

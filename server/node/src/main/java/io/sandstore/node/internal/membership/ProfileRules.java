@@ -107,6 +107,14 @@ public record ProfileRules(Profile running, FeatureLevel level, List<NodeStatus>
     }
     Map<String, String> from = parts(running);
     Map<String, String> to = parts(target);
+    String blocks = from.getOrDefault("blocks", "files");
+    if (!Set.of("files", "segments", "memory").contains(blocks)) {
+      throw new PosixException(
+          Errno.EINVAL,
+          refusal
+              + "the medium %s cannot be converted; back up and restore into a new cluster"
+                  .formatted(blocks));
+    }
     Set<String> kept = new TreeSet<>(from.keySet());
     kept.addAll(to.keySet());
     kept.removeAll(Set.of("metadata", "blocks"));

@@ -78,6 +78,10 @@ public final class ProfileCommand {
     profile.parts().stream()
         .filter(part -> !part.key().equals("log") && !part.key().equals("blocks"))
         .forEach(p -> System.out.printf("  - %s = %s: %s%n", p.key(), p.value(), p.meaning()));
+    if (!profile.options().isEmpty()) {
+      System.out.println("\noptions");
+      profile.options().forEach(p -> System.out.printf("  %s = %s: %s%n", p.key(), p.value(), p.meaning()));
+    }
     System.out.println("\nsettings (environment variables override them)");
     Map<String, String> standards = values(untuned(profile));
     Map<String, String> values = values(profile);
@@ -233,6 +237,7 @@ public final class ProfileCommand {
   private static Map<String, Profile.Part> parts(Profile profile) {
     Map<String, Profile.Part> parts = new LinkedHashMap<>();
     profile.parts().forEach(part -> parts.put(part.key(), part));
+    profile.options().forEach(option -> parts.put(option.key(), option));
     return parts;
   }
 
@@ -246,6 +251,7 @@ public final class ProfileCommand {
     }
     NodeConfig.keys(profile).stream()
         .filter(key -> profile.ofNodes().containsKey(key.name()))
+        .filter(key -> !key.name().equals(Profile.OPTIONS))
         .forEach(key -> meanings.put(key.name(), "node setting: " + key.meaning()));
     return meanings;
   }
