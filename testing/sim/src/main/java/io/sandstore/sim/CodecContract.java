@@ -57,7 +57,7 @@ final class CodecContract {
     BrokenRule.check("IndependentChunks", () -> decodesLater("IndependentChunks", options));
     BrokenRule.check(
         "AnyOptions",
-        () -> decodesLater("AnyOptions", ProviderContract.otherOptions(provider, options)));
+        () -> decodesLater("AnyOptions", ProviderContract.defaults(provider)));
     BrokenRule.check("CorruptInput", this::survivesCorruptInput);
     BrokenRule.check("ThreadSafe", () -> isThreadSafe(threads));
   }

@@ -274,6 +274,9 @@ public final class ComponentCheck {
   /** With fewer replicas, the simulator's faults would lose data on any medium. */
   private Profile withThreeReplicas() {
     String parts = profile.line().replaceFirst(",replicas:[12]\\b", "");
-    return parts.equals(profile.line()) ? profile : Profile.of(profile.name(), parts);
+    return parts.equals(profile.line())
+        ? profile
+        : Profile.of(profile.name(), parts)
+            .withOptions(profile.ofNodes().getOrDefault(Profile.OPTIONS, ""));
   }
 }

@@ -56,7 +56,7 @@ final class MediumContract {
     random.nextBytes(kept);
     check("Reopens", options, (_, calls) -> calls.write(3, kept));
     check("Reopens", options, (rule, calls) -> calls.requireBlock(rule, 3, kept));
-    Map<String, String> other = ProviderContract.otherOptions(provider, options);
+    Map<String, String> other = ProviderContract.defaults(provider);
     check("AnyOptions", other, (rule, calls) -> calls.requireBlock(rule, 3, kept));
     check("ThreadSafe", options, this::isThreadSafe);
   }

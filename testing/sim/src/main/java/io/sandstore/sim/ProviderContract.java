@@ -40,30 +40,24 @@ final class ProviderContract {
         name);
   }
 
-  /** Any exception other than the documented one fails. */
   private static void checksOptions(Component provider, Map<String, String> options) {
+    provider.check(defaults(provider));
     for (String name : options.keySet()) {
       for (String value : ODD_VALUES) {
         Map<String, String> changed = new HashMap<>(options);
         changed.put(name, value);
-        var _ = accepts(provider, changed);
+        try {
+          provider.check(changed);
+        } catch (IllegalArgumentException e) {
+          // Any other exception breaks the rule.
+        }
       }
     }
   }
 
-  /** Returns the defaults, or the given options if the defaults alone are not valid. */
-  static Map<String, String> otherOptions(Component provider, Map<String, String> options) {
+  static Map<String, String> defaults(Component provider) {
     Map<String, String> defaults = new HashMap<>();
     provider.options().forEach(option -> defaults.put(option.name(), option.defaultValue()));
-    return accepts(provider, defaults) ? Map.copyOf(defaults) : options;
-  }
-
-  private static boolean accepts(Component provider, Map<String, String> options) {
-    try {
-      provider.check(Map.copyOf(options));
-      return true;
-    } catch (IllegalArgumentException e) {
-      return false;
-    }
+    return Map.copyOf(defaults);
   }
 }
