@@ -1,14 +1,10 @@
 package io.sandstore.block;
 
 import io.sandstore.component.BlockCodec;
-import io.sandstore.host.ChunkSums;
-import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
-import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
-import io.sandstore.host.Telemetry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;

@@ -19,7 +19,9 @@ import java.util.Random;
 /** Checks the rules of {@link BlockCodec}. */
 final class CodecContract {
 
-  private static final int[] LENGTHS = {1, 2, 3, 255, 256, 4096, CHUNK_BYTES_MAX - 1, CHUNK_BYTES_MAX};
+  private static final int[] LENGTHS = {
+    1, 2, 3, 255, 256, 4096, CHUNK_BYTES_MAX - 1, CHUNK_BYTES_MAX
+  };
   private static final int RANDOM_LENGTHS = 8;
   private static final int CORRUPTIONS_PER_CHUNK = 24;
   private static final long ALLOCATED_BYTES_MAX = 4 << 20;
@@ -56,8 +58,7 @@ final class CodecContract {
     BrokenRule.check("RoundTrip", () -> roundTrips(provider.open(options), "RoundTrip", chunks));
     BrokenRule.check("IndependentChunks", () -> decodesLater("IndependentChunks", options));
     BrokenRule.check(
-        "AnyOptions",
-        () -> decodesLater("AnyOptions", ProviderContract.defaults(provider)));
+        "AnyOptions", () -> decodesLater("AnyOptions", ProviderContract.defaults(provider)));
     BrokenRule.check("CorruptInput", this::survivesCorruptInput);
     BrokenRule.check("ThreadSafe", () -> isThreadSafe(threads));
   }

@@ -57,7 +57,8 @@ public final class ComponentCheck {
     this.profile = Profile.named(profileName);
     this.components =
         componentsOf(profile)
-            .filter(c -> c.medium().isPresent() || c.codec().isPresent() || c.eviction().isPresent())
+            .filter(
+                c -> c.medium().isPresent() || c.codec().isPresent() || c.eviction().isPresent())
             .orElseThrow(
                 () ->
                     new IllegalArgumentException(
@@ -92,7 +93,9 @@ public final class ComponentCheck {
       System.err.println("check-component: " + e.getMessage());
       System.exit(64);
     } catch (Failure e) {
-      Optional.ofNullable(e.getCause()).map(Throwable::getCause).ifPresent(Throwable::printStackTrace);
+      Optional.ofNullable(e.getCause())
+          .map(Throwable::getCause)
+          .ifPresent(Throwable::printStackTrace);
       System.out.println("FAILED " + e.getMessage());
       System.exit(4);
     }
@@ -232,7 +235,9 @@ public final class ComponentCheck {
     progress.accept(
         "%s: %d crashes, %d synced blocks verified"
             .formatted(
-                subject, (long) seeds * CRASH_RUNS_PER_SEED * MediumFaults.CRASHES, verified.get()));
+                subject,
+                (long) seeds * CRASH_RUNS_PER_SEED * MediumFaults.CRASHES,
+                verified.get()));
   }
 
   private void checkClusters(long first, int seeds) throws InterruptedException {
@@ -261,7 +266,9 @@ public final class ComponentCheck {
                 summary.acknowledged(),
                 count(faults, "power loss|crash at a write"),
                 corruptions,
-                resizes ? ", %d nodes added".formatted(count(faults, "added node|ninth node")) : ""));
+                resizes
+                    ? ", %d nodes added".formatted(count(faults, "added node|ninth node"))
+                    : ""));
   }
 
   private static int count(Map<String, Integer> faults, String regex) {

@@ -159,7 +159,8 @@ final class MediumContract {
     }
     for (long after : new long[] {0, 1, 254, 1100, 1L << 32, Long.MAX_VALUE - 1, Long.MAX_VALUE}) {
       for (int limit : new int[] {1, 7, 100, 10_000}) {
-        long[] expected = ids.tailSet(after, false).stream().limit(limit).mapToLong(i -> i).toArray();
+        long[] expected =
+            ids.tailSet(after, false).stream().limit(limit).mapToLong(i -> i).toArray();
         long[] listed = calls.medium().list(after, limit);
         int at = Arrays.mismatch(listed, expected);
         if (at >= 0) {

@@ -191,7 +191,9 @@ final class MediumFaults {
     }
   }
 
-  /** After a flipped bit or a bad sector, a node restarts and replaces the blocks it cannot read. */
+  /**
+   * After a flipped bit or a bad sector, a node restarts and replaces the blocks it cannot read.
+   */
   private void survivesCorruption() {
     String rule = "Repairable";
     disk = emptyDisk();
@@ -267,7 +269,8 @@ final class MediumFaults {
           () -> {
             MediumCalls calls = open(process);
             load.verifyRecovered(calls, previousCrash);
-            Tasks.run(process.host.threads(), "ThreadSafe", load.tasks(calls, OPERATIONS, replaces));
+            Tasks.run(
+                process.host.threads(), "ThreadSafe", load.tasks(calls, OPERATIONS, replaces));
           });
     } catch (BrokenRule e) {
       // A medium reports a failed fsync with an exception, and the node then halts.

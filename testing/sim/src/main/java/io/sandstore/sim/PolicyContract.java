@@ -77,7 +77,8 @@ final class PolicyContract {
     try {
       files.add(new Ranked(bytes, idleMillis, policy.rank(bytes, idleMillis)));
     } catch (RuntimeException e) {
-      throw new BrokenRule("RanksEveryFile", "rank(%d, %d) threw %s".formatted(bytes, idleMillis, e));
+      throw new BrokenRule(
+          "RanksEveryFile", "rank(%d, %d) threw %s".formatted(bytes, idleMillis, e));
     }
   }
 

@@ -13,7 +13,8 @@ import java.util.Set;
 /** Checks the rules of {@link Component} that all providers share. */
 final class ProviderContract {
 
-  private static final List<String> ODD_VALUES = List.of("", "x", "-1", "0", "99999999999999999999");
+  private static final List<String> ODD_VALUES =
+      List.of("", "x", "-1", "0", "99999999999999999999");
 
   private ProviderContract() {}
 

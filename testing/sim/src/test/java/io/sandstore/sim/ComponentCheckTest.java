@@ -111,9 +111,16 @@ class ComponentCheckTest {
   @Tag("seeds")
   @ParameterizedTest
   @ValueSource(
-      strings = {"blocks = faulty", "blocks = appended;codec = zstd", "blocks = files;codec = zstd"})
+      strings = {
+        "blocks = faulty",
+        "blocks = appended;codec = zstd",
+        "blocks = files;codec = zstd"
+      })
   void correctComponentsPassManySeedsWithResizing(String lines) throws Exception {
-    check(profile(lines), Integer.getInteger("check.first", 1), Integer.getInteger("check.seeds", 24));
+    check(
+        profile(lines),
+        Integer.getInteger("check.first", 1),
+        Integer.getInteger("check.seeds", 24));
 
     assertThat(progress).anyMatch(line -> line.matches(".* [1-9]\\d* nodes added"));
   }

@@ -190,7 +190,8 @@ public final class LogMedium implements BlockMedium {
   @Override
   public long[] list(long after, int limit) throws IOException {
     return locked(
-        () -> index.tailMap(after, false).keySet().stream().limit(limit).mapToLong(i -> i).toArray());
+        () ->
+            index.tailMap(after, false).keySet().stream().limit(limit).mapToLong(i -> i).toArray());
   }
 
   @Override

@@ -166,15 +166,21 @@ public final class NodeCommand implements Callable<Integer> {
     Path data = Files.createTempDirectory(Path.of(parent), "sandstore-check");
     Map<String, String> environment =
         Map.of(
-            "SANDSTORE_NAME", "check-0",
-            "SANDSTORE_MEMBERS", "check-0=" + CHECK_ADDRESS,
-            "SANDSTORE_LISTEN", CHECK_ADDRESS,
-            "SANDSTORE_HTTP", "127.0.0.1:9080",
-            "SANDSTORE_DATA_DIR", data.toString(),
-            "SANDSTORE_PROFILE", profile,
+            "SANDSTORE_NAME",
+            "check-0",
+            "SANDSTORE_MEMBERS",
+            "check-0=" + CHECK_ADDRESS,
+            "SANDSTORE_LISTEN",
+            CHECK_ADDRESS,
+            "SANDSTORE_HTTP",
+            "127.0.0.1:9080",
+            "SANDSTORE_DATA_DIR",
+            data.toString(),
+            "SANDSTORE_PROFILE",
+            profile,
             // The image's Dockerfile says it of a profile that is not among those here.
             "SANDSTORE_PROFILE_PARTS",
-                Objects.requireNonNullElse(System.getenv("SANDSTORE_PROFILE_PARTS"), ""));
+            Objects.requireNonNullElse(System.getenv("SANDSTORE_PROFILE_PARTS"), ""));
     NodeConfig config = NodeConfig.of(environment);
     Metrics metrics = new Metrics(config.operations().slow());
     Host host = JvmHost.create(config.buffers(), metrics, Optional.empty());
@@ -205,7 +211,8 @@ public final class NodeCommand implements Callable<Integer> {
     byte[] written = "a line of text\n".repeat(20_000).getBytes(StandardCharsets.UTF_8);
     Host host = JvmHost.create(2, Telemetry.NONE, Optional.empty());
     try (SandstoreClient client = new SandstoreClient(host, ClientConfig.of(CHECK_ADDRESS))) {
-      try (SandFile file = client.open("/check", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0600)) {
+      try (SandFile file =
+          client.open("/check", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0600)) {
         file.write(ByteBuffer.wrap(written));
         file.fsync();
       }
