@@ -88,7 +88,10 @@ public interface BlockMedium extends Closeable {
    */
   long[] list(long after, int limit) throws IOException;
 
-  /** Returns the current space. It is called for every write, so it must be cheap. A medium on the node's disk returns the figures of that {@link Disk}, which include the node's limits. */
+  /**
+   * Returns the current space. It is called for every write, so it must be cheap. A medium on the
+   * node's disk returns the figures of that {@link Disk}, which include the node's limits.
+   */
   Space space() throws IOException;
 
   /** Releases resources. A node may exit without calling this, so no data may depend on it. */

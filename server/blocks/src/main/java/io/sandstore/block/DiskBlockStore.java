@@ -1,8 +1,8 @@
 package io.sandstore.block;
 
 import io.sandstore.component.BlockCodec;
-import io.sandstore.host.ChunkSums;
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Predicate;
 
 /** Blocks on a disk, and small ones in memory that are on their way there. */
 abstract class DiskBlockStore extends CommonBlockStore {

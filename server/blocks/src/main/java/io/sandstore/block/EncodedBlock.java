@@ -135,7 +135,10 @@ final class EncodedBlock {
   private byte[] decode(int chunk) throws IOException {
     int length = Math.min(CHUNK_BYTES, length() - chunk * CHUNK_BYTES);
     int start = end(chunk - 1);
-    if (start < 0 || end(chunk) <= start || end(chunk) - start > length) {
+    if (start < 0
+        || end(chunk) <= start
+        || end(chunk) - start > length
+        || end(chunk) > stored.length() - table.limit()) {
       throw new CorruptBlockException("block " + stored.id() + " has an invalid table of chunks");
     }
     byte[] bytes = new byte[end(chunk) - start];

@@ -1,14 +1,10 @@
 package io.sandstore.block;
 
 import io.sandstore.component.BlockCodec;
-import io.sandstore.host.ChunkSums;
-import io.sandstore.host.Crc32c;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
-import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
-import io.sandstore.host.Telemetry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
@@ -128,8 +124,8 @@ public final class FileBlockStore extends DiskBlockStore {
       file.write(header, 0);
       file.write(payload.data().duplicate(), headerBytes);
       long end = (long) headerBytes + payload.length();
-      if (codec.isPresent() && file.size() > end) {
-        file.truncate(end); // Before a restart, other options may have given a longer encoding.
+      if (!durable && file.size() > end) {
+        file.truncate(end); // A replayed block may be encoded with other options than before.
       }
       if (durable) {
         force(file, path);

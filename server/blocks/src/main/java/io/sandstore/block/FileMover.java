@@ -1,14 +1,11 @@
 package io.sandstore.block;
 
 import io.sandstore.block.SegmentBlockStore.Adopted;
-import io.sandstore.host.BufferPool;
-import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BackgroundBudget.Work;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -2,7 +2,6 @@ package io.sandstore.block;
 
 import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentSpace.Found;
-import io.sandstore.host.ChunkSums;
 import io.sandstore.host.NoRoomException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

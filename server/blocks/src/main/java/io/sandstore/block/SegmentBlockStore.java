@@ -1,10 +1,9 @@
 package io.sandstore.block;
 
-import io.sandstore.component.BlockCodec;
 import io.sandstore.block.SegmentFormat.Entry;
 import io.sandstore.block.SegmentSpace.Found;
 import io.sandstore.block.SegmentWriter.Kind;
-import io.sandstore.host.ChunkSums;
+import io.sandstore.component.BlockCodec;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
@@ -395,7 +394,8 @@ public final class SegmentBlockStore extends DiskBlockStore {
                   () ->
                       new CorruptBlockException(
                           "the metadata of block " + found.id() + " is corrupt"));
-      return new StoredBlock(entry.id(), this, entry.data(), entry.length(), entry.crcs(), entry.encoded());
+      return new StoredBlock(
+          entry.id(), this, entry.data(), entry.length(), entry.crcs(), entry.encoded());
     }
 
     @Override

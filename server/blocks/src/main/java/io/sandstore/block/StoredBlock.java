@@ -1,7 +1,7 @@
 package io.sandstore.block;
 
-import io.sandstore.host.ChunkSums;
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.ChunkSums;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.FileRegion;
 import io.sandstore.host.Host;
@@ -17,7 +17,8 @@ import java.util.List;
  * @param encoded true if the data, which the length and checksums describe, is an {@link
  *     EncodedBlock}
  */
-record StoredBlock(long id, DiskFile file, long position, int length, List<Integer> crcs, boolean encoded)
+record StoredBlock(
+    long id, DiskFile file, long position, int length, List<Integer> crcs, boolean encoded)
     implements AutoCloseable {
 
   /** A file with unrelated blocks, in which the kernel's read-ahead would be wasted. */

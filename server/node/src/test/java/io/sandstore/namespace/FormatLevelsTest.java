@@ -47,15 +47,18 @@ class FormatLevelsTest {
           "IdentityFile 1",
           "LogStore 1",
           "SnapshotStore 2",
-          "FileBlockStore 1",
+          "BlockHeader 1",
           "SegmentFormat 1",
           "ScrubPosition 1",
+          "EncodedBlock 1",
           "Copies 1",
           "MessageCodec 1");
 
   /** Every later version, with the format by which its writer checks the level. */
   private static final Map<String, Format> LATER_VERSIONS =
       Map.of(
+          "BlockHeader 2",
+          Format.ENCODED_BLOCKS,
           "IdentityFile 2",
           Format.IDENTITY_V2,
           "DiskSnapshot 6",
@@ -85,6 +88,7 @@ class FormatLevelsTest {
           Map.entry(Format.DOWNTIME, FeatureLevel.RELEASE_0_3),
           Map.entry(Format.SNAPSHOT_TURNS, FeatureLevel.BASE),
           Map.entry(Format.TRAILING_RESET_MARKER, FeatureLevel.BASE),
+          Map.entry(Format.ENCODED_BLOCKS, FeatureLevel.RELEASE_0_5),
           Map.entry(Format.IDENTITY_V2, FeatureLevel.RELEASE_0_4),
           Map.entry(Format.NAMESPACE_V7, FeatureLevel.RELEASE_0_4),
           Map.entry(Format.NAMESPACE_ON_DISK_V8, FeatureLevel.RELEASE_0_4));

@@ -1,8 +1,8 @@
 package io.sandstore.profile;
 
+import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.component.BlockCodec;
 import io.sandstore.component.BlockMedium;
-import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;

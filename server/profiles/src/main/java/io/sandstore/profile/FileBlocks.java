@@ -1,15 +1,15 @@
 package io.sandstore.profile;
 
-import io.sandstore.component.BlockCodec;
 import io.sandstore.block.BlockStore;
-import java.util.Map;
 import io.sandstore.block.FileBlockStore;
 import io.sandstore.block.ReplicatedBlocks;
+import io.sandstore.component.BlockCodec;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

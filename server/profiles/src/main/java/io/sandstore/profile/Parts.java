@@ -1,9 +1,8 @@
 package io.sandstore.profile;
 
-import org.jspecify.annotations.Nullable;
+import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.component.BlockCodec;
 import io.sandstore.component.BlockMedium;
-import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.replication.Profile;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -13,6 +12,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a profile is made of. Parts that together could not keep what they promise are refused.

@@ -99,7 +99,8 @@ final class ProfileFile {
     try {
       TextFile.Line description = entries.get(DESCRIPTION);
       return ConfiguredProfile.of(
-          name, description == null ? "" : description.text(), Parts.of(chosen), tuning).withOptions(options);
+              name, description == null ? "" : description.text(), Parts.of(chosen), tuning)
+          .withOptions(options);
     } catch (Refused e) {
       TextFile.Line entry = entries.get(e.key());
       String why = String.valueOf(e.getMessage());

@@ -1,11 +1,10 @@
 package io.sandstore.profile;
 
-import io.sandstore.component.BlockCodec;
 import io.sandstore.block.BlockStore;
 import io.sandstore.block.ConvertingBlockStore;
 import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.block.SegmentBlockStore;
-import io.sandstore.replication.BlockPlane;
+import io.sandstore.component.BlockCodec;
 import io.sandstore.replication.Settings;
 import io.sandstore.replication.Site;
 import java.io.IOException;

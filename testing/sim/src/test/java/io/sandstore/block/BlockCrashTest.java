@@ -13,6 +13,7 @@ import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.JvmHost;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
@@ -42,7 +43,10 @@ class BlockCrashTest {
   /** Every store that promises it. */
   private enum Kind {
     FILES(disk -> new FileBlockStore(HOST, disk, 0)),
-    SEGMENTS(disk -> new SegmentBlockStore(HOST, disk, 0, SMALL_SEGMENT));
+    SEGMENTS(disk -> new SegmentBlockStore(HOST, disk, 0, SMALL_SEGMENT)),
+    ENCODED_FILES(disk -> new FileBlockStore(HOST, disk, 0, Encodings.zstd(1))),
+    ENCODED_SEGMENTS(
+        disk -> new SegmentBlockStore(HOST, disk, 0, SMALL_SEGMENT, Encodings.zstd(1)));
 
     private final Opening opening;
 
@@ -58,6 +62,8 @@ class BlockCrashTest {
   private static byte[] content(long id) {
     byte[] bytes = new byte[1500];
     new Random(id).nextBytes(bytes);
+    Arrays.fill(
+        bytes, 0, 300 + 100 * (int) (id % 4), (byte) id); // A codec saves different amounts.
     return bytes;
   }
 

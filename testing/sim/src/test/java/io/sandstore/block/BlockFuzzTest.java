@@ -1,14 +1,22 @@
 package io.sandstore.block;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
+import io.sandstore.component.BlockCodec;
+import io.sandstore.crash.CrashDisk;
 import io.sandstore.fuzz.Seeds;
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.ChunkSums;
+import io.sandstore.host.Crc32c;
 import io.sandstore.host.Host;
+import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.JvmHost;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,6 +29,7 @@ class BlockFuzzTest {
 
   private static final long ID = 5;
   private static final Host HOST = JvmHost.create(4);
+  private static final Optional<BlockCodec> CODEC = Encodings.zstd(1);
 
   @TempDir Path directory;
 
@@ -39,6 +48,31 @@ class BlockFuzzTest {
       lease.buffer().get(0);
     } catch (IOException refused) {
       // As it should be.
+    }
+  }
+
+  static Stream<Arguments> encodings() throws IOException {
+    byte[] file = Seeds.fixture("blocks", "block-v2-zstd");
+    return Seeds.mutated(Arrays.copyOfRange(file, 36, file.length));
+  }
+
+  /** The checksums around the encoding and of its table are made valid, to reach the chunks. */
+  @MethodSource("encodings")
+  @FuzzTest
+  void encoding(byte[] data) throws IOException {
+    ByteBuffer bytes = ByteBuffer.wrap(data.clone());
+    int length = data.length < 5 ? 0 : bytes.getInt(1);
+    int crcAt = length > 0 && length < 1 << 23 ? EncodedBlock.tableBytes(length) - 4 : data.length;
+    if (crcAt + 4 <= data.length) {
+      bytes.putInt(crcAt, Crc32c.of(bytes.slice(0, crcAt), Telemetry.NONE));
+    }
+    MediumBlockStore store = new MediumBlockStore(HOST, new CrashDisk(), 0, new MapMedium(), CODEC);
+    Payload payload = new Payload(bytes, ChunkSums.of(bytes, Telemetry.NONE), true);
+    store.store(ID, payload, CommonBlockStore.Purpose.NEW);
+    try (BufferPool.Lease lease = store.read(ID, 0, Math.max(1, length))) {
+      lease.buffer().get(0);
+    } catch (IOException rejected) {
+      // Only an unchecked exception is a finding.
     }
   }
 }

@@ -38,6 +38,11 @@ abstract class BlockStoreContract {
     return bytes;
   }
 
+  /** Returns the contents of a block for the tests of this class. */
+  byte[] block(long seed, int size) {
+    return content(seed, size);
+  }
+
   void put(long id, byte[] data) throws IOException {
     ByteBuffer bytes = ByteBuffer.wrap(data);
     store.put(id, bytes, ChunkSums.of(bytes, Telemetry.NONE));
@@ -62,7 +67,7 @@ abstract class BlockStoreContract {
 
   @Test
   void anyRangeOfABlockIsReadWithOrWithoutItsSums() throws IOException {
-    byte[] data = content(1, 1_000_003);
+    byte[] data = block(1, 1_000_003);
     put(5, data);
     Random random = new Random(2);
     for (int i = 0; i < 100; i++) {
@@ -83,7 +88,7 @@ abstract class BlockStoreContract {
 
   @Test
   void bytesThatThereAreNotAreRefused() throws IOException {
-    put(5, content(1, 1000));
+    put(5, block(1, 1000));
     for (int[] range :
         new int[][] {{-1, 10}, {0, 1001}, {1000, 1}, {0, 0}, {0, -1}, {1, 0x7FFFFFFF}}) {
       refused(Errno.EINVAL, () -> store.read(5, range[0], range[1]));
@@ -102,7 +107,7 @@ abstract class BlockStoreContract {
   /** What the sums say is wrong is not kept for right. */
   @Test
   void aBlockThatIsNotWhatItsSumsSayIsDamaged() throws IOException {
-    byte[] data = content(1, 200_000);
+    byte[] data = block(1, 200_000);
     ChunkSums sums = ChunkSums.of(ByteBuffer.wrap(data), Telemetry.NONE);
     byte[] other = data.clone();
     other[70_000] ^= 1;
@@ -127,11 +132,11 @@ abstract class BlockStoreContract {
       long id = 1 + random.nextInt(60);
       int kind = random.nextInt(10);
       if (kind < 3 && !model.containsKey(id)) {
-        byte[] data = content(i, 1 + random.nextInt(random.nextBoolean() ? 3000 : 200_000));
+        byte[] data = block(i, 1 + random.nextInt(random.nextBoolean() ? 3000 : 200_000));
         put(id, data);
         model.put(id, data);
       } else if (kind < 5 && !model.containsKey(id)) {
-        byte[] data = content(i, 1 + random.nextInt(32 << 10));
+        byte[] data = block(i, 1 + random.nextInt(32 << 10));
         store.stage(id, data);
         if (random.nextBoolean()) {
           store.writeStaged();
@@ -165,7 +170,7 @@ abstract class BlockStoreContract {
 
   @Test
   void theSameBlockTwiceIsOne() throws IOException {
-    byte[] data = content(1, 100_000);
+    byte[] data = block(1, 100_000);
     put(9, data);
     put(9, data);
     assertThat(store.count()).isEqualTo(1);

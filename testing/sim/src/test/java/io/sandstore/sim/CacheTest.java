@@ -316,4 +316,34 @@ class CacheTest {
           files.client.close();
         });
   }
+
+  @Test
+  void policyOfTheProfileDecidesWhichFilesGo() throws Exception {
+    CalmCluster cluster =
+        new CalmCluster(
+            Map.of(
+                "SANDSTORE_PROFILE",
+                "chain",
+                "SANDSTORE_PROFILE_OPTIONS",
+                "eviction:largest",
+                "SANDSTORE_MEMORY_MB",
+                Integer.toString(MEGABYTES),
+                "SANDSTORE_CACHE_FULL",
+                "evict"));
+    cluster.run(
+        host -> {
+          Files files = new Files(cluster, host);
+          files.client.mkdir("/c", 0755);
+          files.mark("/c", "");
+          files.write("/c/oldest", FILE_BYTES / 2);
+          files.write("/c/unranked", LargestFirst.FAILS_FOR_BYTES);
+          for (int i = 0; i < 200; i++) {
+            files.write("/c/f" + i);
+            host.clock().sleep(Duration.ofMillis(200));
+          }
+          assertThat(files.areThere(List.of("/c/oldest", "/c/unranked", "/c/f0", "/c/f199")))
+              .containsExactly(true, true, false, true);
+          files.client.close();
+        });
+  }
 }

@@ -24,7 +24,10 @@ import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
@@ -37,6 +40,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -64,6 +68,7 @@ class ProfileChangeTest {
   private static byte[] content(int number) {
     byte[] bytes = new byte[number % 2 == 0 ? 100 : 9000];
     new Random(number).nextBytes(bytes);
+    Arrays.fill(bytes, 0, bytes.length / 2, (byte) 0); // For a codec.
     return bytes;
   }
 
@@ -124,7 +129,8 @@ class ProfileChangeTest {
   }
 
   private void prepare() throws IOException {
-    cluster.client.members().changeProfile(target, Profile.named(target).line(), false);
+    Profile profile = Profile.named(target);
+    cluster.client.members().changeProfile(profile.name(), profile.line(), false);
     for (String name : cluster.disks.keySet()) {
       await(
           name + " is prepared", () -> !status(name).getConversion().getTargetProfile().isEmpty());
@@ -419,5 +425,14 @@ class ProfileChangeTest {
         });
     assertConverted();
     assertThat(status("n-1").getCorruptRepaired()).isGreaterThanOrEqualTo(FILES);
+  }
+
+  @Test
+  void conversionKeepsEncodedBlocks(@TempDir Path directory) throws IOException {
+    String both = "log = raft\ncodec = zstd\nblocks = ";
+    conversionUnderLoadFailsNoRequestAndKeepsEverything(
+        Files.writeString(directory.resolve("a.conf"), both + "files").toString(),
+        Files.writeString(directory.resolve("b.conf"), both + "segments\nmetadata = rocksdb")
+            .toString());
   }
 }

@@ -90,6 +90,7 @@ final class Deployment implements AutoCloseable {
   private final List<Process> processes = new ArrayList<>();
   private final List<Path> mountPoints = new ArrayList<>();
   private final Map<Actor, SandstoreClient> libraries = new ConcurrentHashMap<>();
+  private final List<String> profileLines = new ArrayList<>();
   private final List<Action> closers = new CopyOnWriteArrayList<>();
 
   Deployment(Path checkout, Path directory, Plan plan, Journal journal) throws IOException {
@@ -99,6 +100,7 @@ final class Deployment implements AutoCloseable {
     durable = Profile.named(plan.profile()).survivesRestart();
     for (Feature feature : plan.features()) {
       serverOptions.addAll(feature.serverOptions(directory));
+      profileLines.addAll(feature.profileLines());
       featureEnvironment.putAll(feature.nodeEnvironment(directory));
     }
     desk = plan.desk();
@@ -112,9 +114,28 @@ final class Deployment implements AutoCloseable {
     cluster = clusterWith(profile);
   }
 
-  private LocalCluster clusterWith(String name) {
+  /** Returns the name of a built-in profile, or a file that adds the features' lines to it. */
+  String withFeatures(String name) throws IOException {
+    if (profileLines.isEmpty()) {
+      return name;
+    }
+    List<String> lines = new ArrayList<>(profileLines);
+    Profile base = Profile.named(name);
+    base.parts().forEach(part -> lines.add(part.key() + " = " + part.value()));
+    Profile.localEnvironment(name, Map.of())
+        .forEach(
+            (key, value) -> {
+              if (base.tuned().contains(key)) {
+                lines.add(key + " = " + value);
+              }
+            });
+    Path file = Files.createDirectories(directory).resolve("mixed-" + name + ".conf");
+    return Files.write(file, lines).toAbsolutePath().toString();
+  }
+
+  private LocalCluster clusterWith(String name) throws IOException {
     Map<String, String> environment =
-        new TreeMap<>(Profile.environment(name, desk ? Map.of() : SETTINGS));
+        new TreeMap<>(Profile.environment(withFeatures(name), desk ? Map.of() : SETTINGS));
     environment.putAll(featureEnvironment);
     return new LocalCluster(directory, 9070, environment)
         .withOptions(NO_C2)
@@ -126,7 +147,7 @@ final class Deployment implements AutoCloseable {
   }
 
   /** Applies to each node from its next start. */
-  void useProfile(String name) {
+  void useProfile(String name) throws IOException {
     profile = name;
     cluster = clusterWith(name);
   }

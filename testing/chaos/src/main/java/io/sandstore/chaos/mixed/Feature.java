@@ -42,6 +42,11 @@ interface Feature {
     return Map.of();
   }
 
+  /** Returns lines to add to the nodes' profile. */
+  default List<String> profileLines() {
+    return List.of();
+  }
+
   /** Returns further options for the mounts and the gateway. */
   default List<String> serverOptions(Path directory) {
     return List.of();

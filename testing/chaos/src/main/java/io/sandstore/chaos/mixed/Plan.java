@@ -38,6 +38,7 @@ record Plan(long seed, String profile, List<Feature> features, boolean desk) {
         new PrefixesFeature(),
         new ShardsFeature(),
         new LocksFeature(),
+        new CodecFeature(),
         new ScalingFeature(),
         new ProfileChangeFeature(),
         new FullDiskFeature(),

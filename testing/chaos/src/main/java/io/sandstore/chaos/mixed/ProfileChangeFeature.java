@@ -29,7 +29,8 @@ final class ProfileChangeFeature implements Feature {
     // With the default addresses, the command would look for a local cluster in the checkout.
     String address = deployment.cluster.address(deployment.nodes.getFirst());
     new CliClient(Actor.ADMIN, deployment)
-        .run("profile", "change", target, "--no-wait", "--target", address);
+        .run(
+            "profile", "change", deployment.withFeatures(target), "--no-wait", "--target", address);
     deployment.useProfile(target);
     for (String node : List.copyOf(deployment.nodes)) {
       world.journal.log("convert " + node);

@@ -169,7 +169,13 @@ final class World {
 
   ByteString bytes(int length) {
     byte[] bytes = new byte[length];
-    new Random(random.nextLong()).nextBytes(bytes);
+    long seed = random.nextLong();
+    new Random(seed).nextBytes(bytes);
+    if (seed % 2 == 0) {
+      for (int i = 0; i < length; i += 2) {
+        bytes[i] = 0; // For a codec to compress.
+      }
+    }
     return ByteString.copyFrom(bytes);
   }
 

@@ -52,17 +52,17 @@ import org.slf4j.LoggerFactory;
 /**
  * Takes files that are marked as a cache out of it, on the one member that coordinates: those whose
  * time is over, and, where more is used than should be or a writer found no room, those that the
- * {@link EvictionPolicy} ranks highest, down to one step below the mark. So do files that have lost a block. Each
- * goes by a command that says what was chosen, and that the state machine checks.
+ * {@link EvictionPolicy} ranks highest, down to one step below the mark. So do files that have lost
+ * a block. Each goes by a command that says what was chosen, and that the state machine checks.
  *
  * <p>What was used when is known approximately ({@link CacheUses}); nodes tell each other of it, so
  * that the next primary knows, too. Files that are open go last. {@link CachePressure} decides how
  * much must go.
  *
  * <p>A round runs once in {@link #EVERY} and for a writer that finds no room. It continues the walk
- * over the names where the last one stopped, so in a large namespace it evicts the highest ranks
- * of a sample. Bounds: {@link #PAGE} names under the lock at a time and {@link #CHOSEN_MAX}
- * files per round.
+ * over the names where the last one stopped, so in a large namespace it evicts the highest ranks of
+ * a sample. Bounds: {@link #PAGE} names under the lock at a time and {@link #CHOSEN_MAX} files per
+ * round.
  */
 public final class Evictor extends PeriodicJob {
 

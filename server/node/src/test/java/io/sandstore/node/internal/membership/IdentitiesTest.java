@@ -149,4 +149,15 @@ class IdentitiesTest {
         .isInstanceOf(IOException.class)
         .hasMessageContaining("belongs to node 'n-0', not 'n-1'");
   }
+
+  @Test
+  void anotherFormatUnderTheSameNameIsRejectedAndChangesNothing() throws IOException {
+    Profile plain = Profile.of("mine", "log:raft,blocks:files");
+    Profile encoded = Profile.of("mine", "log:raft,blocks:files,codec:zstd");
+    Identity before = IdentityFile.loadOrCreate(disk, "n-0", plain, Node.VERSION, new Random(2));
+    assertThatThrownBy(
+            () -> IdentityFile.loadOrCreate(disk, "n-0", encoded, Node.VERSION, new Random(2)))
+        .hasMessageContainingAll("another format", "codec zstd version 1", "jars");
+    assertThat(Identities.read(disk)).contains(before);
+  }
 }

@@ -11,6 +11,7 @@ import io.sandstore.wire.Configuration;
 import io.sandstore.wire.ConversionStatus;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -49,6 +50,10 @@ class ProfileRulesTest {
   }
 
   private Configuration change(String from, Profile to) throws PosixException {
+    return change(Profile.named(from), to);
+  }
+
+  private Configuration change(Profile from, Profile to) throws PosixException {
     ChangeMembers request =
         ChangeMembers.newBuilder()
             .setProfile(to.name())
@@ -56,7 +61,7 @@ class ProfileRulesTest {
             .setMemoryAdded(memoryAdded)
             .build();
     List<NodeStatus> all = nodes.stream().map(NodeStatus.Builder::build).toList();
-    return new ProfileRules(Profile.named(from), level, all).apply(members, request);
+    return new ProfileRules(from, level, all).apply(members, request);
   }
 
   private Configuration change(String from, String to) throws PosixException {
@@ -111,5 +116,28 @@ class ProfileRulesTest {
     nodes.forEach(node -> node.setDiskId("shared").setDiskAvailableBytes(2 * NEEDED - 1));
     assertThatThrownBy(() -> change("raft", "large")).hasMessageContaining("of n1 and n2");
     assertThat(change("flash", "large").getTargetProfile()).as("has its segments").isNotEmpty();
+  }
+
+  @Test
+  void conversionMustKeepTheCodec() {
+    Profile encoded = Profile.of("mine", "log:raft,blocks:files,codec:zstd");
+    assertThatThrownBy(() -> change(encoded, Profile.named("large")))
+        .hasMessageContaining("keeps 'codec'");
+  }
+
+  @Test
+  void mediumCannotBeConvertedBecauseSegmentsWouldLackItsBlocks() {
+    Profile raft = Profile.named("raft");
+    List<Profile.Part> parts = new ArrayList<>(raft.parts());
+    parts.replaceAll(p -> p.key().equals("blocks") ? new Profile.Part("blocks", "tape", "") : p);
+    Profile tape =
+        (Profile)
+            Proxy.newProxyInstance(
+                Profile.class.getClassLoader(),
+                new Class<?>[] {Profile.class},
+                (_, method, arguments) ->
+                    method.getName().equals("parts") ? parts : method.invoke(raft, arguments));
+    assertThatThrownBy(() -> change(tape, Profile.named("large")))
+        .hasMessageContaining("the medium tape cannot be converted");
   }
 }

@@ -80,7 +80,9 @@ public final class ProfileCommand {
         .forEach(p -> System.out.printf("  - %s = %s: %s%n", p.key(), p.value(), p.meaning()));
     if (!profile.options().isEmpty()) {
       System.out.println("\noptions");
-      profile.options().forEach(p -> System.out.printf("  %s = %s: %s%n", p.key(), p.value(), p.meaning()));
+      profile
+          .options()
+          .forEach(p -> System.out.printf("  %s = %s: %s%n", p.key(), p.value(), p.meaning()));
     }
     System.out.println("\nsettings (environment variables override them)");
     Map<String, String> standards = values(untuned(profile));
