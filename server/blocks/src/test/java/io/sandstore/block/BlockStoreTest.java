@@ -224,7 +224,7 @@ class BlockStoreTest {
   void aLaterVersionOfABlockIsRefused() throws IOException {
     put(store, 9, ByteBuffer.wrap(content(3, 1000)));
     byte[] whole = Files.readAllBytes(file(9));
-    whole[11] = 2;
+    whole[11] = 3;
     java.util.zip.CRC32C crc = new java.util.zip.CRC32C();
     crc.update(whole, 0, 28);
     crc.update(whole, 32, 4); // one chunk
@@ -232,6 +232,6 @@ class BlockStoreTest {
     Files.write(file(9), whole);
     assertThatThrownBy(() -> read(9, 0, 1))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("version 2");
+        .hasMessageContaining("version 3");
   }
 }
