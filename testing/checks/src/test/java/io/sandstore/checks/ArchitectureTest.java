@@ -173,7 +173,7 @@ class ArchitectureTest {
         .layer("rpc")
         .definedBy("io.sandstore.rpc..")
         .layer("replication")
-        .definedBy("io.sandstore.replication..")
+        .definedBy("io.sandstore.replication..", "io.sandstore.component..")
         .layer("raft")
         .definedBy("io.sandstore.raft..")
         .layer("chain")
@@ -275,6 +275,18 @@ class ArchitectureTest {
             "io.sandstore.chain..",
             "io.sandstore.block..",
             "io.sandstore.profile..")
+        .check(all);
+  }
+
+  @Test
+  void zstdUsesOnlyWhatAnOutsideComponentHas() {
+    classes()
+        .that()
+        .resideInAPackage("io.sandstore.zstd..")
+        .should()
+        .onlyDependOnClassesThat()
+        .resideInAnyPackage(
+            "io.sandstore.zstd..", "io.sandstore.component..", "com.github.luben..", "java..", "org.jspecify..")
         .check(all);
   }
 
