@@ -31,7 +31,7 @@ adapt_to_release() {
   local release
   release=$(release_of "$image")
   [[ $release = 0.[34].* ]] || return 0
-  unknown_settings='CAPACITY_MB|EVICTION|SCRUB_PERIOD_S'
+  unknown_settings='CAPACITY_MB|EVICTION|PROFILE_OPTIONS|SCRUB_PERIOD_S'
   if [[ $release = 0.3.* ]]; then
     unknown_settings+='|SOCKET_DIR'
     SANDSTORE_SOCKET_DIR=off

@@ -38,6 +38,9 @@ public interface BlockMedium extends Closeable {
      * <p>Keep files below {@code blocks/} on the disk, and take threads and time from the host. The
      * simulator replaces both to inject crashes, and cannot check a medium that bypasses them.
      *
+     * <p>For a node's capacity limit to count a file correctly, change its size from one thread at
+     * a time, and only after opening it with {@code create}.
+     *
      * @param disk the node's data directory, which also holds its log
      * @param options a value for each of {@link #options}, by name
      * @throws IOException to stop the node
@@ -72,6 +75,8 @@ public interface BlockMedium extends Closeable {
    * and advances the buffer's position. The buffer may be empty.
    *
    * @return the number of bytes, which is 0 at or past the end; or -1 if the id does not exist
+   * @throws IOException if the bytes are unreadable; the replica then counts as corrupt. Unchecked
+   *     exceptions and {@link io.sandstore.host.NoRoomException} only fail the read
    */
   int read(long id, int offset, ByteBuffer into) throws IOException;
 

@@ -72,6 +72,13 @@ public interface Profile {
     throw new IllegalArgumentException("profile %s has no options".formatted(name()));
   }
 
+  /**
+   * Tries the codec and the eviction policy, before a node writes anything or joins a cluster.
+   *
+   * @throws IOException if one cannot run on this machine
+   */
+  default void probeComponents() throws IOException {}
+
   /** Opens the policy that orders cache files for eviction. */
   default EvictionPolicy eviction() {
     return EvictionPolicy.LEAST_RECENTLY_USED;

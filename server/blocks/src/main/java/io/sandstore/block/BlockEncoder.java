@@ -19,8 +19,6 @@ import org.slf4j.LoggerFactory;
 /** Decides whether to store a block encoded, and encodes it. Thread-safe. */
 final class BlockEncoder {
 
-  private static final Logger log = LoggerFactory.getLogger(BlockEncoder.class);
-
   /** Blocks being encoded or written. This also leaves carrier threads for other work. */
   static final int IN_FLIGHT_BYTES_MAX = 16 << 20;
 
@@ -38,9 +36,10 @@ final class BlockEncoder {
   private final Optional<BlockCodec> codec;
   private final Telemetry telemetry;
   private final Semaphore memory = new Semaphore(IN_FLIGHT_BYTES_MAX, true);
-  private final AtomicBoolean warned = new AtomicBoolean();
+  private final ThrottledWarning faults;
 
-  BlockEncoder(Optional<BlockCodec> codec, Telemetry telemetry) {
+  BlockEncoder(Optional<BlockCodec> codec, Telemetry telemetry, ThrottledWarning faults) {
+    this.faults = faults;
     this.codec = codec;
     this.telemetry = telemetry;
   }
@@ -117,10 +116,8 @@ final class BlockEncoder {
         throw new IOException("a chunk did not decode to its original");
       }
       return Optional.of(ByteBuffer.wrap(kept));
-    } catch (IOException | RuntimeException e) {
-      if (!warned.getAndSet(true)) {
-        log.warn("the codec failed; chunks for which it fails are stored unencoded", e);
-      }
+    } catch (IOException | RuntimeException | LinkageError | StackOverflowError e) {
+      var _ = faults.report("the codec failed, so a chunk is stored unencoded", e);
       return Optional.empty();
     }
   }

@@ -24,6 +24,7 @@ abstract class DiskBlockStore extends CommonBlockStore {
   final StagedBlocks staged;
   final Optional<BlockCodec> codec;
   final BlockEncoder encoder;
+  final ThrottledWarning faults;
 
   /** Blocks that failed a scrub. Their cached bytes prove nothing. */
   private final Set<Long> failedScrub = ConcurrentHashMap.newKeySet();
@@ -34,7 +35,8 @@ abstract class DiskBlockStore extends CommonBlockStore {
     this.reserve = new Reserve(host.clock(), disk, reserveBytes);
     this.staged = new StagedBlocks(host.clock());
     this.codec = codec;
-    this.encoder = new BlockEncoder(codec, host.telemetry());
+    this.faults = new ThrottledWarning(host.clock());
+    this.encoder = new BlockEncoder(codec, host.telemetry(), faults);
   }
 
   @Override
@@ -44,11 +46,6 @@ abstract class DiskBlockStore extends CommonBlockStore {
 
   /** Stores a block durably, replacing a corrupt one. Calls for one id do not overlap. */
   abstract void store(long id, Payload payload, Purpose purpose) throws IOException;
-
-  /** Returns true if an open block stays readable, so that its file can be sent without a copy. */
-  boolean sendsFiles() {
-    return true;
-  }
 
   /** Finds a block on the disk; to be closed by the caller. */
   abstract Optional<StoredBlock> open(long id) throws IOException;
@@ -120,10 +117,27 @@ abstract class DiskBlockStore extends CommonBlockStore {
     return ids;
   }
 
+  /** Opens a block for reading its original bytes. */
   private StoredBlock require(long id) throws IOException {
-    return open(id)
-        .orElseThrow(
-            () -> new PosixException(Errno.ENOENT, "block " + id + " is not on this node"));
+    return decoded(
+        open(id)
+            .orElseThrow(
+                () -> new PosixException(Errno.ENOENT, "block " + id + " is not on this node")));
+  }
+
+  private StoredBlock decoded(StoredBlock block) throws IOException {
+    if (!block.encoded()) {
+      return block;
+    }
+    try {
+      if (codec.isEmpty()) {
+        throw new IOException("block " + block.id() + " is encoded, but the profile has no codec");
+      }
+      return EncodedBlock.open(host, codec.get(), block, faults);
+    } catch (IOException | RuntimeException e) {
+      block.close();
+      throw e;
+    }
   }
 
   @Override
@@ -134,39 +148,13 @@ abstract class DiskBlockStore extends CommonBlockStore {
       return new BufferPool.Lease(ByteBuffer.wrap(small, offset, length).slice(), () -> {});
     }
     try (StoredBlock block = require(id)) {
-      if (!block.encoded()) {
-        return block.read(host, offset, length);
-      }
-      BufferPool.Lease chunks = load(block, offset, length).bytes();
-      return new BufferPool.Lease(
-          chunks.buffer().slice(offset % CHUNK_BYTES, length), chunks.release());
+      return block.read(host, offset, length);
     }
-  }
-
-  /** Reads, decodes and verifies the chunks that contain a range. */
-  private Chunks load(StoredBlock block, int offset, int length) throws IOException {
-    if (!block.encoded()) {
-      return block.load(host, Span.of(block.id(), offset, length, block.length()));
-    }
-    EncodedBlock encoded = decoded(block);
-    return encoded.load(Span.of(block.id(), offset, length, encoded.length()));
-  }
-
-  private EncodedBlock decoded(StoredBlock block) throws IOException {
-    if (codec.isEmpty()) {
-      throw new IOException("block " + block.id() + " is encoded, but the profile has no codec");
-    }
-    return new EncodedBlock(host, codec.get(), block);
   }
 
   @Override
   public final Chunks find(long id, int offset, int length) throws IOException {
     StoredBlock block = require(id);
-    if (block.encoded() || !sendsFiles()) {
-      try (block) {
-        return load(block, offset, length);
-      }
-    }
     try {
       return block.find(offset, length);
     } catch (IOException | RuntimeException e) {
@@ -192,7 +180,11 @@ abstract class DiskBlockStore extends CommonBlockStore {
 
   /** Returns true if the block is intact and has these bytes. */
   final boolean isWhole(long id, ByteBuffer expected) throws IOException {
-    return isWhole(id, Optional.of(expected), failedScrub.contains(id));
+    try {
+      return isWhole(id, Optional.of(expected), failedScrub.contains(id));
+    } catch (ComponentException undecodable) {
+      return false; // The caller has the bytes, and can store them again.
+    }
   }
 
   /** An error of the disk may pass: a block is not given up for one. */
@@ -217,14 +209,10 @@ abstract class DiskBlockStore extends CommonBlockStore {
       if (found.isEmpty()) {
         return false;
       }
-      try (StoredBlock block = found.get()) {
-        // Verifying needs no codec: the encoder has checked that these stored bytes decode.
-        int length =
-            expected.isPresent() && block.encoded() ? decoded(block).length() : block.length();
-        try (BufferPool.Lease bytes =
-            expected.isPresent() ? load(block, 0, length).bytes() : block.read(host, 0, length)) {
-          return expected.map(bytes.buffer()::equals).orElse(true);
-        }
+      // Verifying needs no codec: the encoder has checked that the stored bytes decode.
+      try (StoredBlock block = expected.isPresent() ? decoded(found.get()) : found.get();
+          BufferPool.Lease bytes = block.read(host, 0, block.length())) {
+        return expected.map(bytes.buffer()::equals).orElse(true);
       }
     } catch (CorruptBlockException e) {
       return false;

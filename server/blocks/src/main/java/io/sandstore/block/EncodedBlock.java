@@ -2,6 +2,9 @@ package io.sandstore.block;
 
 import static io.sandstore.block.BlockStore.CHUNK_BYTES;
 
+import java.util.HashMap;
+import java.util.Map;
+import java.util.stream.IntStream;
 import io.sandstore.component.BlockCodec;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
@@ -23,8 +26,11 @@ import java.util.List;
  *
  * <p>The length and the chunks' checksums are those of the original bytes. A chunk's end counts
  * from the first chunk. A chunk that has its original length is not encoded.
+ *
+ * <p>An instance is a view of the original bytes that decodes them as they are read, so a response
+ * to a slow client holds two chunks at most. Not thread-safe.
  */
-final class EncodedBlock {
+final class EncodedBlock implements StoredBlock.SharedFile {
 
   static final int VERSION = 1;
   private static final int PREFIX_BYTES = 5;
@@ -34,13 +40,28 @@ final class EncodedBlock {
   private final BlockCodec codec;
   private final StoredBlock stored;
   private final ByteBuffer table;
+  private final ThrottledWarning faults;
 
-  /** Reads the table of chunks. The caller closes {@code stored}. */
-  EncodedBlock(Host host, BlockCodec codec, StoredBlock stored) throws IOException {
+  /** The latest chunk, and the first one: a link reads the end of a region before sending it. */
+  private final Map<Integer, byte[]> decoded = new HashMap<>();
+
+  private int latest = -1;
+
+  private EncodedBlock(Host host, BlockCodec codec, StoredBlock stored, ThrottledWarning faults)
+      throws IOException {
     this.host = host;
     this.codec = codec;
     this.stored = stored;
+    this.faults = faults;
     this.table = readTable(stored);
+  }
+
+  /** Returns the original of an encoded block. Closing it closes {@code stored}. */
+  static StoredBlock open(Host host, BlockCodec codec, StoredBlock stored, ThrottledWarning faults)
+      throws IOException {
+    EncodedBlock view = new EncodedBlock(host, codec, stored, faults);
+    List<Integer> crcs = IntStream.range(0, Span.chunks(view.length())).mapToObj(view::crc).toList();
+    return new StoredBlock(stored.id(), view, 0, view.length(), crcs, false);
   }
 
   /** Returns the bytes before the first chunk, for a block of this original length. */
@@ -85,8 +106,7 @@ final class EncodedBlock {
     return table.slice(0, crcAt + 4);
   }
 
-  /** Returns the original length. */
-  int length() {
+  private int length() {
     return table.getInt(1);
   }
 
@@ -98,38 +118,34 @@ final class EncodedBlock {
     return chunk < 0 ? 0 : table.getInt(PREFIX_BYTES + ROW_BYTES * chunk + 4);
   }
 
-  /** Decodes and verifies the chunks of a span. The caller closes the result. */
-  BlockStore.Chunks load(Span span) throws IOException {
-    try {
-      return decode(span);
-    } catch (Undecodable e) {
-      // Reporting intact bytes as corrupt could have every replica written off for a faulty jar.
-      stored.read(host, 0, stored.length()).close();
-      throw new IOException(
-          "the codec cannot decode intact block %d: restore the jar that wrote it (%s)"
-              .formatted(stored.id(), e.getMessage()),
-          e);
-    }
+  @Override
+  public long size() {
+    return length();
   }
 
-  private BlockStore.Chunks decode(Span span) throws IOException {
-    stored.willRead(
-        table.limit() + end(span.firstChunk() - 1),
-        end(Span.chunks(span.end()) - 1) - end(span.firstChunk() - 1));
-    BufferPool.Lease lease = span.takeBuffer(host.buffers());
-    try {
-      ByteBuffer bytes = lease.buffer();
-      List<Integer> crcs = new ArrayList<>();
-      for (int chunk = span.firstChunk(); chunk < Span.chunks(span.end()); chunk++) {
-        bytes.put(decode(chunk));
-        crcs.add(crc(chunk));
-      }
-      bytes.flip();
-      return BlockStore.Chunks.inMemory(lease, crcs);
-    } catch (IOException | RuntimeException e) {
-      lease.close();
-      throw e;
+  @Override
+  public void willRead(long position, int bytes) {
+    int start = end((int) position / CHUNK_BYTES - 1);
+    stored.willRead(table.limit() + start, end(Span.chunks((int) position + bytes) - 1) - start);
+  }
+
+  @Override
+  public int read(ByteBuffer into, long position) throws IOException {
+    if (position >= length()) {
+      return -1;
     }
+    int chunk = (int) position / CHUNK_BYTES;
+    byte[] bytes = decoded.get(chunk);
+    if (bytes == null) {
+      bytes = decode(chunk);
+      decoded.remove(latest);
+      latest = decoded.isEmpty() ? -1 : chunk;
+      decoded.put(chunk, bytes);
+    }
+    int offset = (int) position % CHUNK_BYTES;
+    int count = Math.min(into.remaining(), bytes.length - offset);
+    into.put(bytes, offset, count);
+    return count;
   }
 
   private byte[] decode(int chunk) throws IOException {
@@ -148,23 +164,29 @@ final class EncodedBlock {
         ByteBuffer.wrap(bytes),
         stored.position() + table.limit() + start);
     try {
-      byte[] decoded = bytes.length == length ? bytes : codec.decode(bytes, length);
-      if (decoded.length == length
-          && Crc32c.of(ByteBuffer.wrap(decoded), host.telemetry()) == crc(chunk)) {
-        return decoded;
+      byte[] original = bytes.length == length ? bytes : codec.decode(bytes, length);
+      if (original.length != length
+          || Crc32c.of(ByteBuffer.wrap(original), host.telemetry()) != crc(chunk)) {
+        throw new IOException("chunk " + chunk + " has a wrong checksum");
       }
-    } catch (IOException | RuntimeException e) {
-      throw new Undecodable(chunk, e.toString());
+      return original;
+    } catch (IOException | RuntimeException | LinkageError | StackOverflowError e) {
+      requireStoredBytesIntact();
+      throw faults.report(
+          "the codec cannot decode intact block " + stored.id() + "; restore the jar that wrote it",
+          e);
     }
-    throw new Undecodable(chunk, "wrong checksum");
   }
 
-  /** Either the stored bytes are corrupt, or the codec is faulty. */
-  private static final class Undecodable extends IOException {
-    private static final long serialVersionUID = 1;
-
-    Undecodable(int chunk, String reason) {
-      super("chunk " + chunk + ": " + reason);
+  /** Reads single chunks, which need no pooled buffer: the caller may hold one. */
+  private void requireStoredBytesIntact() throws IOException {
+    for (int at = 0; at < stored.length(); at += CHUNK_BYTES) {
+      stored.read(host, at, 1).close();
     }
+  }
+
+  @Override
+  public void close() throws IOException {
+    stored.close();
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import java.nio.channels.ClosedChannelException;
 import io.sandstore.component.BlockMedium;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Host;
@@ -23,6 +24,7 @@ final class GuardedMedium {
 
   private final Host host;
   private final BlockMedium medium;
+  private final ThrottledWarning faults;
   private final AtomicLong count = new AtomicLong();
 
   /** Writes and deletes of one id take the same lock. */
@@ -34,7 +36,8 @@ final class GuardedMedium {
   private long syncsServed;
   private volatile boolean closed;
 
-  GuardedMedium(Host host, BlockMedium medium) throws IOException {
+  GuardedMedium(Host host, BlockMedium medium, ThrottledWarning faults) throws IOException {
+    this.faults = faults;
     this.host = host;
     this.medium = medium;
     for (long[] page = list(0); page.length > 0; page = list(page[page.length - 1])) {
@@ -44,7 +47,7 @@ final class GuardedMedium {
 
   private void requireOpen() throws IOException {
     if (closed) {
-      throw new IOException("the block medium is closed");
+      throw new ComponentException("the block medium is closed", new ClosedChannelException());
     }
   }
 
@@ -52,8 +55,8 @@ final class GuardedMedium {
     requireOpen();
     try {
       return call.run();
-    } catch (RuntimeException e) {
-      throw new IOException("the block medium failed: " + e, e);
+    } catch (RuntimeException | LinkageError e) {
+      throw faults.report("the block medium failed", e);
     }
   }
 
@@ -78,7 +81,7 @@ final class GuardedMedium {
     return ids;
   }
 
-  /** Returns true also if the medium fails, so that reading finds the block corrupt. */
+  /** Returns true also if the medium fails, so that a read reports the failure. */
   boolean has(long id) {
     try {
       return read(id, 0, ByteBuffer.allocate(0)) >= 0;
@@ -151,26 +154,11 @@ final class GuardedMedium {
 
   /** Returns a block as a file that can only be read. */
   DiskFile file(long id) {
-    return new DiskFile() {
+    return new ReadOnlyFile() {
       @Override
       public int read(ByteBuffer into, long position) throws IOException {
         int bytes = GuardedMedium.this.read(id, Math.toIntExact(position), into);
         return bytes == 0 && into.hasRemaining() ? -1 : bytes;
-      }
-
-      @Override
-      public void write(ByteBuffer from, long position) {
-        throw new UnsupportedOperationException("blocks are immutable");
-      }
-
-      @Override
-      public void force() {
-        throw new UnsupportedOperationException("blocks are immutable");
-      }
-
-      @Override
-      public void truncate(long size) {
-        throw new UnsupportedOperationException("blocks are immutable");
       }
 
       @Override

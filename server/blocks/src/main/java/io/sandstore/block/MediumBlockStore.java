@@ -43,8 +43,9 @@ public final class MediumBlockStore extends DiskBlockStore {
       Host host, Disk disk, long reserveBytes, BlockMedium medium, Optional<BlockCodec> codec)
       throws IOException {
     super(host, disk, reserveBytes, codec);
-    this.medium = new GuardedMedium(host, medium);
+    this.medium = new GuardedMedium(host, medium, faults);
     this.reserveBytes = reserveBytes;
+    disk.forceAll(); // No sync of this process covers what a killed one wrote.
   }
 
   @Override
@@ -137,6 +138,8 @@ public final class MediumBlockStore extends DiskBlockStore {
       if (medium.read(id, 0, start) < 0) {
         return Optional.empty();
       }
+    } catch (ComponentException | NoRoomException e) {
+      throw e; // Neither a faulty jar nor a lack of descriptors says anything about the block.
     } catch (IOException e) {
       throw new CorruptBlockException(
           "cannot read block " + id + " on this node: " + e.getMessage());
@@ -148,11 +151,6 @@ public final class MediumBlockStore extends DiskBlockStore {
   @Override
   Optional<StoredBlock> openUncached(long id) throws IOException {
     return open(id);
-  }
-
-  @Override
-  boolean sendsFiles() {
-    return false;
   }
 
   @Override

@@ -422,21 +422,6 @@ public final class SegmentBlockStore extends DiskBlockStore {
     }
 
     @Override
-    public void write(ByteBuffer from, long position) {
-      throw new UnsupportedOperationException("blocks are immutable");
-    }
-
-    @Override
-    public void force() {
-      throw new UnsupportedOperationException("blocks are immutable");
-    }
-
-    @Override
-    public void truncate(long size) {
-      throw new UnsupportedOperationException("blocks are immutable");
-    }
-
-    @Override
     public void close() throws IOException {
       if (closed.compareAndSet(false, true)) {
         space.unpin(found.segment());

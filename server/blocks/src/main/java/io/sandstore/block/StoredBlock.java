@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.host.NoRoomException;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.DiskFile;
@@ -22,7 +23,7 @@ record StoredBlock(
     implements AutoCloseable {
 
   /** A file with unrelated blocks, in which the kernel's read-ahead would be wasted. */
-  interface SharedFile extends DiskFile {
+  interface SharedFile extends ReadOnlyFile {
     void willRead(long position, int length);
   }
 
@@ -37,15 +38,6 @@ record StoredBlock(
     if (file instanceof SharedFile shared && offset >= 0 && bytes > 0) {
       shared.willRead(position + offset, bytes);
     }
-  }
-
-  /** Reads and verifies the chunks of a span. The caller closes the result. */
-  BlockStore.Chunks load(Host host, Span span) throws IOException {
-    return BlockStore.Chunks.inMemory(read(host, span.start(), span.length()), crcsOf(span));
-  }
-
-  private List<Integer> crcsOf(Span span) {
-    return List.copyOf(crcs.subList(span.firstChunk(), Span.chunks(span.end())));
   }
 
   /** Returns a verified copy of the data as it is stored. */
@@ -77,9 +69,11 @@ record StoredBlock(
    * @throws CorruptBlockException also if the disk does not say what is there: others have it
    */
   static void readFully(long id, DiskFile file, ByteBuffer into, long position)
-      throws CorruptBlockException {
+      throws IOException {
     try {
       file.readFully(into, position);
+    } catch (ComponentException | NoRoomException e) {
+      throw e;
     } catch (IOException e) {
       throw new CorruptBlockException(
           "cannot read block " + id + " on this node: " + e.getMessage());
@@ -90,7 +84,8 @@ record StoredBlock(
   BlockStore.Chunks find(int offset, int bytes) throws IOException {
     Span span = announce(offset, bytes);
     return BlockStore.Chunks.onDisk(
-        new FileRegion(file, position + span.start(), span.length()), crcsOf(span));
+        new FileRegion(file, position + span.start(), span.length()), 
+        List.copyOf(crcs.subList(span.firstChunk(), Span.chunks(span.end()))));
   }
 
   @Override

@@ -170,6 +170,7 @@ public final class Node implements Closeable {
     if (profile.needsViews() && lacks.isPresent()) {
       throw new IOException("cannot start profile " + profile.name() + ": " + lacks.get());
     }
+    profile.probeComponents();
     this.startedAt = host.clock().nanos();
     this.background = new BackgroundBudget(host.clock());
     this.book = new AddressBook(discovery, state::members);
@@ -449,7 +450,12 @@ public final class Node implements Closeable {
     if (!config.profile().survivesRestart()) {
       namespace.limitTreesForMemoryProfile();
     }
-    return new Planes(profile.log(site, namespace), namespace, blocks);
+    try {
+      return new Planes(profile.log(site, namespace), namespace, blocks);
+    } catch (CorruptLogException e) {
+      blocks.closeStore(); // The next attempt opens it again.
+      throw e;
+    }
   }
 
   private Clock clock() {

@@ -1,5 +1,6 @@
 package io.sandstore.profile;
 
+import java.util.Arrays;
 import io.sandstore.component.BlockCodec;
 import io.sandstore.component.BlockMedium;
 import io.sandstore.component.EvictionPolicy;
@@ -70,6 +71,25 @@ public record ChosenComponents(
           all.addAll(chosen.list(EVICTION));
         });
     return all;
+  }
+
+  /** Calls the codec and the policy once, which finds a library that their jars lack. */
+  void probe() throws IOException {
+    try {
+      var _ = openEviction().rank(0, 0);
+      Optional<BlockCodec> opened = openCodec();
+      byte[] chunk = new byte[1024];
+      if (opened.isPresent()
+          && !Arrays.equals(
+              chunk, opened.get().decode(opened.get().encode(chunk.clone()), chunk.length))) {
+        throw new IOException("the profile's codec does not decode its own output");
+      }
+    } catch (RuntimeException | LinkageError e) {
+      throw new IOException(
+          "the profile's codec or eviction policy failed; extensions/ must also have the libraries that it uses: "
+              + e,
+          e);
+    }
   }
 
   Optional<BlockCodec> openCodec() throws IOException {

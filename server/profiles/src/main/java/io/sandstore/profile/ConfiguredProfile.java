@@ -212,6 +212,11 @@ public record ConfiguredProfile(
   }
 
   @Override
+  public void probeComponents() throws IOException {
+    components().probe();
+  }
+
+  @Override
   public EvictionPolicy eviction() {
     return components().openEviction();
   }

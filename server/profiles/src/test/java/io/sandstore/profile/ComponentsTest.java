@@ -70,7 +70,7 @@ class ComponentsTest {
     }
   }
 
-  public static final class Size implements EvictionPolicy.Provider {
+  public static class Size implements EvictionPolicy.Provider {
     @Override
     public String name() {
       return "size";
@@ -84,6 +84,15 @@ class ComponentsTest {
     @Override
     public EvictionPolicy open(Map<String, String> options) {
       return (bytes, _) -> bytes;
+    }
+  }
+
+  public static final class SizeWithoutItsLibrary extends Size {
+    @Override
+    public EvictionPolicy open(Map<String, String> options) {
+      return (_, _) -> {
+        throw new NoClassDefFoundError("org/example/Library");
+      };
     }
   }
 
@@ -191,5 +200,14 @@ class ComponentsTest {
         List.of(longest + "x", "eviction", "eviction:lru,", "a:1,a:1", "blocks.path:%", "log:x")) {
       assertThatThrownBy(() -> mine.withOptions(line)).isInstanceOf(IllegalArgumentException.class);
     }
+  }
+
+  @Test
+  void probeFindsALibraryThatIsMissing() throws IOException {
+    parse(ALL).probeComponents();
+    install(Tape.class.getName(), SizeWithoutItsLibrary.class.getName());
+    assertThatThrownBy(parse(ALL)::probeComponents)
+        .isInstanceOf(IOException.class)
+        .hasMessageContainingAll("extensions/", "org/example/Library");
   }
 }

@@ -6,6 +6,7 @@ import static io.sandstore.block.Encodings.zstd;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.List;
 import io.sandstore.component.BlockCodec;
 import io.sandstore.crash.CrashDisk;
 import io.sandstore.fuzz.Seeds;
@@ -114,13 +115,42 @@ class EncodedBlocksTest {
     assertThat(decoded).hasValue(0);
   }
 
+  @Test
+  void responseTakesNoPooledBufferAndDecodesEachChunkOnce() throws IOException {
+    BlockStore store = inMedium(bytes -> bytes);
+    put(store, 1, text(1, LARGEST));
+    decoded.set(0);
+    try (BlockStore.Chunks chunks = store.find(1, 0, LARGEST)) {
+      assertThat(HOST.buffers().used()).isZero();
+      chunks.region().readInto(ByteBuffer.allocate(1), LARGEST - 1);
+      ByteBuffer sent = ByteBuffer.allocate(LARGEST);
+      while (sent.position() < LARGEST) {
+        sent.limit(Math.min(LARGEST, sent.position() + 50_000));
+        chunks.region().readInto(sent, sent.position());
+      }
+      assertThat(sent.flip()).isEqualTo(ByteBuffer.wrap(text(1, LARGEST)));
+    }
+    assertThat(decoded).hasValue(LARGEST / BlockStore.CHUNK_BYTES);
+  }
+
+  @Test
+  void replayReplacesASmallBlockThatTheCodecCannotDecode() throws IOException {
+    CrashDisk disk = new CrashDisk();
+    for (Optional<BlockCodec> codec : List.of(zstd(1), observed(EncodedBlocksTest::lossy))) {
+      BlockStore store = new SegmentBlockStore(HOST, disk, 0, 1 << 20, codec);
+      store.stage(1, text(1, 30_000));
+      store.force();
+      assertThat(read(store, 1, 0, 30_000)).isEqualTo(text(1, 30_000));
+    }
+  }
+
   private static byte[] lossy(byte[] bytes) {
     bytes[0] ^= 1;
     return bytes;
   }
 
   private static byte[] throwing(byte[] bytes) {
-    throw new IllegalStateException("a bug at " + bytes.length);
+    throw new NoClassDefFoundError("a library for " + bytes.length + " bytes");
   }
 
   @Test

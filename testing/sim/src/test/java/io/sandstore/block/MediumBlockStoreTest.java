@@ -165,7 +165,7 @@ class MediumBlockStoreTest extends BlockStoreContract {
   }
 
   @Test
-  void truncatedOrUnreadableBlockIsCorruptAndCanBeReplaced() throws IOException {
+  void truncatedBlockIsCorruptButAFaultInTheMediumIsNot() throws IOException {
     use(
         new MapMedium() {
           @Override
@@ -178,8 +178,8 @@ class MediumBlockStoreTest extends BlockStoreContract {
         });
     put(1, content(1, 100_000));
     medium.blocks.put(1L, Arrays.copyOf(medium.blocks.get(1L), 90_000));
-    assertThatThrownBy(() -> store.find(1, 0, 100_000)).isInstanceOf(CorruptBlockException.class);
-    assertThatThrownBy(() -> store.read(2, 0, 1)).isInstanceOf(CorruptBlockException.class);
+    assertThatThrownBy(() -> store.read(1, 0, 100_000)).isInstanceOf(CorruptBlockException.class);
+    assertThatThrownBy(() -> store.read(2, 0, 1)).isInstanceOf(ComponentException.class);
     put(1, content(1, 100_000));
     assertThat(store.scrub(1)).isTrue();
   }

@@ -21,7 +21,7 @@ final class GuardedPolicy implements EvictionPolicy {
   public long rank(long bytes, long idleMillis) {
     try {
       return policy.rank(bytes, idleMillis);
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | LinkageError e) {
       if (!warned.getAndSet(true)) {
         log.warn("the eviction policy failed; files for which it fails are evicted last", e);
       }

@@ -56,7 +56,7 @@ public record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
               + "the last copies of %d blocks are on nodes that do not respond; start those nodes first"
                   .formatted(lastCopies));
     }
-    long stored = census.storedBytes();
+    long stored = (long) (census.storedBytes() * compression(after));
     long fits =
         ClusterSpace.storable(
             remaining.stream().mapToLong(node -> space(node, remaining, after)), replicas);
@@ -89,6 +89,26 @@ public record DrainCheck(List<NodeStatus> responses, BlockCensus census) {
   }
 
   private long held(NodeStatus node, Configuration members) {
+    return (long) (heldOriginalBytes(node, members) * compression(members));
+  }
+
+  /**
+   * Returns an upper bound for the disk space that a byte takes: less than 1 only if every node
+   * holds more than its disk has in use, which takes a codec.
+   */
+  private double compression(Configuration members) {
+    return responses.stream()
+        .filter(node -> heldOriginalBytes(node, members) > 0)
+        .mapToDouble(
+            node -> {
+              double used = node.getDiskTotalBytes() - node.getDiskFreeBytes();
+              return used > 0 ? Math.min(1, used / heldOriginalBytes(node, members)) : 1;
+            })
+        .max()
+        .orElse(1);
+  }
+
+  private long heldOriginalBytes(NodeStatus node, Configuration members) {
     return Configurations.byId(members, node.getMemberId())
         .map(member -> census.heldBy(member).bytes())
         .orElse(0L);

@@ -213,6 +213,34 @@ class MembershipRulesTest {
   }
 
   @Test
+  void drainOfCompressedBlocksNeedsOnlyTheSpaceThatTheyTake() throws PosixException {
+    Configuration before = cluster("aaaa");
+    Configuration after = drain(before, List.of("n4"));
+    BlockCensus census =
+        new BlockCensus(
+            Map.of(0b1000L, BlockUsage.of(1200)),
+            BlockUsage.NONE,
+            _ -> List.of(before.getMembers(3)));
+    IntFunction<DrainCheck> using =
+        bytes ->
+            new DrainCheck(
+                before.getMembersList().stream()
+                    .map(
+                        member ->
+                            NodeStatus.newBuilder()
+                                .setMemberId(member.getId())
+                                .setDiskTotalBytes(1000)
+                                .setDiskFreeBytes(1000 - bytes)
+                                .setDiskAvailableBytes(300)
+                                .build())
+                    .toList(),
+                census);
+    using.apply(300).verify(before, after, 3);
+    assertThatThrownBy(() -> using.apply(600).verify(before, after, 3))
+        .hasMessageContaining("600 bytes are stored");
+  }
+
+  @Test
   void requestsAreCheckedAtTheirBounds() throws PosixException {
     Configuration members = cluster("aaaaa");
     assertThat(drain(members, Collections.nCopies(64, "n4")).getMembers(3).getDraining()).isTrue();

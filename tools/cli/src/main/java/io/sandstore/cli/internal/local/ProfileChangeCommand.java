@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.local;
 
+import java.util.TreeMap;
 import io.sandstore.cli.internal.admin.MembershipProgress;
 import io.sandstore.cli.internal.connection.Target;
 import io.sandstore.client.SandstoreClient;
@@ -171,7 +172,9 @@ public final class ProfileChangeCommand implements Callable<Integer> {
         return 0;
       }
       Profile profile = Profile.named(name);
-      Map<String, String> environment = LocalNodes.environment(name, 0, before);
+      Map<String, String> kept = new TreeMap<>(before);
+      kept.remove(Profile.OPTIONS, Profile.named(running).ofNodes().get(Profile.OPTIONS));
+      Map<String, String> environment = LocalNodes.environment(name, 0, kept);
       if (!former.equals(profile.name())) {
         settings.recordChange(former, environment.getOrDefault("SANDSTORE_PROFILE", name));
       }
