@@ -124,8 +124,8 @@ public final class FileBlockStore extends DiskBlockStore {
       file.write(header, 0);
       file.write(payload.data().duplicate(), headerBytes);
       long end = (long) headerBytes + payload.length();
-      if (codec.isPresent() && file.size() > end) {
-        file.truncate(end); // Before a restart, other options may have given a longer encoding.
+      if (!durable && file.size() > end) {
+        file.truncate(end); // A replayed block may be encoded with other options than before.
       }
       if (durable) {
         force(file, path);
