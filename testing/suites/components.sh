@@ -21,8 +21,11 @@ cd "$work/sandstore" || exit
 JAVA_HOME=$(bin/find-jdk)
 export JAVA_HOME
 
-make --no-print-directory build
-.ci/cluster .ci/documented-commands docs/guides/components.md
+# Only the second part of the guide gets a cluster.
+sed '/^## Deploy it/,$d' docs/guides/components.md >"$work/local.md"
+sed -n '/^## Deploy it/,$p' docs/guides/components.md >"$work/kubernetes.md"
+.ci/documented-commands "$work/local.md"
+.ci/cluster .ci/documented-commands "$work/kubernetes.md"
 
 for profile in raft flat; do
   awk -F, -v profile=$profile '$0 ~ "(^|,)" profile "," && /seq_write/ { found = 1 } END { exit !found }' target/experiments/*/results.csv ||
