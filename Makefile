@@ -75,18 +75,20 @@ man: build ## generate man pages in target/man
 dist: man ## build target/dist/sandstore-VERSION-OS-ARCH.tar.gz, which has its own Java runtime; ARCH=arm64 or amd64 builds for Linux, in Docker
 	@deploy/dist/$(if $(and $(ARCH),$(filter command,$(origin ARCH))),build-in-docker.sh '$(ARCH)',build.sh)
 
-# $(call install,MODULE,ARTIFACTS) installs a module and its dependencies.
-define install
-@mkdir -p target
-@$(MVN) -Ppublish -Dsdk -Dmdep.skip -Dmaven.test.skip=true -pl $(1) -am $(MAVEN_FLAGS) install > target/install.log 2>&1 || { grep ERROR target/install.log | head -40; echo "the build failed; full log: target/install.log"; exit 1; }
-@for artifact in $(2); do echo "installed io.sandstore:$$artifact:$$(sed -n 's|^  <version>\(.*\)</version>$$|\1|p' pom.xml)"; done
-endef
+# $(call install,MAVEN_ARGUMENTS)
+install = mkdir -p target && $(MVN) -Dmaven.test.skip=true $(1) $(MAVEN_FLAGS) install > target/install.log 2>&1 || { grep ERROR target/install.log | head -40; echo "the build failed; full log: target/install.log"; exit 1; }
+POM_VERSION = $$(sed -n 's|^  <version>\(.*\)</version>$$|\1|p' pom.xml)
 
 install-client: | jdk tools ## install the Java client with sources and Javadoc into the local Maven repository
-	$(call install,clients/client,sandstore-client)
+	@$(call install,-Ppublish -pl clients/client -am)
+	@echo "installed io.sandstore:sandstore-client:$(POM_VERSION)"
 
+# Only these modules get sources and Javadoc: that of the generated protocol classes takes longer than the build.
+SDK_MODULES := core/base,core/replication,testing/sim
 install-sdk: | jdk tools ## install the component interfaces and their check, with sources and Javadoc, into the local Maven repository
-	$(call install,testing/sim,sandstore-replication sandstore-sim)
+	@$(call install,-Dsdk -Dmdep.skip -pl testing/sim -am)
+	@$(call install,-Dsdk -Dmdep.skip -Dmaven.main.skip -Ppublish -pl $(SDK_MODULES))
+	@echo "installed io.sandstore:sandstore-replication:$(POM_VERSION) and, for tests, sandstore-sim"
 
 .PHONY: reference record-surface
 GENERATE = $(JAVA_HOME)/bin/java --enable-native-access=ALL-UNNAMED -Dsandstore.log=ERROR -cp 'tools/generators/target/classes:tools/cli/target/lib/*'
