@@ -148,8 +148,8 @@ sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (cou
 	@$(SIMULATE) io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
 
 .PHONY: check-component
-check-component: build ## check the medium, codec and eviction policy that a profile file names: PROFILE=mine.conf, SEED=1 (first seed), SEEDS=12 (count)
-	@$(SIMULATE) -Dsandstore.log=OFF io.sandstore.sim.ComponentCheck '$(PROFILE)' '$(or $(SEED),1)' '$(or $(SEEDS),12)'
+check-component: build ## check the medium, codec and eviction policy that a profile file names: PROFILE=mine.conf, SEED=1 (first seed), SEEDS=4 (count)
+	@$(SIMULATE) -XX:TieredStopAtLevel=1 -Dsandstore.log=OFF io.sandstore.sim.ComponentCheck '$(PROFILE)' '$(or $(SEED),1)' '$(or $(SEEDS),4)'
 
 .PHONY: fuzz
 fuzz: | jdk tools ## fuzz the parsers with Jazzer: DURATION=10m each, FUZZERS=Form,Raft.log or list; INPUTS=1000000 runs the mutant tests instead

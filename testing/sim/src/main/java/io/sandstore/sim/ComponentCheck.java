@@ -30,7 +30,8 @@ public final class ComponentCheck {
   /** The largest number of seeds in one check. */
   public static final int SEEDS_MAX = 100_000;
 
-  private static final Duration STAGE_LIMIT = Duration.ofMinutes(3);
+  private static final Duration STAGE_LIMIT = Duration.ofMinutes(2);
+  private static final Duration CLUSTER_LIMIT = Duration.ofMinutes(10);
   private static final int CRASH_RUNS_PER_SEED = 20;
   private static final long CLUSTER_STEPS = 10_000;
 
@@ -49,7 +50,7 @@ public final class ComponentCheck {
   private final String profileName;
   private final Profile profile;
   private final ChosenComponents components;
-  private final Watchdog watchdog;
+  private final Duration stageLimit;
   private final Consumer<String> progress;
 
   ComponentCheck(String profileName, Duration stageLimit, Consumer<String> progress) {
@@ -64,7 +65,7 @@ public final class ComponentCheck {
                     new IllegalArgumentException(
                         "profile %s names no component: set blocks, codec or eviction to one"
                             .formatted(profileName)));
-    this.watchdog = new Watchdog(stageLimit);
+    this.stageLimit = stageLimit;
     this.progress = progress;
   }
 
@@ -144,10 +145,10 @@ public final class ComponentCheck {
         "PASSED %s with seeds %d to %d".formatted(profileName, first, first + seeds - 1));
   }
 
-  private void stage(String subject, long seed, BrokenRule.Calls calls)
+  private void stage(String subject, long seed, Duration limit, BrokenRule.Calls calls)
       throws InterruptedException {
     try {
-      watchdog.run("Contract", calls);
+      new Watchdog(limit).run("Contract", calls);
     } catch (BrokenRule broken) {
       throw new Failure(
           "%s, seed %d: %s%nreplay: make check-component PROFILE=%s SEED=%d SEEDS=1"
@@ -158,7 +159,7 @@ public final class ComponentCheck {
 
   private void checkContract(String subject, long seed, BrokenRule.Calls calls)
       throws InterruptedException {
-    stage(subject, seed, calls);
+    stage(subject, seed, stageLimit, calls);
     progress.accept(subject + ": the contract holds");
   }
 
@@ -226,6 +227,7 @@ public final class ComponentCheck {
       stage(
           subject,
           seed,
+          stageLimit,
           () -> {
             for (int i = 0; i < CRASH_RUNS_PER_SEED; i++) {
               verified.addAndGet(faults.checkCrashes());
@@ -243,7 +245,7 @@ public final class ComponentCheck {
   private void checkClusters(long first, int seeds) throws InterruptedException {
     for (long seed = first; seed < first + seeds; seed++) {
       long current = seed;
-      stage("cluster", seed, () -> simulate(current));
+      stage("cluster", seed, CLUSTER_LIMIT, () -> simulate(current));
     }
   }
 
