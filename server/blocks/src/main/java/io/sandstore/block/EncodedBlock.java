@@ -2,11 +2,7 @@ package io.sandstore.block;
 
 import static io.sandstore.block.BlockStore.CHUNK_BYTES;
 
-import java.util.HashMap;
-import java.util.Map;
-import java.util.stream.IntStream;
 import io.sandstore.component.BlockCodec;
-import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Frame;
@@ -14,8 +10,10 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
 
 /**
  * Writes and reads the format of a block whose chunks a codec has encoded (decision 119).
@@ -60,7 +58,8 @@ final class EncodedBlock implements StoredBlock.SharedFile {
   static StoredBlock open(Host host, BlockCodec codec, StoredBlock stored, ThrottledWarning faults)
       throws IOException {
     EncodedBlock view = new EncodedBlock(host, codec, stored, faults);
-    List<Integer> crcs = IntStream.range(0, Span.chunks(view.length())).mapToObj(view::crc).toList();
+    List<Integer> crcs =
+        IntStream.range(0, Span.chunks(view.length())).mapToObj(view::crc).toList();
     return new StoredBlock(stored.id(), view, 0, view.length(), crcs, false);
   }
 

@@ -1,11 +1,11 @@
 package io.sandstore.block;
 
-import java.nio.channels.ClosedChannelException;
 import io.sandstore.component.BlockMedium;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Host;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;

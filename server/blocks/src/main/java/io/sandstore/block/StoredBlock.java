@@ -1,11 +1,11 @@
 package io.sandstore.block;
 
-import io.sandstore.host.NoRoomException;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.FileRegion;
 import io.sandstore.host.Host;
+import io.sandstore.host.NoRoomException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -68,8 +68,7 @@ record StoredBlock(
    *
    * @throws CorruptBlockException also if the disk does not say what is there: others have it
    */
-  static void readFully(long id, DiskFile file, ByteBuffer into, long position)
-      throws IOException {
+  static void readFully(long id, DiskFile file, ByteBuffer into, long position) throws IOException {
     try {
       file.readFully(into, position);
     } catch (ComponentException | NoRoomException e) {
@@ -84,7 +83,7 @@ record StoredBlock(
   BlockStore.Chunks find(int offset, int bytes) throws IOException {
     Span span = announce(offset, bytes);
     return BlockStore.Chunks.onDisk(
-        new FileRegion(file, position + span.start(), span.length()), 
+        new FileRegion(file, position + span.start(), span.length()),
         List.copyOf(crcs.subList(span.firstChunk(), Span.chunks(span.end()))));
   }
 

@@ -1,12 +1,12 @@
 package io.sandstore.profile;
 
-import java.util.Arrays;
 import io.sandstore.component.BlockCodec;
 import io.sandstore.component.BlockMedium;
 import io.sandstore.component.EvictionPolicy;
 import io.sandstore.replication.Profile;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

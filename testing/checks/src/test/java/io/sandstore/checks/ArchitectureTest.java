@@ -286,7 +286,11 @@ class ArchitectureTest {
         .should()
         .onlyDependOnClassesThat()
         .resideInAnyPackage(
-            "io.sandstore.zstd..", "io.sandstore.component..", "com.github.luben..", "java..", "org.jspecify..")
+            "io.sandstore.zstd..",
+            "io.sandstore.component..",
+            "com.github.luben..",
+            "java..",
+            "org.jspecify..")
         .check(all);
   }
 

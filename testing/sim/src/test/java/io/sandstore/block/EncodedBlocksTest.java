@@ -6,7 +6,6 @@ import static io.sandstore.block.Encodings.zstd;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.List;
 import io.sandstore.component.BlockCodec;
 import io.sandstore.crash.CrashDisk;
 import io.sandstore.fuzz.Seeds;
@@ -23,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;

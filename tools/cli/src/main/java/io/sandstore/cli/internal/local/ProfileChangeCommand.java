@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.local;
 
-import java.util.TreeMap;
 import io.sandstore.cli.internal.admin.MembershipProgress;
 import io.sandstore.cli.internal.connection.Target;
 import io.sandstore.client.SandstoreClient;
@@ -18,6 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
