@@ -9,6 +9,7 @@ import io.sandstore.sim.Simulated;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -82,7 +83,7 @@ public final class FaultyMedium implements BlockMedium {
     if (fault.equals("no-sync") || unsynced.isEmpty()) {
       return;
     }
-    for (long id : unsynced) {
+    for (long id : List.copyOf(unsynced)) {
       unsynced.remove(id);
       try (DiskFile file = disk.open(path(id), false)) {
         file.force();
