@@ -43,6 +43,9 @@ class TiersTest {
     List<String> problems = new ArrayList<>();
     for (Path source : sources) {
       String path = ROOT.relativize(source).toString();
+      if (path.startsWith("examples/component/")) {
+        continue; // The suite 'components' builds this project, which runs all its tests.
+      }
       String name = source.getFileName().toString().replace(".java", "");
       boolean inGateModule = gateModules.contains(path.substring(0, path.indexOf("/src/")));
       for (String problem : problems(name, Files.readString(source), inGateModule, suiteTags)) {
