@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# experiment.sh RUN PROFILE...: what 'make experiment WHERE=k8s' begins with. Names each profile's image, and
-# starts the pod through which commands run on the SSD's node.
+# experiment.sh OWNER PROFILE...: the start of 'make experiment WHERE=k8s'. Prints each profile's image, removes what
+# an earlier process of the same experiment left, and starts the pod through which commands run on the SSD's node.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/teardown.sh"
 : "${PULL_TIMEOUT:=120}"
-run=$1
+owner=$1
 shift
 
 require_registry 'experiment WHERE=k8s'
@@ -19,9 +19,11 @@ require_context
 require_ssd_node
 provide_namespace privileged
 lock experiment
+ask answer get pods -l "$EXPERIMENT=$owner" -o name
+[ -z "$answer" ] || destroy
 ask answer get pods -l $EXPERIMENT -o name
 [ -z "$answer" ] || die "another experiment is running in namespace $NAMESPACE, or was killed there" \
-  "if it is no longer running, clean up: make k8s-destroy"
+  "if it is no longer running, continue it with RESUME=<id>, or clean up: make k8s-destroy"
 find_ours statefulset,pvc
 [ -z "$ours" ] || die "namespace $NAMESPACE has a Sand Store deployment, which an experiment would delete" \
   "use NAMESPACE=<another>, or remove it: make k8s-destroy"
@@ -33,7 +35,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: $SUBSTRATE_POD
-  labels: {$EXPERIMENT: "$run"}
+  labels: {$EXPERIMENT: "$owner"}
 spec:
   hostPID: true
   imagePullSecrets: [$([ -z "${PULL_SECRET:-}" ] || say "{name: '$PULL_SECRET'}")]

@@ -160,8 +160,9 @@ require_docker() {
 }
 
 # Sets tag. Each architecture has its own, so that a build for one box does not replace another's image.
+# A sweep sets IMAGE_PROFILE, to run its derived profiles with the image of the original one.
 find_tag() {
-  tag=${REGISTRY_URL%/}/sandstore-node:$profile-latest
+  tag=${REGISTRY_URL%/}/sandstore-node:$(basename "${IMAGE_PROFILE:-$profile}" .conf)-latest
   case ${ARCH:=amd64} in
   amd64) ;;
   arm64) tag=$tag-arm64 ;;

@@ -1,10 +1,17 @@
 #!/usr/bin/env bash
-# Runs two short experiments on ext4 through to their reports: the file phases, and the four machine learning workloads.
+# Runs short experiments on ext4 through to their reports: the file phases, a sweep with cold reads, and the four machine learning workloads.
 # Needs: root losetup mkfs.ext4 fio micromamba etcd
 . testing/suites/lib.sh
 
 make experiment SUBSTRATES=ext4 ROUNDS=1 EXPERIMENT_FLAGS="--duration 1 --warm-up 0 --disk-size 5"
 
+out=target/experiments-sweep
+rm -rf $out
+make experiment SUBSTRATES=ext4 ROUNDS=1 SWEEP=blocks=files,segments \
+  EXPERIMENT_FLAGS="--phases create --cold-reads --duration 1 --warm-up 0 --disk-size 5 --out $out"
+cat $out/*/report.md
+grep -q 'cold-read x8 by blocks</text>' $out/*/report.html || { echo "the report has no plot of the sweep" >&2 && exit 1; }
+if grep 'may have measured a cache' $out/*/report.md; then exit 1; fi
 
 out=target/experiments-workloads
 sizes="-W samples=300 -W batch-size=16 -W checkpoint-mib=8 -W model-mib=8 -W value-mib=4 -W lookups=100"

@@ -1,1 +1,1 @@
-"""Machine learning workloads with a local directory as the control. See docs/guides/experiments.md."""
+"""Machine learning workloads with a local directory as the control. See docs/reference/experiments.md."""

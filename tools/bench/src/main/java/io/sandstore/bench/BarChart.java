@@ -29,7 +29,9 @@ public record BarChart(
     return new Series(name, values, values, values);
   }
 
-  private static final List<String> COLOURS = List.of("#2a6fdb", "#e08a1e", "#b3261e", "#3a8f4d");
+  private static final List<String> COLOURS = 
+      List.of(
+          "#2a6fdb", "#e08a1e", "#b3261e", "#3a8f4d", "#7a4fc9", "#1a9ba1", "#a8842c", "#c2478f");
   private static final int LEFT = 70;
   private static final int TOP = 60;
   private static final int HEIGHT = 280;
@@ -37,7 +39,8 @@ public record BarChart(
 
   public String svg() {
     int group = BAR * series.size() + 30;
-    int width = LEFT + Math.max(520, group * groups.size()) + 20;
+    int legend = series.stream().mapToInt(BarChart::legendWidth).sum();
+    int width = LEFT + Math.max(Math.max(520, legend), group * groups.size()) + 20;
     StringBuilder out = new StringBuilder();
     add(
         out,
@@ -48,8 +51,8 @@ public record BarChart(
     add(out, "<rect width='100%%' height='100%%' fill='white'/>");
     add(out, "<text x='%d' y='22' font-size='15'>%s</text>", LEFT, escape(title));
     for (int i = 0; i < series.size(); i++) {
-      int x = LEFT + i * 130;
-      add(out, "<rect x='%d' y='34' width='12' height='12' fill='%s'/>", x, COLOURS.get(i));
+      int x = LEFT + series.stream().limit(i).mapToInt(BarChart::legendWidth).sum();
+      add(out, "<rect x='%d' y='34' width='12' height='12' fill='%s'/>", x, colour(i));
       add(out, "<text x='%d' y='45'>%s</text>", x + 18, escape(series.get(i).name));
     }
     for (double tick : ticks()) {
@@ -67,7 +70,7 @@ public record BarChart(
       int x = LEFT + 15 + g * group;
       for (int s = 0; s < series.size(); s++) {
         if (g < series.get(s).values.size()) {
-          bar(out, series.get(s), g, x + s * BAR, COLOURS.get(s));
+          bar(out, series.get(s), g, x + s * BAR, colour(s));
         }
       }
       add(
@@ -86,6 +89,14 @@ public record BarChart(
                 y(at),
                 width - 20));
     return add(out, "</svg>").toString();
+  }
+
+  private static int legendWidth(Series one) {
+    return Math.max(130, 30 + 7 * one.name.length());
+  }
+
+  private static String colour(int series) {
+    return COLOURS.get(series % COLOURS.size());
   }
 
   private void bar(StringBuilder out, Series one, int group, int x, String colour) {

@@ -75,6 +75,12 @@ public final class Bench {
     void close() throws IOException;
   }
 
+  /** Runs just before and just after the measured interval, both times under the full load. */
+  @FunctionalInterface
+  public interface Sampler {
+    void sample() throws IOException;
+  }
+
   private static final long HIGHEST_MICROS = TimeUnit.MINUTES.toMicros(5);
   private static final Duration TICK = Duration.ofMillis(500);
 
@@ -91,29 +97,49 @@ public final class Bench {
 
   /** Runs a phase. */
   public BenchResult run(Phase phase, Shape shape) throws IOException, InterruptedException {
+    return run(phase, shape, () -> {});
+  }
+
+  /** Runs a phase, and calls the sampler twice. */
+  public BenchResult run(Phase phase, Shape shape, Sampler sampler)
+      throws IOException, InterruptedException {
     subject.prepare(phase);
     List<Operation> operations = new ArrayList<>();
     for (int i = 0; i < shape.concurrency; i++) {
       operations.add(subject.operation(phase));
     }
-    return run(phase, shape, operations, blockBytes);
+    return run(phase, shape, operations, blockBytes, sampler);
   }
 
   /** Runs a worker for each of some operations, under the name of a phase. */
   public static BenchResult run(
       Phase phase, Shape shape, List<Operation> operations, int blockBytes)
       throws IOException, InterruptedException {
+    return run(phase, shape, operations, blockBytes, () -> {});
+  }
+
+  private static BenchResult run(
+      Phase phase, Shape shape, List<Operation> operations, int blockBytes, Sampler sampler)
+      throws IOException, InterruptedException {
     List<Worker> workers = operations.stream().map(work -> new Worker(work, shape)).toList();
     List<Thread> threads = workers.stream().map(w -> Thread.ofVirtual().start(w::run)).toList();
-    wait(phase.toString(), Collections.min(List.of(LEAD_IN_MAX, shape.duration.dividedBy(4))));
-    Optional<MachineCeilings.Stolen> before = MachineCeilings.Stolen.now();
-    long begin = System.nanoTime();
-    workers.forEach(worker -> worker.counting = true);
-    wait(phase.toString(), shape.duration);
-    workers.forEach(worker -> worker.counting = false);
-    double seconds = (System.nanoTime() - begin) / 1e9;
-    Optional<MachineCeilings.Stolen> after = MachineCeilings.Stolen.now();
-    workers.forEach(worker -> worker.running = false);
+    Optional<MachineCeilings.Stolen> before;
+    Optional<MachineCeilings.Stolen> after;
+    double seconds;
+    try {
+      wait(phase.toString(), Collections.min(List.of(LEAD_IN_MAX, shape.duration.dividedBy(4))));
+      sampler.sample();
+      before = MachineCeilings.Stolen.now();
+      long begin = System.nanoTime();
+      workers.forEach(worker -> worker.counting = true);
+      wait(phase.toString(), shape.duration);
+      workers.forEach(worker -> worker.counting = false);
+      seconds = (System.nanoTime() - begin) / 1e9;
+      after = MachineCeilings.Stolen.now();
+      sampler.sample();
+    } finally {
+      workers.forEach(worker -> worker.running = false);
+    }
     for (Thread thread : threads) {
       thread.join();
     }

@@ -74,6 +74,12 @@ public final class SandstoreSubject implements Bench.Subject {
     }
   }
 
+  /** Returns the path of the file of 1 GiB that sequential reads use, and creates it if needed. */
+  public String largeFile() throws IOException {
+    prepare(Bench.Phase.SEQ_READ);
+    return directory + "/stream";
+  }
+
   /** Makes empty files until there are as many, and says how fast. */
   public void fill(long files) throws IOException {
     long missing = files - names.get();

@@ -1,6 +1,6 @@
 package io.sandstore.experiment;
 
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,8 +1,10 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.Placement;
+import java.util.Map;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Machine;
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,12 +85,14 @@ final class Disk implements AutoCloseable {
     return shell;
   }
 
-  /** The kernel's counts of its requests; empty unless it is a device of its own. */
-  String statistics() throws IOException {
-    return device.isEmpty()
-        ? ""
-        : shell.script(
-            "name=$(readlink -f \"$1\"); cat \"/sys/class/block/${name##*/}/stat\"", device);
+  /** Locates nodes on it. A plain substrate has the counters of the device that it shares. */
+  Placement placement(Map<String, Long> processes) throws IOException {
+    String counted = device.isEmpty() ? below : device;
+    String name =
+        counted.startsWith("/dev/")
+            ? shell.ask("readlink", "-f", counted).replaceFirst(".*/", "")
+            : "";
+    return new Placement(home.toString(), mount.toString(), name, processes);
   }
 
   /** Temperature and wear of the drive that it lies on; empty: not known. */
@@ -111,11 +115,6 @@ final class Disk implements AutoCloseable {
     if (files.isEmpty()) {
       throw new IOException("the data of " + node + " is not on the substrate in " + mount);
     }
-  }
-
-  /** All that was written is on the device, so that its counters tell of it. */
-  void sync() throws IOException {
-    shell.run("sync", "-f", mount.toString());
   }
 
   /** Options as the kernel took them: its defaults are part of what is measured. */

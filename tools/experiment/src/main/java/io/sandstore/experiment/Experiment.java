@@ -1,12 +1,17 @@
 package io.sandstore.experiment;
 
+import io.sandstore.replication.Profile;
+import java.nio.channels.FileChannel;
+import java.nio.file.StandardOpenOption;
+import java.util.UUID;
 import io.sandstore.bench.Bench;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Machine;
 import io.sandstore.experiment.internal.runner.Runner;
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDateTime;
@@ -35,14 +40,10 @@ import picocli.CommandLine.Option;
     mixinStandardHelpOptions = true)
 final class Experiment implements Callable<Integer> {
 
-  private static final Path SUBSTRATES = Checkout.resolve("substrates");
-  private static final long GIBIBYTE = 1L << 30;
   private static final int FAILED = 1;
   private static final int INTERRUPTED = 130;
 
   private static final Path LOCAL_IMAGES = Checkout.resolve("target/experiment-disk");
-  private static final Duration TIDY_PATIENCE = Duration.ofSeconds(10);
-  private static final Duration TIDY_PAUSE = Duration.ofMillis(200);
 
   /** Of what was measured on: where it was. */
   private static final String WHERE = "file systems";
@@ -52,12 +53,37 @@ final class Experiment implements Callable<Integer> {
     K8S
   }
 
+  enum LoadPlace {
+    WORKSTATION,
+    POD
+  }
+
   @Option(
       names = "--where",
       description =
           "local, or k8s for the cluster of KUBE_CONTEXT with the images in REGISTRY_URL "
               + "(default: local)")
   Where where = Where.LOCAL;
+
+  @Option(
+      names = "--load",
+      description =
+          "with --where k8s, where the load runs: pod, on the nodes' machine, or workstation, "
+              + "through the NodePort (default: workstation)")
+  LoadPlace load = LoadPlace.WORKSTATION;
+
+  @Option(
+      names = "--sweep",
+      paramLabel = "KEY=VALUE,...",
+      description =
+          "run each profile with 2 to 16 values of one key of a profile file, such as "
+              + "replicas=1,2,3")
+  Optional<String> sweep = Optional.empty();
+
+  @Option(
+      names = "--cold-reads",
+      description = "add sequential and random reads of 1 MiB that come from the device")
+  boolean coldReads;
 
   @Option(
       names = "--profiles",
@@ -83,7 +109,7 @@ final class Experiment implements Callable<Integer> {
   @Option(
       names = {"-W", "--workload-option"},
       paramLabel = "NAME=VALUE",
-      description = "option of the workloads, such as step-ms=50; see docs/guides/experiments.md")
+      description = "option of the workloads, such as step-ms=50; see docs/reference/experiments.md")
   Map<String, String> workloadOptions = new LinkedHashMap<>();
 
   @Option(
@@ -170,16 +196,10 @@ final class Experiment implements Callable<Integer> {
       names = "--resume",
       paramLabel = "ID",
       description =
-          "resume an interrupted experiment; repeat only --where, --device, --yes and --dir")
+          "do the missing, failed and skipped runs of an experiment; repeat only --where, --device, --yes and --dir")
   Optional<String> resume = Optional.empty();
 
-  /** What there is to be taken away if somebody ends us now. */
-  private List<AutoCloseable> open = List.of();
-
-  private volatile boolean ending;
-
-  /** How to go on after an interruption; empty until there is a plan. */
-  private volatile String goOn = "";
+  private final Cleanup cleanup = new Cleanup();
 
   public static void main(String[] args) {
     CommandLine line =
@@ -207,37 +227,68 @@ final class Experiment implements Callable<Integer> {
               new LocalSite(images.orElse(LOCAL_IMAGES).toAbsolutePath().normalize(), port);
           case K8S -> new KubernetesSite(images);
         };
-    Thread working = Thread.currentThread();
-    Thread tidier = new Thread(() -> tidy(working));
-    Runtime.getRuntime().addShutdownHook(tidier);
+    Thread hook = new Thread(cleanup::run);
+    Runtime.getRuntime().addShutdownHook(hook);
     try (site) {
-      hold(site);
+      cleanup.hold(site);
       return conduct(site);
     } catch (IOException | InterruptedException e) {
-      if (ending) {
+      if (cleanup.hasStarted()) {
         return INTERRUPTED;
       }
       throw e;
     } finally {
-      if (!ending) {
-        Runtime.getRuntime().removeShutdownHook(tidier);
+      if (!cleanup.hasStarted()) {
+        Runtime.getRuntime().removeShutdownHook(hook);
       }
     }
   }
 
   private int conduct(Site site) throws IOException, InterruptedException {
-    Plan plan = resume.isPresent() ? resumed(site, resume.get()) : plan(site);
+    if (resume.isPresent()) {
+      Path directory = out.resolve(resume.get());
+      Plan plan = Plan.read(directory);
+      try (FileChannel _ = lock(directory)) {
+        requireSameSetup(site, plan);
+        confirmDevice(site.shell());
+        return conduct(site, plan, resume.get());
+      }
+    }
+    Plan plan = plan(site);
     confirmDevice(site.shell());
-    String id = resume.orElse(plan.id());
+    try (FileChannel _ = lock(Files.createDirectories(out.resolve(plan.id())))) {
+      return conduct(site, plan, plan.id());
+    }
+  }
+
+  private int conduct(Site site, Plan plan, String id) throws IOException, InterruptedException {
     Path directory = out.resolve(id);
     plan.write(directory);
-    goOn = "; continue with --resume " + id + (where == Where.K8S ? " --where k8s" : "");
-    run(site, plan, directory);
-    if (ending) {
-      return INTERRUPTED;
+    String advice = "; continue with --resume " + id + (where == Where.K8S ? " --where k8s" : "");
+    cleanup.advise(advice);
+    System.out.println("experiment " + id);
+    try (OutageWatch watch =
+            new OutageWatch(site::isReachable, System::currentTimeMillis, OutageWatch.PERIOD)) {
+      watch.start();
+      SiteAttempts attempts = new SiteAttempts(plan, directory, site, device, port, watch, cleanup);
+      new Conductor(plan, directory, attempts, watch, cleanup).run();
+    } catch (IOException e) {
+      throw new IOException(ErrorText.of(e) + advice, e);
     }
     System.out.println("report: " + Report.write(directory).toAbsolutePath());
     return isComplete(Plan.turns(directory)) ? 0 : FAILED;
+  }
+
+  /** Excludes a second process, whose resume would remove this one's nodes as leftovers. */
+  private static FileChannel lock(Path directory) throws IOException {
+    FileChannel file =
+        FileChannel.open(
+            directory.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    if (file.tryLock() == null) {
+      file.close();
+      throw new IllegalArgumentException("the experiment in " + directory + " is still running");
+    }
+    return file;
   }
 
   /** What could not be tried here is no failure, unless nothing could. */
@@ -249,18 +300,17 @@ final class Experiment implements Callable<Integer> {
   /**
    * Opens the site. Returns what must be the same for all turns, or they say nothing of each other.
    */
-  private Map<String, String> enter(Site site, List<Turn.Pair> pairs) throws IOException {
-    Map<String, String> facts =
-        new LinkedHashMap<>(site.open(pairs.stream().map(Turn.Pair::profile).distinct().toList()));
+  private Map<String, String> enter(Site site, List<String> names, String owner)
+      throws IOException {
+    Map<String, String> facts = new LinkedHashMap<>(site.open(names, owner));
     String place = device.map(name -> "on " + name).orElse("in " + site.directory());
     facts.put(WHERE, where == Where.K8S ? place + " of the node" : place);
     return facts;
   }
 
-  private Plan resumed(Site site, String id) throws IOException {
-    Plan plan = Plan.read(out.resolve(id));
+  private void requireSameSetup(Site site, Plan plan) throws IOException {
     checkWorkloads(plan.workloads());
-    for (Map.Entry<String, String> now : enter(site, plan.pairs()).entrySet()) {
+    for (Map.Entry<String, String> now : enter(site, plan.profiles(), plan.owner()).entrySet()) {
       String before = plan.machine().getOrDefault(now.getKey(), now.getValue());
       if (!before.equals(now.getValue())) {
         throw new IllegalArgumentException(
@@ -269,7 +319,6 @@ final class Experiment implements Callable<Integer> {
                 .formatted(now.getKey(), before, now.getValue()));
       }
     }
-    return plan;
   }
 
   private Plan plan(Site site) throws IOException {
@@ -281,10 +330,26 @@ final class Experiment implements Callable<Integer> {
           "--rounds and --duration must be at least 1, --disk-size at least 4, and "
               + "--warm-up and --files must not be negative");
     }
+    if (load == LoadPlace.POD && where != Where.K8S) {
+      throw new IllegalArgumentException("--load pod needs --where k8s");
+    }
+    if (coldReads && !workloads.isEmpty()) {
+      throw new IllegalArgumentException("--cold-reads adds phases, which --workloads replaces");
+    }
+    profiles.forEach(Profile::named);
+    Sweep swept =
+        sweep.isPresent()
+            ? Sweep.of(sweep.get(), profiles, Checkout.resolve("profiles"))
+            : Sweep.NONE;
+    if (memoryMebibytes > 0 && swept.key().equals("SANDSTORE_MEMORY_MB")) {
+      throw new IllegalArgumentException("--memory would override the swept SANDSTORE_MEMORY_MB");
+    }
+    List<String> labels =
+        sweep.isPresent() ? swept.variants().stream().map(Sweep.Variant::label).toList() : profiles;
     List<Turn.Pair> pairs = new ArrayList<>();
     List<Substrate> described = new ArrayList<>();
     for (String substrate : substrates) {
-      Substrate read = Substrate.read(SUBSTRATES, substrate);
+      Substrate read = Substrate.read(SiteAttempts.SUBSTRATES, substrate);
       described.add(read);
       if (aged && read.isPlain()) {
         throw new IllegalArgumentException(
@@ -292,13 +357,17 @@ final class Experiment implements Callable<Integer> {
                 + substrate
                 + ", which is the host's own file system");
       }
-      String name = read.name();
-      for (String profile : profiles) {
-        io.sandstore.replication.Profile.named(profile); // or it is said what is wrong
-        pairs.add(new Turn.Pair(profile, name));
-      }
+      labels.forEach(label -> pairs.add(new Turn.Pair(label, read.name())));
     }
-    Map<String, String> machine = enter(site, pairs);
+    String owner = UUID.randomUUID().toString();
+    Map<String, String> machine = enter(site, profiles.stream().distinct().toList(), owner);
+    if (where == Where.K8S) {
+      machine.put(
+          "load",
+          load == LoadPlace.POD
+              ? "from a pod on the nodes' machine, with TLS"
+              : "from the workstation through the NodePort, with TLS");
+    }
     machine.putAll(
         new Machine(site.shell()).describe("below the images", site.directory(), profiles));
     for (Substrate read : described) {
@@ -310,6 +379,7 @@ final class Experiment implements Callable<Integer> {
     String title =
         question.isEmpty()
             ? "%s on %s".formatted(String.join(", ", profiles), String.join(", ", substrates))
+                + (sweep.isPresent() ? ", by " + swept.key() : "")
             : question;
     String id =
         LocalDateTime.now(ZoneId.systemDefault())
@@ -320,7 +390,7 @@ final class Experiment implements Callable<Integer> {
         pairs,
         described,
         rounds,
-        phases,
+        List.copyOf(phases),
         concurrencies,
         seconds,
         warmUpSeconds,
@@ -328,7 +398,11 @@ final class Experiment implements Callable<Integer> {
         files,
         aged,
         machine,
-        workloadPlan);
+        workloadPlan,
+        swept,
+        coldReads,
+        load == LoadPlace.POD,
+        owner);
   }
 
   private void checkWorkloads(WorkloadPlan plan) throws IOException {
@@ -359,131 +433,6 @@ final class Experiment implements Callable<Integer> {
       throw new IllegalArgumentException(
           "this would erase %s; add --yes to confirm. It contains:%n%s".formatted(name, shown));
     }
-  }
-
-  private void run(Site site, Plan plan, Path directory) throws IOException, InterruptedException {
-    int turn = 0;
-    for (Runner.Slot<Turn.Pair> slot : Runner.schedule(plan.rounds(), plan.pairs())) {
-      int round = slot.index() + 1;
-      Turn.Pair pair = slot.peer();
-      turn++;
-      if (ending || Plan.has(directory, round, pair)) {
-        continue;
-      }
-      Substrate substrate = plan.substrate(pair.substrate(), SUBSTRATES);
-      System.out.printf("run %d of %d: %s%n", turn, plan.rounds() * plan.pairs().size(), pair);
-      Turn taken = take(site, plan, round, pair, substrate);
-      if (!ending) {
-        Plan.keep(directory, taken);
-        System.out.println("  " + summary(taken));
-      }
-    }
-  }
-
-  private static String summary(Turn turn) {
-    if (!turn.problem().isEmpty()) {
-      return (turn.skipped() ? "skipped: " : "FAILED: ") + turn.problem();
-    }
-    if (!turn.workloads().isEmpty()) {
-      return String.join("\n  ", turn.workloads().stream().map(WorkloadResult::summary).toList());
-    }
-    return String.join(
-        ", ",
-        turn.phases().stream()
-            .map(
-                phase ->
-                    "%s %s%s"
-                        .formatted(
-                            phase.name(),
-                            Report.number(Results.rate(phase)),
-                            phase.userBytes() > 0 ? " MB/s" : "/s"))
-            .toList());
-  }
-
-  private Turn take(Site site, Plan plan, int round, Turn.Pair pair, Substrate substrate)
-      throws IOException, InterruptedException {
-    String lacks = substrate.lacks(site.shell());
-    if (!lacks.isEmpty()) {
-      return Turn.without(round, pair, lacks, true);
-    }
-    Disk disk = new Disk(site.shell(), site.home(), substrate);
-    if (plan.hasWorkloads()) {
-      WorkloadTurn turn = new WorkloadTurn(plan, pair, disk, port);
-      hold(turn, disk, site);
-      try (disk;
-          turn) {
-        WorkloadCluster.stopLeftovers(disk);
-        disk.make(device, plan.diskGibibytes() * GIBIBYTE);
-        return turn.run(round);
-      } catch (IOException | IllegalArgumentException e) {
-        return Turn.without(round, pair, ErrorText.of(e), false);
-      }
-    }
-    Nodes nodes = site.nodes(pair.profile(), disk);
-    List<String> problems = new ArrayList<>();
-    hold(nodes, disk, site);
-    try (disk;
-        nodes) {
-      try {
-        disk.make(device, plan.diskGibibytes() * GIBIBYTE);
-        return new PairTurn(plan, disk, nodes).run(round, pair);
-      } catch (IOException | IllegalArgumentException e) {
-        problems.add(ErrorText.of(e));
-        problems.addAll(nodes.lastWords());
-      }
-    } catch (IOException e) {
-      problems.add(ErrorText.of(e));
-    }
-    return Turn.without(round, pair, String.join("; ", problems), false);
-  }
-
-  /** From now on these are taken away if somebody ends us, in this order. */
-  private synchronized void hold(AutoCloseable... things) throws IOException {
-    if (ending) {
-      throw new IOException("interrupted");
-    }
-    open = List.of(things);
-  }
-
-  /** Ctrl-C: what is there is taken away, while whoever works may still be at it for a moment. */
-  private void tidy(Thread working) {
-    List<AutoCloseable> left;
-    synchronized (this) {
-      ending = true;
-      left = open;
-    }
-    System.err.println("experiment: cleaning up");
-    working.interrupt();
-    String problem = takeAway(left);
-    long end = System.nanoTime() + TIDY_PATIENCE.toNanos();
-    while (!problem.isEmpty() && System.nanoTime() < end) {
-      try {
-        Thread.sleep(TIDY_PAUSE);
-      } catch (InterruptedException e) {
-        break;
-      }
-      problem = takeAway(left);
-    }
-    System.err.println(
-        "experiment: interrupted, %s%s"
-            .formatted(
-                problem.isEmpty()
-                    ? "nothing is left running or mounted"
-                    : "cleanup failed: " + problem,
-                goOn));
-  }
-
-  /** What went wrong; empty: nothing. */
-  private static String takeAway(List<AutoCloseable> things) {
-    String problem = "";
-    for (AutoCloseable thing : things) {
-      try {
-        thing.close();
-      } catch (Exception e) { // whatever a close may throw
-        problem = ErrorText.of(e);
-      }
-    }
-    return problem;
   }
 
   /** The names below which the commands stand. */

@@ -1,5 +1,6 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.PhaseResult;
 import io.sandstore.experiment.internal.runner.Range;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -18,6 +19,9 @@ final class Findings {
 
   private static final int FEWEST_ROUNDS = 3;
 
+  /** The share of a cold read's bytes that the device must have delivered. */
+  private static final double FROM_DEVICE = 0.9;
+
   private final Results results;
   private final List<String> sentences = new ArrayList<>();
 
@@ -28,6 +32,7 @@ final class Findings {
   static List<String> of(Results results) {
     Findings findings = new Findings(results);
     findings.compare();
+    findings.warnOfCachedReads();
     findings.warn();
     findings.warnOfWorkloads();
     return List.copyOf(findings.sentences);
@@ -37,10 +42,62 @@ final class Findings {
     List<Turn.Pair> pairs = results.measured();
     for (int i = 0; i < pairs.size(); i++) {
       for (int j = 0; j < i; j++) {
-        // One thing at a time: what differs in both says nothing of either.
-        if (pairs.get(i).profile().equals(pairs.get(j).profile())
-            != pairs.get(i).substrate().equals(pairs.get(j).substrate())) {
-          compare(pairs.get(i), pairs.get(j));
+        Turn.Pair one = pairs.get(i);
+        Turn.Pair other = pairs.get(j);
+        if (isComparable(one, other)) {
+          compare(one, other);
+          if (!one.substrate().equals(other.substrate())) {
+            warnUnlessDiskLimited(one, other);
+          }
+        }
+      }
+    }
+  }
+
+  /**
+   * Returns true if exactly one of profile, swept value and substrate differs. Swept values are
+   * compared only with the first.
+   */
+  private boolean isComparable(Turn.Pair one, Turn.Pair other) {
+    Sweep sweep = results.plan().sweep();
+    boolean sameBase = sweep.base(one.profile()).equals(sweep.base(other.profile()));
+    boolean sameSubstrate = one.substrate().equals(other.substrate());
+    String value = sweep.value(other.profile());
+    return sweep.value(one.profile()).equals(value)
+        ? sameBase != sameSubstrate
+        : sameBase && sameSubstrate && value.equals(sweep.values().getFirst());
+  }
+
+  private void warnUnlessDiskLimited(Turn.Pair one, Turn.Pair other) {
+    List<String> rows = new ArrayList<>();
+    for (String operation : results.operations()) {
+      Limit first = results.limit(one, operation);
+      Limit second = results.limit(other, operation);
+      if (!results.ratio(one, other, operation).isEmpty()
+          && (first != Limit.DISK || second != Limit.DISK)) {
+        rows.add("%s (%s)".formatted(operation, first == second ? first : first + " and " + second));
+      }
+    }
+    if (!rows.isEmpty()) {
+      sentences.add(
+          ("Warning: %s against %s was not shown to be limited by the disk in %s. "
+                  + "These rows can hide a difference between the file systems.")
+              .formatted(one, other, String.join(", ", rows)));
+    }
+  }
+
+  private void warnOfCachedReads() {
+    for (Turn turn : results.turns()) {
+      for (PhaseResult phase : turn.phases()) {
+        if (phase.expectsDeviceReads() && phase.readAmplification() < FROM_DEVICE) {
+          sentences.add(
+              ("Warning: round %d, %s: the device's counters show only %d %% of the bytes of %s, "
+                      + "so it may have measured a cache.")
+                  .formatted(
+                      turn.round(),
+                      turn.pair(),
+                      Math.round(100 * phase.readAmplification()),
+                      phase.name()));
         }
       }
     }
@@ -126,7 +183,7 @@ final class Findings {
                     turn.skipped() ? "skipped" : "failed",
                     turn.problem()));
       }
-      for (Turn.Phase phase : turn.phases()) {
+      for (PhaseResult phase : turn.phases()) {
         if (phase.errors() > 0) {
           sentences.add(
               "Round %d, %s: %d operations of %s failed and %d succeeded."

@@ -3,7 +3,7 @@ package io.sandstore.experiment;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.experiment.internal.runner.Checkout;
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,12 +21,14 @@ final class KubernetesSite implements Site {
 
   private final String context = variable("KUBE_CONTEXT", "minikube-laptop");
   private final String namespace = variable("NAMESPACE", "default");
-  private final Shell kubectl =
+  private final Shell withoutDeadline =
       Shell.HERE.through("kubectl", "--context=" + context, "--namespace=" + namespace);
+  private final Shell kubectl = withoutDeadline.through("--request-timeout=30s");
 
-  /** On the pod, so that an experiment that was refused does not delete that of another. */
-  private final String run = UUID.randomUUID().toString();
+  /** Labels the pod, so that a rejected experiment does not delete that of another. */
+  private String owner = "";
 
+  private String node = "";
   private final Map<String, String> facts = new LinkedHashMap<>();
   private Optional<Path> directory;
   private boolean mayHavePod;
@@ -52,9 +54,10 @@ final class KubernetesSite implements Site {
   }
 
   @Override
-  public synchronized Map<String, String> open(List<String> profiles) throws IOException {
+  public synchronized Map<String, String> open(List<String> profiles, String owner) throws IOException {
+    this.owner = owner;
     List<String> flow =
-        new ArrayList<>(List.of(Checkout.resolve("deploy/flows/experiment.sh").toString(), run));
+        new ArrayList<>(List.of(Checkout.resolve("deploy/flows/experiment.sh").toString(), owner));
     profiles.forEach(profile -> flow.add(Checkout.profileForFlows(profile)));
     mayHavePod = true;
     Shell.HERE
@@ -63,7 +66,7 @@ final class KubernetesSite implements Site {
         .filter(line -> line.startsWith("image "))
         .map(line -> line.split(": ", 2))
         .forEach(image -> facts.put(asGiven(image[0], profiles), image[1]));
-    String node = kubectl.run("get", "pod", POD, "--output=jsonpath={.spec.nodeName}");
+    node = kubectl.run("get", "pod", POD, "--output=jsonpath={.spec.nodeName}");
     facts.put("Kubernetes", "node %s of context %s".formatted(node, context));
     if (directory.isEmpty()) {
       String config =
@@ -76,7 +79,7 @@ final class KubernetesSite implements Site {
       directory = Optional.of(provisionersDirectory(config, node));
     }
     shell().run("mkdir", "-p", directory().toString());
-    kubectl.run("annotate", "pod", POD, "sandstore.io/home=" + home()); // for 'make k8s-destroy'
+    kubectl.run("annotate", "--overwrite", "pod", POD, "sandstore.io/home=" + home()); // for 'make k8s-destroy'
     return facts;
   }
 
@@ -103,8 +106,19 @@ final class KubernetesSite implements Site {
   }
 
   @Override
+  public boolean isReachable() {
+    try {
+      withoutDeadline.run("get", "--raw=/version", "--request-timeout=5s");
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Its commands, such as fio, may take minutes, so only the limit of {@link Shell} applies. */
+  @Override
   public Shell shell() {
-    return kubectl.through("exec", POD, "--", "/on-node");
+    return withoutDeadline.through("exec", POD, "--", "/on-node");
   }
 
   @Override
@@ -118,9 +132,15 @@ final class KubernetesSite implements Site {
   }
 
   @Override
-  public Nodes nodes(String profile, Disk disk) {
+  public Nodes nodes(NodeProfile profile, Disk disk, OutageWatch watch) {
     mayHaveSubstrate = true;
-    return new Pods(kubectl, profile, facts.getOrDefault("image " + profile, ""), disk);
+    String image = facts.getOrDefault("image " + profile.imageOf(), "");
+    return new Pods(kubectl, profile, image, disk, new LoadPod(kubectl, node, image, watch));
+  }
+
+  @Override
+  public void stopLeftovers(Disk disk) {
+    // The flow of open() has removed them.
   }
 
   @Override
@@ -136,12 +156,11 @@ final class KubernetesSite implements Site {
                 home().toString());
         mayHaveSubstrate = false;
       }
-      kubectl.run(
-          "delete", "pods", "--selector=sandstore.io/experiment=" + run, "--request-timeout=15s");
+      kubectl.run("delete", "pods", "--selector=sandstore.io/experiment=" + owner);
       mayHavePod = false;
     } catch (IOException e) {
       throw new IOException(
-          "%s; run: make k8s-destroy NAMESPACE=%s".formatted(e.getMessage(), namespace), e);
+          "%s; to clean up without resuming, run: make k8s-destroy NAMESPACE=%s".formatted(e.getMessage(), namespace), e);
     }
   }
 }

@@ -1,5 +1,11 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.Load;
+import io.sandstore.bench.internal.load.LoadPlan;
+import io.sandstore.bench.internal.load.LoadResult;
+import io.sandstore.bench.internal.load.Shell;
+import java.util.Map;
+import java.util.TreeMap;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
@@ -16,9 +22,11 @@ final class LocalNodes implements Nodes {
   private static final Duration READY = Duration.ofSeconds(90);
 
   private final LocalCluster cluster;
+  private final Disk disk;
   private boolean closed;
 
-  LocalNodes(LocalCluster cluster) {
+  LocalNodes(LocalCluster cluster, Disk disk) {
+    this.disk = disk;
     this.cluster = cluster;
   }
 
@@ -34,28 +42,19 @@ final class LocalNodes implements Nodes {
   }
 
   @Override
-  public SandstoreClient client() {
-    return cluster.client();
-  }
-
-  @Override
-  public Duration processorTime() throws IOException {
-    Duration sum = Duration.ZERO;
+  public LoadResult load(Plan plan) throws IOException, InterruptedException {
+    Map<String, Long> processes = new TreeMap<>();
     for (String name : cluster.names()) {
-      Optional<Duration> time =
-          cluster.process(name).flatMap(node -> node.info().totalCpuDuration());
-      sum = sum.plus(time.orElse(Duration.ZERO));
+      processes.put(
+          name,
+          cluster
+              .process(name)
+              .orElseThrow(() -> new IOException(name + " is no longer running"))
+              .pid());
     }
-    return sum;
-  }
-
-  @Override
-  public long primaryProcess() throws IOException, InterruptedException {
-    String primary = cluster.awaitPrimary(cluster.names().size(), READY);
-    return cluster
-        .process(primary)
-        .orElseThrow(() -> new IOException(primary + " is no longer running"))
-        .pid();
+    try (SandstoreClient client = cluster.client()) {
+      return new Load(plan.load(), client, Shell.HERE, disk.placement(processes)).run();
+    }
   }
 
   @Override

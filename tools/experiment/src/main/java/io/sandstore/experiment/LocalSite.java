@@ -1,6 +1,6 @@
 package io.sandstore.experiment;
 
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
@@ -17,9 +17,14 @@ import java.util.Map;
 record LocalSite(Path directory, int port) implements Site {
 
   @Override
-  public Map<String, String> open(List<String> profiles) throws IOException {
+  public Map<String, String> open(List<String> profiles, String owner) throws IOException {
     Files.createDirectories(directory);
     return Map.of();
+  }
+
+  @Override
+  public boolean isReachable() {
+    return true;
   }
 
   @Override
@@ -33,16 +38,21 @@ record LocalSite(Path directory, int port) implements Site {
   }
 
   @Override
-  public Nodes nodes(String profile, Disk disk) throws IOException {
+  public Nodes nodes(NodeProfile chosen, Disk disk, OutageWatch watch) {
+    String profile = chosen.profile();
     LocalCluster cluster =
         new LocalCluster(
                 disk.directory().resolve("cluster"),
                 port,
                 Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")))
             .withEtcd(Profile.named(profile).needsViews());
-    WorkloadCluster.stopLeftovers(disk);
     System.out.println("the nodes run without TLS");
-    return new LocalNodes(cluster);
+    return new LocalNodes(cluster, disk);
+  }
+
+  @Override
+  public void stopLeftovers(Disk disk) throws IOException {
+    WorkloadCluster.stopLeftovers(disk);
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.LoadPlan;
+import io.sandstore.bench.internal.load.LoadResult;
 import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.time.Duration;
@@ -11,13 +13,8 @@ interface Nodes extends AutoCloseable {
   /** Returns when they serve, with their data on the turn's disk. */
   void start() throws IOException, InterruptedException;
 
-  SandstoreClient client();
-
-  /** Of all together, since they began. */
-  Duration processorTime() throws IOException;
-
-  /** The id of the primary's process, on the machine that has the disk. */
-  long primaryProcess() throws IOException, InterruptedException;
+  /** Runs the phases, and kills the primary. */
+  LoadResult load(Plan plan) throws IOException, InterruptedException;
 
   /** A node that ended says why in its log, which goes with the turn. A line for each. */
   List<String> lastWords() throws IOException;

@@ -1,5 +1,7 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.LoadPlan;
+import java.util.UUID;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.Bench;
 import io.sandstore.experiment.internal.runner.ResultFile;
@@ -24,6 +26,8 @@ import java.util.stream.Stream;
  * @param aged the substrate was filled and overwritten before
  * @param machine hardware, kernel, Java, commit
  * @param workloads run instead of the phases; none in a plan of an older release
+ * @param loadInPod true if the load runs on the nodes' machine in Kubernetes
+ * @param owner marks what the experiment creates in Kubernetes, so that a resume can remove it
  */
 record Plan(
     String id,
@@ -31,7 +35,7 @@ record Plan(
     List<Turn.Pair> pairs,
     List<Substrate> substrates,
     int rounds,
-    Set<Bench.Phase> phases,
+    List<Bench.Phase> phases,
     List<Integer> concurrencies,
     int seconds,
     int warmUpSeconds,
@@ -39,7 +43,11 @@ record Plan(
     long files,
     boolean aged,
     Map<String, String> machine,
-    WorkloadPlan workloads) {
+    WorkloadPlan workloads,
+    Sweep sweep,
+    boolean coldReads,
+    boolean loadInPod,
+    String owner) {
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String FILE = "plan.json";
@@ -47,6 +55,17 @@ record Plan(
   Plan {
     substrates = Objects.requireNonNullElse(substrates, List.of());
     workloads = Objects.requireNonNullElse(workloads, WorkloadPlan.NONE);
+    sweep = Objects.requireNonNullElse(sweep, Sweep.NONE);
+    owner = Objects.requireNonNullElseGet(owner, () -> UUID.randomUUID().toString());
+  }
+
+  LoadPlan load() {
+    return new LoadPlan(phases, concurrencies, seconds, warmUpSeconds, files, coldReads);
+  }
+
+  /** Returns the profiles as the user named them, without those that a sweep derives. */
+  List<String> profiles() {
+    return pairs.stream().map(pair -> sweep.base(pair.profile())).distinct().toList();
   }
 
   /**
@@ -81,14 +100,20 @@ record Plan(
   }
 
   private static Path file(Path directory, int round, Turn.Pair pair) {
-    String profile = pair.profile().replaceAll("[^A-Za-z0-9-]", "_");
+    String profile = fileName(pair.profile());
     return directory
         .resolve("turns")
         .resolve("%03d-%s-%s.json".formatted(round, profile, pair.substrate()));
   }
 
-  static boolean has(Path directory, int round, Turn.Pair pair) {
-    return Files.exists(file(directory, round, pair));
+  static String fileName(String text) {
+    return text.replaceAll("[^A-Za-z0-9-]", "_");
+  }
+
+  /** Returns true if a run has a stored result, and neither failed nor was skipped. */
+  static boolean isFinished(Path directory, int round, Turn.Pair pair) throws IOException {
+    Path file = file(directory, round, pair);
+    return Files.exists(file) && JSON.readValue(file.toFile(), Turn.class).problem().isEmpty();
   }
 
   /** All turns that were taken, in their order. */

@@ -1,9 +1,13 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.LoadJob;
+import io.sandstore.bench.internal.load.LoadPlan;
+import io.sandstore.bench.internal.load.LoadResult;
+import io.sandstore.bench.internal.load.Placement;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.experiment.internal.runner.Checkout;
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
@@ -26,9 +30,6 @@ final class Pods implements Nodes {
   private static final String RUNS_AT = "Sand Store runs at ";
   private static final String CERTIFICATE = "an admin's certificate: SANDSTORE_CERTS=";
 
-  /** The unit of times in /proc. */
-  private static final Duration TICK = Duration.ofMillis(10);
-
   /** Every runtime names a container's control group by its id; some put a helper beside it. */
   private static final String FIND_PROCESS =
       """
@@ -44,13 +45,17 @@ final class Pods implements Nodes {
   private final Shell flows;
   private final String image;
   private final Disk disk;
+  private final NodeProfile profile;
+  private final LoadPod loadPod;
   private final Map<String, Long> processes = new LinkedHashMap<>();
   private String endpoint = "";
   private String certificate = "";
   private boolean deployed;
   private boolean closed;
 
-  Pods(Shell kubectl, String profile, String image, Disk disk) {
+  Pods(Shell kubectl, NodeProfile profile, String image, Disk disk, LoadPod loadPod) {
+    this.profile = profile;
+    this.loadPod = loadPod;
     this.kubectl = kubectl;
     this.image = image;
     this.disk = disk;
@@ -58,7 +63,8 @@ final class Pods implements Nodes {
         Shell.HERE.through(
             "env",
             "SANDSTORECONFIG=off", // A temporary deployment must not become the user's context.
-            "PROFILE=" + Checkout.profileForFlows(profile),
+            "PROFILE=" + Checkout.profileForFlows(profile.profile()),
+            "IMAGE_PROFILE=" + Checkout.profileForFlows(profile.imageOf()),
             "REPLICAS=" + NAMES.size(),
             "SUBSTRATE_MOUNT=" + disk.directory());
   }
@@ -87,7 +93,21 @@ final class Pods implements Nodes {
       disk.requireHolds(pod, Path.of("/proc/" + process + "/root/data"));
       processes.put(pod, process);
     }
+    requireSettings();
     System.out.println("  deployed at " + endpoint + ", the nodes' data is in " + disk.directory());
+  }
+
+  /** Fails if the deploy has replaced a swept setting, as it does for some environments. */
+  private void requireSettings() throws IOException {
+    for (Map.Entry<String, String> setting : profile.required().entrySet()) {
+      String path = "--output=jsonpath={.data." + setting.getKey() + "}";
+      String actual = kubectl.run("get", "configmap", "sandstore-config", path);
+      if (!actual.equals(setting.getValue())) {
+        throw new IOException(
+            "cannot sweep %s: the deploy set it to '%s' instead of '%s'"
+                .formatted(setting.getKey(), actual, setting.getValue()));
+      }
+    }
   }
 
   private static String after(String words, String said) throws IOException {
@@ -106,31 +126,14 @@ final class Pods implements Nodes {
   }
 
   @Override
-  public SandstoreClient client() {
-    return new SandstoreClient(
-        JvmHost.create(16, Telemetry.NONE, Certificates.in(certificate)),
-        ClientConfig.of(endpoint));
-  }
-
-  /** Fails if a node was restarted, whose figures would be of no use. */
-  @Override
-  public Duration processorTime() throws IOException {
-    List<String> userAndSystem = new ArrayList<>(List.of("cut", "-d", " ", "-f", "14,15"));
-    processes.values().forEach(process -> userAndSystem.add("/proc/" + process + "/stat"));
-    String ticks = disk.shell().run(userAndSystem);
-    return TICK.multipliedBy(Stream.of(ticks.split("\\s")).mapToLong(Long::parseLong).sum());
-  }
-
-  @Override
-  public long primaryProcess() throws IOException {
-    try (SandstoreClient client = client()) {
-      return client.status().getNodesList().stream()
-          .map(ClusterStatus.Entry::getStatus)
-          .filter(node -> !node.getPrimary().isEmpty())
-          .max(Comparator.comparingLong(NodeStatus::getTerm))
-          .map(node -> processes.get(node.getPrimary()))
-          .orElseThrow(() -> new IOException("the cluster has no primary"));
+  public LoadResult load(Plan plan) throws IOException, InterruptedException {
+    Placement placement = disk.placement(processes);
+    if (!plan.loadInPod()) {
+      return new LoadJob(plan.load(), placement, endpoint, certificate).run(disk.shell());
     }
+    String seeds =
+        String.join(",", NAMES.stream().map(pod -> pod + ".sandstore-headless:9070").toList());
+    return loadPod.run(new LoadJob(plan.load(), placement, seeds, LoadPod.CERTIFICATES));
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.Usage;
+import io.sandstore.bench.internal.load.PhaseResult;
 import io.sandstore.experiment.internal.runner.Range;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -38,7 +40,7 @@ record Results(Plan plan, List<Turn> turns) {
         .toList();
   }
 
-  Range range(Turn.Pair pair, String phase, ToDoubleFunction<Turn.Phase> figure) {
+  Range range(Turn.Pair pair, String phase, ToDoubleFunction<PhaseResult> figure) {
     List<Double> values = new ArrayList<>();
     for (Turn turn : of(pair)) {
       phase(turn, phase).ifPresent(p -> values.add(figure.applyAsDouble(p)));
@@ -46,7 +48,25 @@ record Results(Plan plan, List<Turn> turns) {
     return Range.of(values);
   }
 
-  private static Optional<Turn.Phase> phase(Turn turn, String name) {
+  /** Returns the median of each share over the rounds. */
+  Usage usage(Turn.Pair pair, String phase) {
+    ToDoubleFunction<ToDoubleFunction<Usage>> median =
+        share -> range(pair, phase, result -> share.applyAsDouble(result.usage())).median();
+    return new Usage(
+        median.applyAsDouble(Usage::disk),
+        median.applyAsDouble(Usage::cpu),
+        median.applyAsDouble(Usage::throttled),
+        median.applyAsDouble(Usage::loadCpu),
+        median.applyAsDouble(Usage::roundTrip),
+        median.applyAsDouble(Usage::bandwidth));
+  }
+
+  /** Returns the limit of a phase. That of a workload's metric is unknown. */
+  Limit limit(Turn.Pair pair, String operation) {
+    return Limit.of(usage(pair, operation));
+  }
+
+  private static Optional<PhaseResult> phase(Turn turn, String name) {
     return turn.phases().stream().filter(phase -> phase.name().equals(name)).findFirst();
   }
 
@@ -126,7 +146,7 @@ record Results(Plan plan, List<Turn> turns) {
   }
 
   /** MB/s where bytes moved, else operations a second. */
-  static double rate(Turn.Phase phase) {
+  static double rate(PhaseResult phase) {
     return phase.userBytes() > 0 ? phase.megabytes() : phase.rate();
   }
 

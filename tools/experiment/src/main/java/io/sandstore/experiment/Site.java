@@ -1,6 +1,6 @@
 package io.sandstore.experiment;
 
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -9,8 +9,15 @@ import java.util.Map;
 /** Where an experiment takes place. It can be closed at any time, and more than once. */
 interface Site extends AutoCloseable {
 
-  /** Comes before all else. Returns what the fingerprint says of the code that will run. */
-  Map<String, String> open(List<String> profiles) throws IOException;
+  /**
+   * Prepares the site, before any other call. Returns facts about the code that will run.
+   *
+   * @param owner identifies the experiment; what an earlier process left under it is removed
+   */
+  Map<String, String> open(List<String> profiles, String owner) throws IOException;
+
+  /** Probes the connection to the site, within seconds. */
+  boolean isReachable();
 
   /** Of the machine that has the disk. */
   Shell shell();
@@ -22,7 +29,10 @@ interface Site extends AutoCloseable {
   Path home();
 
   /** Nodes that do not run yet. */
-  Nodes nodes(String profile, Disk disk) throws IOException;
+  Nodes nodes(NodeProfile profile, Disk disk, OutageWatch watch) throws IOException;
+
+  /** Stops the processes that a killed experiment left on a substrate. */
+  void stopLeftovers(Disk disk) throws IOException;
 
   @Override
   void close() throws IOException;

@@ -2,7 +2,7 @@ package io.sandstore.experiment;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

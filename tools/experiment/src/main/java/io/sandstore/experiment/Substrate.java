@@ -1,7 +1,7 @@
 package io.sandstore.experiment;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.text.TextFile;
 import io.sandstore.text.internal.ShellSyntax;
 import java.io.IOException;

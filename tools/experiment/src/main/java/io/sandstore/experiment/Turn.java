@@ -1,5 +1,6 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.PhaseResult;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -20,7 +21,7 @@ record Turn(
     String problem,
     boolean skipped,
     long startMillis,
-    List<Phase> phases,
+    List<PhaseResult> phases,
     List<Control> controls,
     Outage outage,
     Map<String, String> facts,
@@ -28,37 +29,6 @@ record Turn(
 
   Turn {
     workloads = Objects.requireNonNullElse(workloads, List.of());
-  }
-
-  /**
-   * What the store did.
-   *
-   * @param operations all that were carried out, those before the figures count included
-   * @param userBytes of these
-   * @param writtenBytes to the device, all three nodes together
-   * @param stolenPercent of the machine's time, that somebody else had
-   */
-  record Phase(
-      String name,
-      int concurrency,
-      double rate,
-      double megabytes,
-      double p50,
-      double p95,
-      double p99,
-      double p999,
-      long errors,
-      long operations,
-      long userBytes,
-      long writtenBytes,
-      long flushes,
-      double processorMicros,
-      double stolenPercent) {
-
-    /** Bytes to the device for each byte of a file, three copies and all else included. */
-    double amplification() {
-      return userBytes == 0 ? 0 : (double) writtenBytes / userBytes;
-    }
   }
 
   /** What the substrate does by itself, by fio. */

@@ -3,7 +3,7 @@ package io.sandstore.experiment;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.experiment.internal.runner.Checkout;
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.NodeMemory;
@@ -47,7 +47,7 @@ final class WorkloadCluster implements AutoCloseable {
     }
     directory = disk.directory().resolve(DIRECTORY);
     cluster = new LocalCluster(directory, port, settings).withEtcd(parsed.needsViews());
-    nodes = new LocalNodes(cluster);
+    nodes = new LocalNodes(cluster, disk);
     gatewayAddress = "127.0.0.1:" + (port + 4);
   }
 

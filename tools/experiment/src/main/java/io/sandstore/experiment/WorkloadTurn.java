@@ -1,5 +1,6 @@
 package io.sandstore.experiment;
 
+import io.sandstore.experiment.internal.runner.CpuTicks;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -11,23 +12,26 @@ import java.util.TreeMap;
 /**
  * Runs the workloads for one profile and substrate, each on a new cluster. Any thread may close it.
  */
-final class WorkloadTurn implements AutoCloseable {
+final class WorkloadTurn implements SiteAttempts.Work {
 
   private final Plan plan;
   private final Turn.Pair pair;
+  private final String profile;
   private final Disk disk;
   private final int port;
   private Optional<WorkloadCluster> current = Optional.empty();
   private boolean closed;
 
-  WorkloadTurn(Plan plan, Turn.Pair pair, Disk disk, int port) {
+  WorkloadTurn(Plan plan, Turn.Pair pair, String profile, Disk disk, int port) {
+    this.profile = profile;
     this.plan = plan;
     this.pair = pair;
     this.disk = disk;
     this.port = port;
   }
 
-  Turn run(int round) throws IOException, InterruptedException {
+  @Override
+  public Turn run(int round) throws IOException, InterruptedException {
     Map<String, String> facts = new TreeMap<>(Map.of("mounted as", disk.mounted()));
     if (plan.aged()) {
       facts.put("aged", Aging.age(disk.shell(), disk.directory()));
@@ -74,10 +78,10 @@ final class WorkloadTurn implements AutoCloseable {
             "--rounds=1",
             "--seconds=" + plan.seconds(),
             "--warm-up=" + plan.warmUpSeconds());
-    Counters before = Counters.now(disk, cluster.nodes());
+    CpuTicks before = CpuTicks.now(disk.shell());
     String json = cluster.run(Python.find().command(name, flags, plan.workloads()));
     return WorkloadResult.parse(
-        json, Counters.now(disk, cluster.nodes()).since(before).stolenPercent());
+        json, CpuTicks.now(disk.shell()).since(before).stealPercent());
   }
 
   private synchronized WorkloadCluster nextCluster() throws IOException {
@@ -86,7 +90,7 @@ final class WorkloadTurn implements AutoCloseable {
     }
     current =
         Optional.of(
-            new WorkloadCluster(disk, port, pair.profile(), plan.workloads().memoryMebibytes()));
+            new WorkloadCluster(disk, port, profile, plan.workloads().memoryMebibytes()));
     return current.get();
   }
 

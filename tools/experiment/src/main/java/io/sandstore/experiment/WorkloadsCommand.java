@@ -3,7 +3,7 @@ package io.sandstore.experiment;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Run;
 import io.sandstore.experiment.internal.runner.Runner;
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ final class WorkloadsCommand implements Callable<Integer> {
   @Option(
       names = {"-W", "--workload-option"},
       paramLabel = "NAME=VALUE",
-      description = "option of the workloads; see docs/guides/experiments.md")
+      description = "option of the workloads; see docs/reference/experiments.md")
   Map<String, String> options = new LinkedHashMap<>();
 
   @Override

@@ -3,7 +3,7 @@ package io.sandstore.experiment;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.experiment.internal.runner.Shell;
+import io.sandstore.bench.internal.load.Shell;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -3,6 +3,8 @@ package io.sandstore.experiment;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.bench.Bench;
+import io.sandstore.bench.internal.load.PhaseResult;
+import io.sandstore.bench.internal.load.Usage;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,9 +21,17 @@ class FindingsTest {
   private static final Turn.Pair FLASH = new Turn.Pair("flash", "ext4");
   private static final Turn.Pair ELSEWHERE = new Turn.Pair("flash", "xfs");
 
-  private static Turn turn(int round, Turn.Pair pair, double rate, double stolen) {
-    Turn.Phase phase =
-        new Turn.Phase("create x8", 8, rate, 0, 1, 2, 3, 4, 0, 100, 0, 4096, 10, 50, stolen);
+  static Turn turn(int round, Turn.Pair pair, double rate, double stolen) {
+    return turn(round, pair, phase("create x8", rate, 0, 0, stolen, Usage.UNKNOWN));
+  }
+
+  static PhaseResult phase(
+      String name, double rate, long userBytes, long readBytes, double stolen, Usage usage) {
+    return new PhaseResult(
+        name, 8, rate, rate, 1, 2, 3, 4, 0, 100, userBytes, 4096, readBytes, 10, 50, stolen, usage);
+  }
+
+  static Turn turn(int round, Turn.Pair pair, PhaseResult phase) {
     Turn.Outage outage = new Turn.Outage(900, List.of(5, 0, 4));
     return new Turn(
         round,
@@ -38,6 +48,10 @@ class FindingsTest {
   }
 
   private static Results results(List<Turn> turns, Turn.Pair... pairs) {
+    return results(turns, Sweep.NONE, pairs);
+  }
+
+  static Results results(List<Turn> turns, Sweep sweep, Turn.Pair... pairs) {
     int rounds = turns.stream().mapToInt(Turn::round).max().orElse(1);
     Plan plan =
         new Plan(
@@ -46,7 +60,7 @@ class FindingsTest {
             List.of(pairs),
             List.of(),
             rounds,
-            EnumSet.of(Bench.Phase.CREATE),
+            List.of(Bench.Phase.CREATE),
             List.of(8),
             1,
             0,
@@ -54,11 +68,11 @@ class FindingsTest {
             0,
             false,
             Map.of("commit", "abc"),
-            WorkloadPlan.NONE);
+            WorkloadPlan.NONE, sweep, false, false, "");
     return new Results(plan, turns);
   }
 
-  private static List<Turn> three(Turn.Pair pair, double... rates) {
+  static List<Turn> three(Turn.Pair pair, double... rates) {
     List<Turn> turns = new ArrayList<>();
     for (int i = 0; i < rates.length; i++) {
       turns.add(turn(i + 1, pair, rates[i], 0));
@@ -92,6 +106,38 @@ class FindingsTest {
     assertThat(Findings.of(results(turns, RAFT, ELSEWHERE))).isEmpty();
   }
 
+  private static List<String> fileSystems(Usage ext4, Usage xfs) {
+    List<Turn> turns =
+        List.of(
+            turn(1, FLASH, phase("create x8", 100, 0, 0, 0, ext4)),
+            turn(1, ELSEWHERE, phase("create x8", 100, 0, 0, 0, xfs)));
+    return Findings.of(results(turns, FLASH, ELSEWHERE));
+  }
+
+  @Test
+  void comparisonOfFileSystemsWarnsUnlessTheDiskLimitedBoth() {
+    Usage disk = new Usage(0.9, 0.3, 0, 0.1, -1, -1);
+    Usage cpu = new Usage(0.9, 0.95, 0, 0.1, -1, -1);
+    assertThat(fileSystems(disk, disk)).noneMatch(s -> s.startsWith("Warning"));
+    assertThat(fileSystems(disk, cpu))
+        .anyMatch(s -> s.contains("limited by the disk in create x8 (CPU and disk)."));
+    assertThat(fileSystems(Usage.UNKNOWN, Usage.UNKNOWN))
+        .anyMatch(s -> s.contains("limited by the disk in create x8 (unknown)."));
+  }
+
+  @Test
+  void coldReadsThatTheDeviceDidNotDeliverAreReported() {
+    List<Turn> turns =
+        List.of(
+            turn(1, RAFT, phase("cold-read x8", 1, 1000, 1010, 0, Usage.UNKNOWN)),
+            turn(2, RAFT, phase("cold-read x8", 1, 1000, 400, 0, Usage.UNKNOWN)),
+            turn(3, RAFT, phase("read x8", 1, 1000, 0, 0, Usage.UNKNOWN)));
+    assertThat(Findings.of(results(turns, RAFT)))
+        .singleElement()
+        .asString()
+        .contains("round 2", "only 40 % of the bytes of cold-read x8");
+  }
+
   @Test
   void twoRoundsProveNothingAndAStolenMachineIsNamed() {
     List<Turn> turns =
@@ -119,8 +165,8 @@ class FindingsTest {
   @Test
   void whatFailedIsSaid() {
     Turn good = turn(1, RAFT, 100, 0);
-    Turn.Phase failing =
-        new Turn.Phase("create x8", 8, 1, 0, 1, 2, 3, 4, 7, 100, 0, 4096, 10, 50, 0);
+    PhaseResult failing =
+        new PhaseResult("create x8", 8, 1, 0, 1, 2, 3, 4, 7, 100, 0, 4096, 0, 10, 50, 0, Usage.UNKNOWN);
     Turn bad =
         new Turn(
             1,

@@ -26,7 +26,7 @@ class PlanTest {
             List.of(),
             List.of(mine),
             1,
-            Set.of(),
+            List.of(),
             List.of(),
             1,
             0,
@@ -34,7 +34,8 @@ class PlanTest {
             0,
             false,
             Map.of(),
-            WorkloadPlan.NONE)
+            WorkloadPlan.NONE,
+ Sweep.NONE, false, false, "")
         .write(directory);
     assertThat(Plan.read(directory).substrate("ext4", SHIPPED)).isEqualTo(mine);
   }

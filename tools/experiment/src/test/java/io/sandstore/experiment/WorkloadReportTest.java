@@ -69,7 +69,7 @@ class WorkloadReportTest {
     Report.write(directory);
     assertThat(directory.resolve("report.md"))
         .content()
-        .contains("| create x8, /s | 500 |")
+        .contains("| create x8, /s | 500 |", "| create x8 | unknown |")
         .doesNotContain("Workload");
     assertThat(directory.resolve("results.csv"))
         .content()
@@ -83,7 +83,7 @@ class WorkloadReportTest {
             List.of(RAFT, CHAIN),
             List.of(),
             3,
-            Set.of(),
+            List.of(),
             List.of(),
             1,
             0,
@@ -91,7 +91,7 @@ class WorkloadReportTest {
             0,
             false,
             Map.of(),
-            WORKLOADS)
+            WORKLOADS, Sweep.NONE, false, false, "")
         .write(directory);
   }
 

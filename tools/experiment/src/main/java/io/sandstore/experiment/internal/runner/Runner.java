@@ -1,5 +1,6 @@
 package io.sandstore.experiment.internal.runner;
 
+import io.sandstore.bench.internal.load.Shell;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;

@@ -1,4 +1,4 @@
-package io.sandstore.experiment.internal.runner;
+package io.sandstore.bench.internal.load;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -1,4 +1,4 @@
-package io.sandstore.experiment.internal.runner;
+package io.sandstore.bench.internal.load;
 
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-package io.sandstore.experiment;
+package io.sandstore.bench.internal.load;
 
 import io.sandstore.bench.Bench;
 import java.io.IOException;

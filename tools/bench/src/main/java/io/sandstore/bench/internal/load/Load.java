@@ -1,0 +1,130 @@
+package io.sandstore.bench.internal.load;
+
+import io.sandstore.bench.Bench;
+import io.sandstore.bench.BenchResult;
+import io.sandstore.bench.SandstoreSubject;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.testkit.Failover;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.NodeStatus;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/** Warms up a cluster, measures each phase with the counters of its machine, and kills its primary. */
+public final class Load {
+
+  static final int BLOCK_BYTES = 1 << 20;
+
+  private final LoadPlan plan;
+  private final SandstoreClient client;
+  private final Shell machine;
+  private final Placement placement;
+  private Optional<Link> link = Optional.empty();
+
+  /**
+   * @param machine of the nodes; unless it is {@link Shell#HERE}, the link to it is measured too
+   */
+  public Load(LoadPlan plan, SandstoreClient client, Shell machine, Placement placement) {
+    this.plan = plan;
+    this.client = client;
+    this.machine = machine;
+    this.placement = placement;
+  }
+
+  /** Streams run alone, because several files of 1 GiB would fill the disk. */
+  static boolean isStream(Bench.Phase phase) {
+    return phase == Bench.Phase.SEQ_WRITE || phase == Bench.Phase.SEQ_READ;
+  }
+
+  public LoadResult run() throws IOException, InterruptedException {
+    List<PhaseResult> phases = new ArrayList<>();
+    try (SandstoreSubject subject = new SandstoreSubject(client, BLOCK_BYTES)) {
+      subject.fill(plan.files());
+      warmUp(subject);
+      if (!machine.equals(Shell.HERE)) {
+        link = Optional.of(Link.measure(new Bench(subject, BLOCK_BYTES)));
+      }
+      for (int concurrency : plan.concurrencies()) {
+        for (Bench.Phase phase : plan.phases()) {
+          if (concurrency == plan.concurrencies().getFirst() || !isStream(phase)) {
+            phases.add(measure(subject, phase, isStream(phase) ? 1 : concurrency));
+          }
+        }
+      }
+      if (plan.coldReads()) {
+        ColdReads reads = new ColdReads(client, subject.largeFile(), machine, placement);
+        phases.add(measure(reads, Bench.Phase.SEQ_READ, 1));
+        for (int concurrency : plan.concurrencies()) {
+          phases.add(measure(reads, Bench.Phase.READ, concurrency));
+        }
+      }
+    }
+    String kill = machine.line("sh", "-c", "kill -9 " + primaryProcess());
+    return new LoadResult(phases, Failover.measure(client, "/failover", kill));
+  }
+
+  private void warmUp(SandstoreSubject subject) throws IOException, InterruptedException {
+    if (plan.warmUpSeconds() == 0) {
+      return;
+    }
+    Bench bench = new Bench(subject, BLOCK_BYTES);
+    Duration share = Duration.ofSeconds(plan.warmUpSeconds()).dividedBy(plan.phases().size());
+    for (Bench.Phase phase : plan.phases()) {
+      int concurrency = isStream(phase) ? 1 : plan.concurrencies().getLast();
+      bench.run(phase, new Bench.Shape(concurrency, share, 0));
+    }
+  }
+
+  private PhaseResult measure(SandstoreSubject subject, Bench.Phase phase, int concurrency)
+      throws IOException, InterruptedException {
+    subject.prepare(phase);
+    CountingSubject counting = new CountingSubject(subject);
+    Bench.Shape shape = new Bench.Shape(concurrency, Duration.ofSeconds(plan.seconds()), 0);
+    List<Counters> underLoad = new ArrayList<>();
+    Counters before = syncAndCount();
+    BenchResult timed =
+        new Bench(counting, BLOCK_BYTES)
+            .run(phase, shape, () -> underLoad.add(Counters.read(machine, placement)));
+    Counters spent = syncAndCount().since(before);
+    Usage usage = usage(underLoad.getLast().since(underLoad.getFirst()), timed);
+    return PhaseResult.of(
+        timed.name(), timed, counting.operations(), counting.bytes(), spent, usage);
+  }
+
+  private PhaseResult measure(ColdReads reads, Bench.Phase phase, int concurrency)
+      throws IOException, InterruptedException {
+    ColdReads.Result result = reads.run(phase, concurrency, Duration.ofSeconds(plan.seconds()));
+    BenchResult timed = result.timed();
+    return PhaseResult.of(
+        PhaseResult.COLD + timed.name(),
+        timed,
+        timed.operations(),
+        timed.bytes(),
+        result.spent(),
+        usage(result.spent(), timed));
+  }
+
+  /** Syncs first, so that the device's counters include all that was written. */
+  private Counters syncAndCount() throws IOException {
+    machine.run("sync", "-f", placement.mount());
+    return Counters.read(machine, placement);
+  }
+
+  private Usage usage(Counters spent, BenchResult timed) {
+    Usage usage = Usage.of(spent);
+    return link.map(measured -> measured.addTo(usage, timed)).orElse(usage);
+  }
+
+  private long primaryProcess() throws IOException {
+    return client.status().getNodesList().stream()
+        .map(ClusterStatus.Entry::getStatus)
+        .filter(node -> !node.getPrimary().isEmpty())
+        .max(Comparator.comparingLong(NodeStatus::getTerm))
+        .map(node -> placement.processes().get(node.getPrimary()))
+        .orElseThrow(() -> new IOException("the cluster has no primary"));
+  }
+}

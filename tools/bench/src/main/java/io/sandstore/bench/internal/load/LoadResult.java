@@ -1,0 +1,7 @@
+package io.sandstore.bench.internal.load;
+
+import io.sandstore.testkit.Failover;
+import java.util.List;
+
+/** The measurements of one run. */
+public record LoadResult(List<PhaseResult> phases, Failover.Outcome failover) {}

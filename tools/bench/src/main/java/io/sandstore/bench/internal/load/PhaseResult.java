@@ -1,0 +1,82 @@
+package io.sandstore.bench.internal.load;
+
+import io.sandstore.bench.BenchResult;
+import java.util.Objects;
+
+/**
+ * The measurements of one phase, as stored with an experiment. Latencies are in milliseconds.
+ *
+ * @param operations all that completed, including those outside the timed interval
+ * @param userBytes of these operations
+ * @param writtenBytes to the device, by all nodes together
+ * @param readBytes from the device; 0 in results of 0.5.0 and earlier
+ * @param processorMicros CPU time of all nodes per operation
+ * @param stolenPercent CPU steal of the nodes' machine
+ * @param usage unknown in results of 0.5.0 and earlier
+ */
+public record PhaseResult(
+    String name,
+    int concurrency,
+    double rate,
+    double megabytes,
+    double p50,
+    double p95,
+    double p99,
+    double p999,
+    long errors,
+    long operations,
+    long userBytes,
+    long writtenBytes,
+    long readBytes,
+    long flushes,
+    double processorMicros,
+    double stolenPercent,
+    Usage usage) {
+
+  static final String COLD = "cold-";
+
+  public PhaseResult {
+    usage = Objects.requireNonNullElse(usage, Usage.UNKNOWN);
+  }
+
+  /**
+   * @param spent the counters' increase during {@code operations}
+   */
+  static PhaseResult of(
+      String name, BenchResult timed, long operations, long bytes, Counters spent, Usage usage) {
+    long divisor = Math.max(1, operations);
+    return new PhaseResult(
+        name + " x" + timed.concurrency(),
+        timed.concurrency(),
+        timed.rate(),
+        timed.megabytes(),
+        timed.p50(),
+        timed.p95(),
+        timed.p99(),
+        timed.p999(),
+        timed.errors(),
+        divisor,
+        bytes,
+        spent.get("written-bytes"),
+        spent.get("read-bytes"),
+        spent.get("flushes"),
+        1e3 * spent.get("node-cpu-millis") / divisor,
+        100.0 * spent.get("cpu-steal") / Math.max(1, spent.get("cpu-all")),
+        usage);
+  }
+
+  /** Returns the bytes written to the device per file byte, including all replicas. */
+  public double amplification() {
+    return userBytes == 0 ? 0 : (double) writtenBytes / userBytes;
+  }
+
+  /** Returns the bytes read from the device per file byte. */
+  public double readAmplification() {
+    return userBytes == 0 ? 0 : (double) readBytes / userBytes;
+  }
+
+  /** Returns true if all bytes of this phase should have come from the device. */
+  public boolean expectsDeviceReads() {
+    return name.startsWith(COLD);
+  }
+}

@@ -1,0 +1,72 @@
+package io.sandstore.experiment;
+
+import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.testkit.ErrorText;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/**
+ * Creates attempts that format a substrate at a site and run the phases or workloads on it.
+ *
+ * @param directory of the experiment's results
+ * @param device a partition to use instead of a disk image
+ * @param port of the workloads' cluster
+ */
+record SiteAttempts(
+    Plan plan,
+    Path directory,
+    Site site,
+    Optional<String> device,
+    int port,
+    OutageWatch watch,
+    Cleanup cleanup)
+    implements Conductor.Attempts {
+
+  static final Path SUBSTRATES = Checkout.resolve("substrates");
+
+  private static final long GIBIBYTE = 1L << 30;
+
+  /** The work of a run on its substrate. Any thread may close it. */
+  interface Work extends AutoCloseable {
+
+    Turn run(int round) throws IOException, InterruptedException;
+
+    @Override
+    void close() throws IOException;
+  }
+
+  @Override
+  public Conductor.Attempt of(int round, Turn.Pair pair) throws IOException {
+    Substrate substrate = plan.substrate(pair.substrate(), SUBSTRATES);
+    NodeProfile profile = plan.sweep().resolve(pair.profile(), directory);
+    Disk disk = new Disk(site.shell(), site.home(), substrate);
+    Work work =
+        plan.hasWorkloads()
+            ? new WorkloadTurn(plan, pair, profile.profile(), disk, port)
+            : new PairTurn(plan, pair, disk, site.nodes(profile, disk, watch), watch);
+    cleanup.hold(work, disk, site);
+    return new Conductor.Attempt() {
+      @Override
+      public Turn measure() throws InterruptedException {
+        try {
+          site.stopLeftovers(disk);
+          String lacks = substrate.lacks(site.shell());
+          if (!lacks.isEmpty()) {
+            return Turn.without(round, pair, lacks, true);
+          }
+          disk.make(device, plan.diskGibibytes() * GIBIBYTE);
+          return work.run(round);
+        } catch (IOException | IllegalArgumentException e) {
+          return Turn.without(round, pair, ErrorText.of(e), false);
+        }
+      }
+
+      @Override
+      public void close() throws IOException {
+        work.close();
+        disk.close();
+      }
+    };
+  }
+}
