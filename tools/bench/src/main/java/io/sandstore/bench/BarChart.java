@@ -29,7 +29,7 @@ public record BarChart(
     return new Series(name, values, values, values);
   }
 
-  private static final List<String> COLOURS = 
+  private static final List<String> COLOURS =
       List.of(
           "#2a6fdb", "#e08a1e", "#b3261e", "#3a8f4d", "#7a4fc9", "#1a9ba1", "#a8842c", "#c2478f");
   private static final int LEFT = 70;

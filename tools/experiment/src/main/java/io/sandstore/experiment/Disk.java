@@ -1,15 +1,15 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.Placement;
-import java.util.Map;
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Machine;
-import io.sandstore.bench.internal.load.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**

@@ -1,19 +1,16 @@
 package io.sandstore.experiment;
 
-import io.sandstore.replication.Profile;
-import java.nio.channels.FileChannel;
-import java.nio.file.StandardOpenOption;
-import java.util.UUID;
 import io.sandstore.bench.Bench;
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Machine;
-import io.sandstore.experiment.internal.runner.Runner;
-import io.sandstore.bench.internal.load.Shell;
+import io.sandstore.replication.Profile;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
+import java.nio.file.StandardOpenOption;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
@@ -24,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -109,7 +107,8 @@ final class Experiment implements Callable<Integer> {
   @Option(
       names = {"-W", "--workload-option"},
       paramLabel = "NAME=VALUE",
-      description = "option of the workloads, such as step-ms=50; see docs/reference/experiments.md")
+      description =
+          "option of the workloads, such as step-ms=50; see docs/reference/experiments.md")
   Map<String, String> workloadOptions = new LinkedHashMap<>();
 
   @Option(
@@ -268,7 +267,7 @@ final class Experiment implements Callable<Integer> {
     cleanup.advise(advice);
     System.out.println("experiment " + id);
     try (OutageWatch watch =
-            new OutageWatch(site::isReachable, System::currentTimeMillis, OutageWatch.PERIOD)) {
+        new OutageWatch(site::isReachable, System::currentTimeMillis, OutageWatch.PERIOD)) {
       watch.start();
       SiteAttempts attempts = new SiteAttempts(plan, directory, site, device, port, watch, cleanup);
       new Conductor(plan, directory, attempts, watch, cleanup).run();

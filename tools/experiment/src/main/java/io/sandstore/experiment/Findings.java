@@ -75,7 +75,8 @@ final class Findings {
       Limit second = results.limit(other, operation);
       if (!results.ratio(one, other, operation).isEmpty()
           && (first != Limit.DISK || second != Limit.DISK)) {
-        rows.add("%s (%s)".formatted(operation, first == second ? first : first + " and " + second));
+        rows.add(
+            "%s (%s)".formatted(operation, first == second ? first : first + " and " + second));
       }
     }
     if (!rows.isEmpty()) {

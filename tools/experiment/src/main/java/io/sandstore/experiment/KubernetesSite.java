@@ -2,8 +2,8 @@ package io.sandstore.experiment;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.bench.internal.load.Shell;
+import io.sandstore.experiment.internal.runner.Checkout;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -11,7 +11,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
 
 /** The node of a cluster that has the SSD, reached through a privileged pod (decision 49). */
 final class KubernetesSite implements Site {
@@ -54,7 +53,8 @@ final class KubernetesSite implements Site {
   }
 
   @Override
-  public synchronized Map<String, String> open(List<String> profiles, String owner) throws IOException {
+  public synchronized Map<String, String> open(List<String> profiles, String owner)
+      throws IOException {
     this.owner = owner;
     List<String> flow =
         new ArrayList<>(List.of(Checkout.resolve("deploy/flows/experiment.sh").toString(), owner));
@@ -79,7 +79,12 @@ final class KubernetesSite implements Site {
       directory = Optional.of(provisionersDirectory(config, node));
     }
     shell().run("mkdir", "-p", directory().toString());
-    kubectl.run("annotate", "--overwrite", "pod", POD, "sandstore.io/home=" + home()); // for 'make k8s-destroy'
+    kubectl.run(
+        "annotate",
+        "--overwrite",
+        "pod",
+        POD,
+        "sandstore.io/home=" + home()); // for 'make k8s-destroy'
     return facts;
   }
 
@@ -160,7 +165,9 @@ final class KubernetesSite implements Site {
       mayHavePod = false;
     } catch (IOException e) {
       throw new IOException(
-          "%s; to clean up without resuming, run: make k8s-destroy NAMESPACE=%s".formatted(e.getMessage(), namespace), e);
+          "%s; to clean up without resuming, run: make k8s-destroy NAMESPACE=%s"
+              .formatted(e.getMessage(), namespace),
+          e);
     }
   }
 }

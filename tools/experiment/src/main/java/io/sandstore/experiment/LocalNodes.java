@@ -1,11 +1,8 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.Load;
-import io.sandstore.bench.internal.load.LoadPlan;
 import io.sandstore.bench.internal.load.LoadResult;
 import io.sandstore.bench.internal.load.Shell;
-import java.util.Map;
-import java.util.TreeMap;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
@@ -14,7 +11,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
+import java.util.Map;
+import java.util.TreeMap;
 
 /** Nodes that are processes of this machine. */
 final class LocalNodes implements Nodes {

@@ -1,10 +1,7 @@
 package io.sandstore.experiment;
 
-import io.sandstore.bench.internal.load.LoadPlan;
 import io.sandstore.bench.internal.load.LoadResult;
-import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 
 /** The three nodes of a turn. They can be closed at any time, and do not start after that. */

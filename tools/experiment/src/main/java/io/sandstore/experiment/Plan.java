@@ -1,9 +1,8 @@
 package io.sandstore.experiment;
 
-import io.sandstore.bench.internal.load.LoadPlan;
-import java.util.UUID;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.Bench;
+import io.sandstore.bench.internal.load.LoadPlan;
 import io.sandstore.experiment.internal.runner.ResultFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /**

@@ -1,27 +1,16 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.LoadJob;
-import io.sandstore.bench.internal.load.LoadPlan;
 import io.sandstore.bench.internal.load.LoadResult;
 import io.sandstore.bench.internal.load.Placement;
-import io.sandstore.client.ClientConfig;
-import io.sandstore.client.SandstoreClient;
-import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.bench.internal.load.Shell;
-import io.sandstore.host.Telemetry;
-import io.sandstore.host.jvm.Certificates;
-import io.sandstore.host.jvm.JvmHost;
-import io.sandstore.wire.ClusterStatus;
-import io.sandstore.wire.NodeStatus;
+import io.sandstore.experiment.internal.runner.Checkout;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /** Nodes that the flows deploy and destroy, with their volumes on the turn's disk. */
 final class Pods implements Nodes {

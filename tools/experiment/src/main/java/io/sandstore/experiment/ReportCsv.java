@@ -1,22 +1,7 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.PhaseResult;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import io.sandstore.experiment.internal.runner.Range;
-import io.sandstore.experiment.internal.runner.Table;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Locale;
-import java.util.Map;
-import java.util.Objects;
-import java.util.function.Function;
-import java.util.function.ToDoubleFunction;
 
 /** Formats results as CSV, with a row for each run and phase, or each run and metric. */
 record ReportCsv(Results results) {
@@ -64,9 +49,9 @@ record ReportCsv(Results results) {
                 p.flushes(),
                 p.processorMicros(),
                 p.stolenPercent(),
- p.readBytes(),
- Limit.of(p.usage()),
- shares(p)));
+                p.readBytes(),
+                Limit.of(p.usage()),
+                shares(p)));
       }
     }
     return out.toString();

@@ -1,22 +1,16 @@
 package io.sandstore.experiment;
 
-import io.sandstore.bench.internal.load.PhaseResult;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.sandstore.bench.internal.load.PhaseResult;
 import io.sandstore.experiment.internal.runner.Range;
 import io.sandstore.experiment.internal.runner.Table;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.Function;
-import java.util.function.ToDoubleFunction;
 
 /**
  * Formats a report as one HTML page that loads nothing else.
@@ -46,10 +40,9 @@ record ReportPage(Results results, Map<String, String> fingerprint) {
       body.append("</table></div>");
     }
     body.append("<h2>Measured on</h2><dl>");
-    fingerprint
-        .forEach(
-            (name, fact) ->
-                body.append("<dt>%s</dt><dd>%s</dd>".formatted(escape(name), escape(fact))));
+    fingerprint.forEach(
+        (name, fact) ->
+            body.append("<dt>%s</dt><dd>%s</dd>".formatted(escape(name), escape(fact))));
     body.append("</dl>");
     return resource("/report.html")
         .replace("{{title}}", escape(results.plan().question()))

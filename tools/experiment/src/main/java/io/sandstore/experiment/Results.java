@@ -1,7 +1,7 @@
 package io.sandstore.experiment;
 
-import io.sandstore.bench.internal.load.Usage;
 import io.sandstore.bench.internal.load.PhaseResult;
+import io.sandstore.bench.internal.load.Usage;
 import io.sandstore.experiment.internal.runner.Range;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

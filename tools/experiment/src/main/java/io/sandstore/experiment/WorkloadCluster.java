@@ -1,9 +1,9 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.experiment.internal.runner.Checkout;
-import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.replication.Profile;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.NodeMemory;
@@ -81,7 +81,7 @@ final class WorkloadCluster implements AutoCloseable {
       cluster.issueHttpsCertificate();
     }
     nodes.start();
-    try (SandstoreClient client = nodes.client()) {
+    try (SandstoreClient client = cluster.client()) {
       int uid = (Integer) Files.getAttribute(directory, "unix:uid");
       int gid = (Integer) Files.getAttribute(directory, "unix:gid");
       client.setattr("/", AttributeChange.NONE.withOwner(uid, gid));

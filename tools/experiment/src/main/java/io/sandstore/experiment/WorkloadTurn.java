@@ -80,8 +80,7 @@ final class WorkloadTurn implements SiteAttempts.Work {
             "--warm-up=" + plan.warmUpSeconds());
     CpuTicks before = CpuTicks.now(disk.shell());
     String json = cluster.run(Python.find().command(name, flags, plan.workloads()));
-    return WorkloadResult.parse(
-        json, CpuTicks.now(disk.shell()).since(before).stealPercent());
+    return WorkloadResult.parse(json, CpuTicks.now(disk.shell()).since(before).stealPercent());
   }
 
   private synchronized WorkloadCluster nextCluster() throws IOException {
@@ -89,8 +88,7 @@ final class WorkloadTurn implements SiteAttempts.Work {
       throw new IOException("interrupted");
     }
     current =
-        Optional.of(
-            new WorkloadCluster(disk, port, profile, plan.workloads().memoryMebibytes()));
+        Optional.of(new WorkloadCluster(disk, port, profile, plan.workloads().memoryMebibytes()));
     return current.get();
   }
 

@@ -1,9 +1,9 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Run;
 import io.sandstore.experiment.internal.runner.Runner;
-import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;

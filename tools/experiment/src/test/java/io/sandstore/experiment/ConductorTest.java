@@ -58,8 +58,24 @@ class ConductorTest {
   private void conduct(boolean loadInPod) throws IOException, InterruptedException {
     Plan plan =
         new Plan(
-            "1", "", List.of(PAIR), List.of(), 2, List.of(Bench.Phase.CREATE), List.of(8), 1, 0, 4, 0, false,
-            Map.of(), WorkloadPlan.NONE, Sweep.NONE, false, loadInPod, "");
+            "1",
+            "",
+            List.of(PAIR),
+            List.of(),
+            2,
+            List.of(Bench.Phase.CREATE),
+            List.of(8),
+            1,
+            0,
+            4,
+            0,
+            false,
+            Map.of(),
+            WorkloadPlan.NONE,
+            Sweep.NONE,
+            false,
+            loadInPod,
+            "");
     plan.write(directory);
     try (OutageWatch watch =
         new OutageWatch(() -> failingProbes-- <= 0, () -> wallMillis, Duration.ZERO)) {

@@ -8,7 +8,6 @@ import io.sandstore.bench.internal.load.Usage;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -68,7 +67,11 @@ class FindingsTest {
             0,
             false,
             Map.of("commit", "abc"),
-            WorkloadPlan.NONE, sweep, false, false, "");
+            WorkloadPlan.NONE,
+            sweep,
+            false,
+            false,
+            "");
     return new Results(plan, turns);
   }
 
@@ -166,7 +169,8 @@ class FindingsTest {
   void whatFailedIsSaid() {
     Turn good = turn(1, RAFT, 100, 0);
     PhaseResult failing =
-        new PhaseResult("create x8", 8, 1, 0, 1, 2, 3, 4, 7, 100, 0, 4096, 0, 10, 50, 0, Usage.UNKNOWN);
+        new PhaseResult(
+            "create x8", 8, 1, 0, 1, 2, 3, 4, 7, 100, 0, 4096, 0, 10, 50, 0, Usage.UNKNOWN);
     Turn bad =
         new Turn(
             1,

@@ -6,7 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,7 +34,10 @@ class PlanTest {
             false,
             Map.of(),
             WorkloadPlan.NONE,
- Sweep.NONE, false, false, "")
+            Sweep.NONE,
+            false,
+            false,
+            "")
         .write(directory);
     assertThat(Plan.read(directory).substrate("ext4", SHIPPED)).isEqualTo(mine);
   }

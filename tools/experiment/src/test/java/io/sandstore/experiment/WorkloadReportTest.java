@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -91,7 +90,11 @@ class WorkloadReportTest {
             0,
             false,
             Map.of(),
-            WORKLOADS, Sweep.NONE, false, false, "")
+            WORKLOADS,
+            Sweep.NONE,
+            false,
+            false,
+            "")
         .write(directory);
   }
 

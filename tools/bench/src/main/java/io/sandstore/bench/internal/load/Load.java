@@ -14,7 +14,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
-/** Warms up a cluster, measures each phase with the counters of its machine, and kills its primary. */
+/**
+ * Warms up a cluster, measures each phase with the counters of its machine, and kills its primary.
+ */
 public final class Load {
 
   static final int BLOCK_BYTES = 1 << 20;
