@@ -36,11 +36,12 @@ public record BarChart(
   private static final int TOP = 60;
   private static final int HEIGHT = 280;
   private static final int BAR = 18;
+  private static final int WIDTH_MIN = 520;
 
   public String svg() {
-    int group = BAR * series.size() + 30;
+    int group = barWidth() * series.size() + 30;
     int legend = series.stream().mapToInt(BarChart::legendWidth).sum();
-    int width = LEFT + Math.max(Math.max(520, legend), group * groups.size()) + 20;
+    int width = LEFT + Math.max(Math.max(WIDTH_MIN, legend), group * groups.size()) + 20;
     StringBuilder out = new StringBuilder();
     add(
         out,
@@ -70,7 +71,7 @@ public record BarChart(
       int x = LEFT + 15 + g * group;
       for (int s = 0; s < series.size(); s++) {
         if (g < series.get(s).values.size()) {
-          bar(out, series.get(s), g, x + s * BAR, colour(s));
+          bar(out, series.get(s), g, x + s * barWidth(), colour(s));
         }
       }
       add(
@@ -91,6 +92,13 @@ public record BarChart(
     return add(out, "</svg>").toString();
   }
 
+  /** Widens the bars of a chart that would fill less than half of the minimum width. */
+  private int barWidth() {
+    int bars = Math.max(1, groups.size() * series.size());
+    int gaps = 30 * groups.size();
+    return BAR * bars + gaps < WIDTH_MIN / 2 ? Math.min(120, (WIDTH_MIN - gaps) / bars) : BAR;
+  }
+
   private static int legendWidth(Series one) {
     return Math.max(130, 30 + 7 * one.name.length());
   }
@@ -106,7 +114,7 @@ public record BarChart(
         "<rect x='%d' y='%d' width='%d' height='%d' fill='%s'><title>%s %s: %s %s</title></rect>",
         x,
         y,
-        BAR - 3,
+        barWidth() - 3,
         TOP + HEIGHT - y,
         colour,
         escape(groups.get(group)),
@@ -117,7 +125,7 @@ public record BarChart(
       add(
           out,
           "<path d='M%d %dV%d' stroke='black' stroke-width='2'/>",
-          x + BAR / 2 - 1,
+          x + barWidth() / 2 - 1,
           y(one.least.get(group)),
           y(one.greatest.get(group)));
     }

@@ -329,6 +329,9 @@ final class Experiment implements Callable<Integer> {
           "--rounds and --duration must be at least 1, --disk-size at least 4, and "
               + "--warm-up and --files must not be negative");
     }
+    if (concurrencies.stream().anyMatch(concurrency -> concurrency < 1)) {
+      throw new IllegalArgumentException("--concurrency must be at least 1, not " + concurrencies);
+    }
     if (load == LoadPlace.POD && where != Where.K8S) {
       throw new IllegalArgumentException("--load pod needs --where k8s");
     }

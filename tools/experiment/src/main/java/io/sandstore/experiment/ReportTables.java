@@ -57,6 +57,10 @@ final class ReportTables {
     return new Table(title, head("Operation"), rows);
   }
 
+  private static boolean isRead(PhaseResult phase) {
+    return phase.name().contains("read");
+  }
+
   private Table limits() {
     return new Table(
         "Limiting resource, with the median use of each",
@@ -140,12 +144,12 @@ final class ReportTables {
         phases(
             "Write amplification: device bytes per file byte (3 for three replicas)",
             phase -> "",
-            PhaseResult::amplification));
+            phase -> isRead(phase) ? 0 : phase.amplification()));
     tables.add(
         phases(
-            "Device bytes read per file byte (about 1 if all reads reach the device)",
+            "Device bytes read per file byte (1 or more if all reads reach the device)",
             phase -> "",
-            phase -> phase.name().contains("read") ? phase.readAmplification() : 0));
+            phase -> isRead(phase) ? phase.readAmplification() : 0));
     tables.add(
         phases(
             "Device flushes per operation",
