@@ -10,7 +10,7 @@ rm -rf $out
 make experiment SUBSTRATES=ext4 ROUNDS=1 SWEEP=blocks=files,segments \
   EXPERIMENT_FLAGS="--phases create --cold-reads --duration 1 --warm-up 0 --disk-size 5 --out $out"
 cat $out/*/report.md
-grep -q 'cold-read x8 by blocks</text>' $out/*/report.html || { echo "the report has no plot of the sweep" >&2 && exit 1; }
+grep -q 'cold-read x8, MB/s, by blocks</text>' $out/*/report.html || { echo "the report has no plot of the sweep" >&2 && exit 1; }
 if grep 'may have measured a cache' $out/*/report.md; then exit 1; fi
 
 out=target/experiments-workloads

@@ -40,8 +40,8 @@ final class SweepPlots {
                     byValue.stream().map(Range::least).toList(),
                     byValue.stream().map(Range::greatest).toList())));
     return new BarChart(
-        operation + " by " + sweep.key(),
-        results.unit(operation),
+        "%s, %s, by %s".formatted(operation, results.unit(operation), sweep.key()),
+        "",
         false,
         sweep.values(),
         series,

@@ -95,9 +95,8 @@ class SweepTest {
     }
     assertThat(Report.write(directory))
         .content()
-        .contains(
-            "<title>1 raft on ext4: 600 /s</title>", "<title>3 flash on ext4: 100 /s</title>");
+        .contains("<title>1 raft on ext4: 600 </title>", "<title>3 flash on ext4: 100 </title>");
     assertThat(directory.resolve("report.md")).content().contains("(sweep-1.svg)");
-    assertThat(directory.resolve("sweep-1.svg")).content().contains("create x8 by replicas");
+    assertThat(directory.resolve("sweep-1.svg")).content().contains("create x8, /s, by replicas");
   }
 }
