@@ -28,12 +28,38 @@ record LoadPod(Shell kubectl, String node, String image, OutageWatch watch) {
   private static final Duration START_LIMIT = Duration.ofMinutes(3);
   private static final int LOG_LINES = 20;
 
+  LoadResult run(LoadJob job) throws IOException, InterruptedException {
+    Path manifest = Files.createTempFile("sandstore-load", ".yaml");
+    try {
+      Files.writeString(manifest, manifest(job));
+      retry("apply", "--filename=" + manifest);
+    } finally {
+      Files.delete(manifest);
+    }
+    System.out.println("  the load runs in pod " + NAME);
+    awaitExit(limit(job.plan()));
+    return parse(retry("logs", "--tail=" + LOG_LINES, NAME));
+  }
+
   /**
    * The labels make the pod part of the deployment, which destroy.sh deletes. It is privileged to
-   * read the nodes' counters, evict the substrate's pages and kill the primary.
+   * read the nodes' counters, evict the substrate's pages and kill the primary. Values are inserted
+   * as JSON, which YAML reads literally.
    */
-  private static final String MANIFEST =
-      """
+  private String manifest(LoadJob job) throws IOException {
+    String pullSecret = System.getenv().getOrDefault("PULL_SECRET", "");
+    List<String> command =
+        List.of(
+            "/opt/jre/bin/java",
+            "@/opt/sandstore/jvm.options",
+            "-XX:AOTCache=/opt/sandstore/servers.aot",
+            "-Xmx1g",
+            "-Dsandstore.log=ERROR",
+            "-cp",
+            "/opt/sandstore/sandstore-cli-current.jar",
+            LoadJob.class.getName(),
+            JSON.writeValueAsString(job).replace("$", "$$")); // Kubernetes expands $(NAME).
+    return """
       apiVersion: v1
       kind: Pod
       metadata:
@@ -67,45 +93,17 @@ record LoadPod(Shell kubectl, String node, String image, OutageWatch watch) {
               secretName: sandstore-client-tls
               defaultMode: 256
               items: [{key: tls.crt, path: cert.pem}, {key: tls.key, path: key.pem}, {key: ca.crt, path: ca.pem}]
-      """;
-
-  LoadResult run(LoadJob job) throws IOException, InterruptedException {
-    Path manifest = Files.createTempFile("sandstore-load", ".yaml");
-    try {
-      Files.writeString(manifest, manifest(job));
-      retry("apply", "--filename=" + manifest);
-    } finally {
-      Files.delete(manifest);
-    }
-    System.out.println("  the load runs in pod " + NAME);
-    awaitExit(limit(job.plan()));
-    return parse(retry("logs", "--tail=" + LOG_LINES, NAME));
-  }
-
-  /** Values are inserted as JSON, which YAML reads literally. */
-  private String manifest(LoadJob job) throws IOException {
-    String pullSecret = System.getenv().getOrDefault("PULL_SECRET", "");
-    List<String> command =
-        List.of(
-            "/opt/jre/bin/java",
-            "@/opt/sandstore/jvm.options",
-            "-XX:AOTCache=/opt/sandstore/servers.aot",
-            "-Xmx1g",
-            "-Dsandstore.log=ERROR",
-            "-cp",
-            "/opt/sandstore/sandstore-cli-current.jar",
-            LoadJob.class.getName(),
-            JSON.writeValueAsString(job).replace("$", "$$")); // Kubernetes expands $(NAME).
-    return MANIFEST.formatted(
-        NAME,
-        JSON.writeValueAsString(node),
-        limit(job.plan()).toSeconds(),
-        JSON.writeValueAsString(
-            pullSecret.isEmpty() ? List.of() : List.of(Map.of("name", pullSecret))),
-        JSON.writeValueAsString(image),
-        JSON.writeValueAsString(command),
-        CERTIFICATES,
-        JSON.writeValueAsString(job.placement().home()));
+      """
+        .formatted(
+            NAME,
+            JSON.writeValueAsString(node),
+            limit(job.plan()).toSeconds(),
+            JSON.writeValueAsString(
+                pullSecret.isEmpty() ? List.of() : List.of(Map.of("name", pullSecret))),
+            JSON.writeValueAsString(image),
+            JSON.writeValueAsString(command),
+            CERTIFICATES,
+            JSON.writeValueAsString(job.placement().home()));
   }
 
   /** Allows three times the phases, 20 files per second, and half an hour for all else. */
