@@ -2,6 +2,7 @@ package io.sandstore.experiment;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.Bench;
+import io.sandstore.bench.internal.load.LoadPlan;
 import io.sandstore.experiment.internal.runner.ResultFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
@@ -24,6 +25,8 @@ import java.util.stream.Stream;
  * @param aged the substrate was filled and overwritten before
  * @param machine hardware, kernel, Java, commit
  * @param workloads run instead of the phases; none in a plan of an older release
+ * @param loadInPod true if the load runs on the nodes' machine in Kubernetes
+ * @param owner marks what the experiment creates in Kubernetes, so that a resume can remove it
  */
 record Plan(
     String id,
@@ -31,7 +34,7 @@ record Plan(
     List<Turn.Pair> pairs,
     List<Substrate> substrates,
     int rounds,
-    Set<Bench.Phase> phases,
+    List<Bench.Phase> phases,
     List<Integer> concurrencies,
     int seconds,
     int warmUpSeconds,
@@ -39,7 +42,11 @@ record Plan(
     long files,
     boolean aged,
     Map<String, String> machine,
-    WorkloadPlan workloads) {
+    WorkloadPlan workloads,
+    Sweep sweep,
+    boolean coldReads,
+    boolean loadInPod,
+    String owner) {
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String FILE = "plan.json";
@@ -47,6 +54,17 @@ record Plan(
   Plan {
     substrates = Objects.requireNonNullElse(substrates, List.of());
     workloads = Objects.requireNonNullElse(workloads, WorkloadPlan.NONE);
+    sweep = Objects.requireNonNullElse(sweep, Sweep.NONE);
+    owner = Objects.requireNonNullElseGet(owner, () -> UUID.randomUUID().toString());
+  }
+
+  LoadPlan load() {
+    return new LoadPlan(phases, concurrencies, seconds, warmUpSeconds, files, coldReads);
+  }
+
+  /** Returns the profiles as the user named them, without those that a sweep derives. */
+  List<String> profiles() {
+    return pairs.stream().map(pair -> sweep.base(pair.profile())).distinct().toList();
   }
 
   /**
@@ -81,14 +99,20 @@ record Plan(
   }
 
   private static Path file(Path directory, int round, Turn.Pair pair) {
-    String profile = pair.profile().replaceAll("[^A-Za-z0-9-]", "_");
+    String profile = fileName(pair.profile());
     return directory
         .resolve("turns")
         .resolve("%03d-%s-%s.json".formatted(round, profile, pair.substrate()));
   }
 
-  static boolean has(Path directory, int round, Turn.Pair pair) {
-    return Files.exists(file(directory, round, pair));
+  static String fileName(String text) {
+    return text.replaceAll("[^A-Za-z0-9-]", "_");
+  }
+
+  /** Returns true if a run has a stored result, and neither failed nor was skipped. */
+  static boolean isFinished(Path directory, int round, Turn.Pair pair) throws IOException {
+    Path file = file(directory, round, pair);
+    return Files.exists(file) && JSON.readValue(file.toFile(), Turn.class).problem().isEmpty();
   }
 
   /** All turns that were taken, in their order. */

@@ -6,7 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,7 +25,7 @@ class PlanTest {
             List.of(),
             List.of(mine),
             1,
-            Set.of(),
+            List.of(),
             List.of(),
             1,
             0,
@@ -34,7 +33,11 @@ class PlanTest {
             0,
             false,
             Map.of(),
-            WorkloadPlan.NONE)
+            WorkloadPlan.NONE,
+            Sweep.NONE,
+            false,
+            false,
+            "")
         .write(directory);
     assertThat(Plan.read(directory).substrate("ext4", SHIPPED)).isEqualTo(mine);
   }
