@@ -17,6 +17,8 @@ import java.util.Map;
  * <p>Many virtual threads call a medium concurrently. Two calls of {@link #write} for one id never
  * overlap, nor do two calls of {@link #sync}. A read that overlaps a write or delete of its id may
  * return any bytes, or fail. Buffers may be direct or read-only, and are valid only during a call.
+ * Use {@code ReentrantLock} for a lock that is held during I/O: the simulator cannot switch threads
+ * inside {@code synchronized}.
  */
 public interface BlockMedium extends Closeable {
 
@@ -33,7 +35,8 @@ public interface BlockMedium extends Closeable {
     int formatVersion();
 
     /**
-     * Opens the medium and recovers it from a crash. The first call finds nothing stored.
+     * Opens the medium and recovers it from a crash. The first call finds nothing stored. It must
+     * succeed also if its files are corrupt or unreadable, so that their blocks can be repaired.
      *
      * <p>Keep files below {@code blocks/} on the disk, and take threads and time from the host. The
      * simulator replaces both to inject crashes, and cannot check a medium that bypasses them.
@@ -63,8 +66,9 @@ public interface BlockMedium extends Closeable {
   void write(long id, ByteBuffer bytes) throws IOException;
 
   /**
-   * Makes every write durable that returned before this call, also against a power loss. A block
-   * that was deleted meanwhile needs nothing. Clients are acknowledged when this returns.
+   * Makes every write of this instance durable that returned before this call, also against a power
+   * loss. A block that was deleted meanwhile needs nothing. Clients are acknowledged when this
+   * returns.
    *
    * @throws IOException if that is not certain; the node then halts
    */

@@ -95,7 +95,7 @@ class SegmentFileTest {
       ByteBuffer data = ByteBuffer.allocateDirect(bytes.length + 7).put(7, bytes).position(7);
       blocks.add(
           new SegmentBlockStore.Adopted(
-              blocks.size() + 1, data, ChunkSums.of(data, Telemetry.NONE)));
+              blocks.size() + 1, new Payload(data, ChunkSums.of(data, Telemetry.NONE), false)));
     }
     SegmentBlockStore store = open(8 << 20);
     store.adopt(blocks.subList(0, 1)); // It ends with a page.
@@ -103,8 +103,8 @@ class SegmentFileTest {
 
     BlockStore restarted = open();
     for (SegmentBlockStore.Adopted block : blocks) {
-      try (BufferPool.Lease lease = restarted.read(block.id(), 0, block.data().remaining())) {
-        assertThat(lease.buffer()).isEqualTo(block.data());
+      try (BufferPool.Lease lease = restarted.read(block.id(), 0, block.payload().length())) {
+        assertThat(lease.buffer()).isEqualTo(block.payload().data());
       }
     }
   }
