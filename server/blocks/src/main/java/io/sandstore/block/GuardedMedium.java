@@ -116,12 +116,14 @@ final class GuardedMedium {
   private void change(long id, Call<Boolean> change) throws IOException {
     ReentrantLock lock = locks[Math.floorMod(id, LOCKS)];
     lock.lock();
-    int before = has(id) ? 1 : 0;
     try {
-      count.addAndGet((call(change) ? 1 : 0) - before);
-    } catch (IOException e) {
-      count.addAndGet((has(id) ? 1 : 0) - before);
-      throw e;
+      int before = has(id) ? 1 : 0;
+      try {
+        count.addAndGet((call(change) ? 1 : 0) - before);
+      } catch (IOException e) {
+        count.addAndGet((has(id) ? 1 : 0) - before);
+        throw e;
+      }
     } finally {
       lock.unlock();
     }

@@ -70,7 +70,7 @@ final class Providers<P extends Component> {
     return matches.stream().findFirst();
   }
 
-  /** Includes other versions of the same class, which ServiceLoader would ignore. */
+  /** Includes other jars in its directory that have the same class: ServiceLoader ignores them. */
   private Stream<String> origins(P provider) {
     Class<?> type = provider.getClass();
     try {
@@ -79,10 +79,17 @@ final class Providers<P extends Component> {
               type.getClassLoader().getResources(type.getName().replace('.', '/') + ".class"));
       return copies.isEmpty()
           ? Stream.of(type.getName())
-          : copies.stream().map(URL::getPath).distinct();
+          : copies.stream()
+              .filter(copy -> directory(copy).equals(directory(copies.getFirst())))
+              .map(URL::getPath)
+              .distinct();
     } catch (IOException e) {
       throw new Refused(key, "cannot read the jar of %s: %s".formatted(type.getName(), e));
     }
+  }
+
+  private static String directory(URL classFile) {
+    return classFile.getPath().replaceFirst("[^/]*!/.*", "");
   }
 
   private void requireValidNames(P provider) {

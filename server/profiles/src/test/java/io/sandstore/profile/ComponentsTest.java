@@ -11,12 +11,16 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.replication.Profile;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.jar.JarEntry;
+import java.util.jar.JarOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -181,6 +185,41 @@ class ComponentsTest {
     assertThatThrownBy(() -> parse("blocks = segments"))
         .hasMessageContainingAll("Sand Store itself", "Impostor");
     assertThat(parse("blocks = files").survivesRestart()).isTrue();
+  }
+
+  @Test
+  void twoVersionsOfAJarInOneDirectoryAreRejected() throws Exception {
+    String entry = Tape.class.getName().replace('.', '/') + ".class";
+    byte[] code;
+    try (InputStream in = original.getResourceAsStream(entry)) {
+      code = in.readAllBytes();
+    }
+    List<URL> jars = new ArrayList<>();
+    for (String name : List.of("tape-1.jar", "tape-2.jar")) {
+      try (JarOutputStream out =
+          new JarOutputStream(Files.newOutputStream(directory.resolve(name)))) {
+        out.putNextEntry(new JarEntry(entry));
+        out.write(code);
+      }
+      jars.add(directory.resolve(name).toUri().toURL());
+    }
+    jars.add(directory.toUri().toURL());
+    install(Tape.class.getName());
+    ClassLoader withoutTape =
+        new ClassLoader(null) {
+          @Override
+          protected Class<?> findClass(String name) throws ClassNotFoundException {
+            if (name.equals(Tape.class.getName())) {
+              throw new ClassNotFoundException(name);
+            }
+            return original.loadClass(name);
+          }
+        };
+    try (URLClassLoader loader = new URLClassLoader(jars.toArray(URL[]::new), withoutTape)) {
+      Thread.currentThread().setContextClassLoader(loader);
+      assertThatThrownBy(() -> parse("blocks = tape"))
+          .hasMessageContainingAll("provided by both", "tape-1.jar", "tape-2.jar");
+    }
   }
 
   @Test
