@@ -4,6 +4,7 @@ import io.sandstore.component.BlockMedium;
 import io.sandstore.host.NoRoomException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -31,7 +32,7 @@ class MapMedium implements BlockMedium {
   @Override
   public void sync() throws IOException {
     syncs.incrementAndGet();
-    for (long id : unsynced.keySet()) {
+    for (long id : List.copyOf(unsynced.keySet())) {
       durable.put(id, unsynced.remove(id));
     }
   }
