@@ -87,7 +87,7 @@ public final class ImplicitDirectories {
     if (!isImplicit(client.lstat(path))) {
       return false;
     }
-    rmdir(path, false);
+    rmdir(path, Rmdir.newBuilder().setOnlyImplicit(true));
     return true;
   }
 
@@ -100,16 +100,24 @@ public final class ImplicitDirectories {
    */
   public boolean removeIfPlain(String path) throws IOException {
     return client.level.includes(ClusterLevel.RELEASE_0_5)
-        ? Attempts.run(() -> rmdir(path, true), Errno.EEXIST)
+        ? Attempts.run(() -> rmdir(path, Rmdir.newBuilder().setOnlyImplicit(true).setOrPlain(true)), Errno.EEXIST)
         : remove(path);
   }
 
-  private void rmdir(String path, boolean orPlain) throws IOException {
-    Rmdir.Builder op =
-        Rmdir.newBuilder()
-            .setLocation(MetadataClient.location(path))
-            .setOnlyImplicit(true)
-            .setOrPlain(orPlain);
+  /**
+   * Removes any empty directory, but from feature level 12 on not one with a grant or a quota.
+   *
+   * @return false if it stays for that reason
+   * @throws PosixException as {@link SandstoreClient#rmdir}
+   */
+  public boolean removeUnlessBound(String path) throws IOException {
+    boolean checked = client.level.includes(ClusterLevel.RELEASE_0_5);
+    return Attempts.run(
+        () -> rmdir(path, Rmdir.newBuilder().setUnlessBound(checked)), Errno.EEXIST);
+  }
+
+  private void rmdir(String path, Rmdir.Builder op) throws IOException {
+    op.setLocation(MetadataClient.location(path));
     client.metadata().mutate(Command.newBuilder().setRmdir(op));
   }
 

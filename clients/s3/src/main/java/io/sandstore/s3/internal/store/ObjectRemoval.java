@@ -1,6 +1,7 @@
 package io.sandstore.s3.internal.store;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.client.ImplicitDirectories;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.wire.Errno;
@@ -55,7 +56,7 @@ record ObjectRemoval(ObjectStore store, String bucket, String key, ObjectName na
     if (object.folder()) {
       new FolderMarkers(store).remove(object.file());
     } else {
-      store.client().rmdir(object.path());
+      new ImplicitDirectories(store.client()).removeUnlessBound(object.path());
     }
     removeEmptied(name.directories());
   }

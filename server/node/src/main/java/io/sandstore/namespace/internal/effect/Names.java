@@ -522,10 +522,7 @@ public final class Names {
     if (!inode.isDirectory()) {
       throw place.notADirectory();
     }
-    if (op.getOnlyImplicit()
-        && objects.inForce()
-        && !objects.isImplicit(inode)
-        && !(op.getOrPlain() && prefixes.inForce() && prefixes.isPlain(inode, place.directory()))) {
+    if (prefixes.keeps(op, inode, place.directory())) {
       throw new Refused(Errno.EEXIST, Reason.NOT_IMPLICIT, place.name());
     }
     removeDirectory(place, inode);

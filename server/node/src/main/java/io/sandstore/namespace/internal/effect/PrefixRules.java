@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Account;
+import io.sandstore.wire.Rmdir;
 import java.util.List;
 import java.util.Set;
 
@@ -79,8 +80,20 @@ final class PrefixRules {
     }
   }
 
+  /** Returns true if the conditions of a removal rule it out. */
+  boolean keeps(Rmdir op, Inode directory, Inode parent) {
+    if (op.getUnlessBound() && inForce() && new Bindings(state).isBound(directory)) {
+      return true;
+    }
+    ObjectRules objects = new ObjectRules(state);
+    return op.getOnlyImplicit()
+        && objects.inForce()
+        && !objects.isImplicit(directory)
+        && !(op.getOrPlain() && inForce() && isPlain(directory, parent));
+  }
+
   /** Returns true if removing a directory loses no setting, whichever client created it. */
-  boolean isPlain(Inode directory, Inode parent) {
+  private boolean isPlain(Inode directory, Inode parent) {
     return hasOnly(directory, Set.of(ObjectRules.IMPLICIT))
         && state.quotas.projectAt(directory).isEmpty()
         && state.schedules.of(directory.id()).isEmpty()

@@ -135,6 +135,24 @@ class PrefixesTest {
   }
 
   @Test
+  void grantAndQuotaSurviveARecursiveDeleteThatNamesTheirEmptyDirectories() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          for (String name : List.of("t/grant", "t/quota", "t/plain")) {
+            bucket.client().mkdirs(path(name));
+          }
+          AccountBook accounts = new AccountBook(bucket.client());
+          Account.User.Builder user = Account.User.newBuilder().setRole("user").setUid(600);
+          accounts.addUser("reader", user.addTrees(accounts.tree(path("t/grant"), false)));
+          new Quotas(bucket.client()).setForDirectory(path("t/quota"), 1000, 1000);
+
+          deleteAll(bucket, "t/");
+
+          assertThat(bucket.keys("")).containsExactly("t/grant/", "t/quota/");
+        });
+  }
+
+  @Test
   void quotaSurvivesADeleteInACloneAndAfterAMountEmptiedItsPrefix() throws Exception {
     TestBucket.run(
         bucket -> {
