@@ -1,4 +1,4 @@
-# Lets the nodes read the zone of their machine, where Kubernetes does not copy it to the pod (docs/operations/scaling.md).
+# Lets the nodes read the zone of their machine, where Kubernetes does not copy it to the pod (docs/reference/scaling.md).
 # No deploy grants itself a cluster-wide right: apply and delete this by hand.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
