@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 import java.util.stream.Stream;
 
 /**
@@ -134,7 +135,7 @@ public final class ComponentCheck {
       throw new IllegalArgumentException(
           "the simulator needs the JVM option --add-opens java.base/java.lang=ALL-UNNAMED");
     }
-    checkContracts(first);
+    checkContracts(first, seeds);
     if (hasMedium(profile)) {
       checkCrashes(first, seeds);
     }
@@ -157,55 +158,67 @@ public final class ComponentCheck {
     }
   }
 
-  private void checkContract(String subject, long seed, BrokenRule.Calls calls)
+  private void checkContract(
+      String subject, long first, int seeds, LongFunction<BrokenRule.Calls> calls)
       throws InterruptedException {
-    stage(subject, seed, stageLimit, calls);
+    for (long seed = first; seed < first + seeds; seed++) {
+      stage(subject, seed, stageLimit, calls.apply(seed));
+    }
     progress.accept(subject + ": the contract holds");
   }
 
-  private void checkContracts(long seed) throws InterruptedException {
+  private void checkContracts(long first, int seeds) throws InterruptedException {
     Host host = JvmHost.create(2);
     if (components.eviction().isPresent()) {
       var policy = components.eviction().get();
       checkContract(
           "eviction " + policy.provider().name(),
-          seed,
-          () -> {
-            ProviderContract.check(policy.provider(), policy.options());
-            new PolicyContract(policy.provider(), policy.options(), seed).check(host.threads());
-          });
+          first,
+          seeds,
+          seed ->
+              () -> {
+                ProviderContract.check(policy.provider(), policy.options());
+                new PolicyContract(policy.provider(), policy.options(), seed).check(host.threads());
+              });
     }
     if (components.codec().isPresent()) {
       var codec = components.codec().get();
       checkContract(
           "codec " + codec.provider().name(),
-          seed,
-          () -> {
-            ProviderContract.check(codec.provider(), codec.options());
-            new CodecContract(codec.provider(), codec.options(), seed).check(host.threads());
-          });
+          first,
+          seeds,
+          seed ->
+              () -> {
+                ProviderContract.check(codec.provider(), codec.options());
+                new CodecContract(codec.provider(), codec.options(), seed).check(host.threads());
+              });
     }
     if (components.medium().isPresent()) {
       BlockMedium.Provider provider = components.medium().get().provider();
       Map<String, String> options = components.medium().get().options();
       checkContract(
           "medium %s on the simulated disk".formatted(provider.name()),
-          seed,
-          () -> {
-            ProviderContract.check(provider, options);
-            new MediumFaults(provider, options, seed).checkContract();
-          });
+          first,
+          seeds,
+          seed ->
+              () -> {
+                ProviderContract.check(provider, options);
+                new MediumFaults(provider, options, seed).checkContract();
+              });
       checkContract(
           "medium %s on a real disk".formatted(provider.name()),
-          seed,
-          () -> {
-            Path directory = Files.createTempDirectory("sandstore-check");
-            try {
-              new MediumContract(provider, options, host, new FileDisk(directory), seed).check();
-            } finally {
-              deleteTree(directory);
-            }
-          });
+          first,
+          1,
+          seed ->
+              () -> {
+                Path directory = Files.createTempDirectory("sandstore-check");
+                try {
+                  new MediumContract(provider, options, host, new FileDisk(directory), seed)
+                      .check();
+                } finally {
+                  deleteTree(directory);
+                }
+              });
     }
   }
 

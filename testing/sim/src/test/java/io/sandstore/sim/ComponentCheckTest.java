@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.sandstore.sim.component.FaultyPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -82,6 +83,17 @@ class ComponentCheckTest {
     assertThat(seed.find()).isTrue();
 
     assertThatThrownBy(() -> check(profile, Long.parseLong(seed.group(1)), 1)).hasMessage(first);
+  }
+
+  @Test
+  void everySeedRunsTheContracts() throws Exception {
+    String profile = faulty("eviction", "none");
+    int before = FaultyPolicy.opened();
+    check(profile, 1, 1);
+    int forOne = FaultyPolicy.opened() - before;
+    check(profile, 1, 3);
+
+    assertThat(FaultyPolicy.opened() - before).isEqualTo(4 * forOne);
   }
 
   @Test
