@@ -27,8 +27,8 @@ sed -n '/^## Deploy it/,$p' docs/guides/components.md >"$work/kubernetes.md"
 .ci/documented-commands "$work/local.md"
 .ci/cluster .ci/documented-commands "$work/kubernetes.md"
 
-for profile in raft flat; do
-  awk -F, -v profile=$profile '$0 ~ "(^|,)" profile "," && /seq_write/ { found = 1 } END { exit !found }' target/experiments/*/results.csv ||
+for profile in raft ../flat/flat.conf; do
+  awk -F, -v profile=$profile '$2 == profile && $4 ~ /^seq-write/ { found = 1 } END { exit !found }' target/experiments/*/results.csv ||
     fail "the report has no result for $profile"
 done
 interfaces=$(echo "$work"/repository/io/sandstore/sandstore-replication/*/sandstore-replication-*[0-9].jar)
