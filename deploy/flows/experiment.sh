@@ -8,6 +8,11 @@ source "$flows/teardown.sh"
 owner=$1
 shift
 
+refuse_deployment() {
+  die "namespace $NAMESPACE has a Sand Store deployment, which an experiment would delete" \
+    "use NAMESPACE=<another>, or remove it: make k8s-destroy"
+}
+
 require_registry 'experiment WHERE=k8s'
 require_docker
 for PROFILE; do
@@ -20,13 +25,18 @@ require_ssd_node
 provide_namespace privileged
 lock experiment
 ask answer get pods -l "$EXPERIMENT=$owner" -o name
-[ -z "$answer" ] || destroy
+if [ -n "$answer" ]; then
+  # Sand Store may have been installed here since the experiment was killed.
+  ask answer get pvc -l "$DATA_CLAIMS" -o 'jsonpath={range .items[*]}{.metadata.name} {.spec.volumeName}{"\n"}{end}'
+  awk -v own="substrate-$NAMESPACE-" '$1 ~ /^data-sandstore-/ && $2 != "" && index($2, own) != 1 { exit 1 }' <<<"$answer" ||
+    refuse_deployment
+  destroy
+fi
 ask answer get pods -l $EXPERIMENT -o name
 [ -z "$answer" ] || die "another experiment is running in namespace $NAMESPACE, or was killed there" \
   "if it is no longer running, continue it with RESUME=<id>, or clean up: make k8s-destroy"
 find_ours statefulset,pvc
-[ -z "$ours" ] || die "namespace $NAMESPACE has a Sand Store deployment, which an experiment would delete" \
-  "use NAMESPACE=<another>, or remove it: make k8s-destroy"
+[ -z "$ours" ] || refuse_deployment
 
 # /on-node runs a command among the mounts of the container's parent: the runtime, which gives pods their volumes.
 # One at a time, because a command outlives an interrupted 'kubectl exec', and tidying up must come after it.

@@ -100,7 +100,9 @@ public final class ImplicitDirectories {
    */
   public boolean removeIfPlain(String path) throws IOException {
     return client.level.includes(ClusterLevel.RELEASE_0_5)
-        ? Attempts.run(() -> rmdir(path, Rmdir.newBuilder().setOnlyImplicit(true).setOrPlain(true)), Errno.EEXIST)
+        ? Attempts.run(
+            () -> rmdir(path, Rmdir.newBuilder().setOnlyImplicit(true).setOrPlain(true)),
+            Errno.EEXIST)
         : remove(path);
   }
 

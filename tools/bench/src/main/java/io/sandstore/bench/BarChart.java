@@ -21,7 +21,10 @@ public record BarChart(
     List<Series> series,
     OptionalDouble line) {
 
-  /** A value for each group, with its least and greatest where a value is the middle of several. */
+  /**
+   * A value for each group, with its least and greatest where a value is the middle of several. A
+   * value of NaN is shown as "no result".
+   */
   public record Series(
       String name, List<Double> values, List<Double> least, List<Double> greatest) {}
 
@@ -108,6 +111,15 @@ public record BarChart(
   }
 
   private void bar(StringBuilder out, Series one, int group, int x, String colour) {
+    if (one.values.get(group).isNaN()) {
+      add(
+          out,
+          "<text transform='translate(%d %d) rotate(-90)' fill='%s'>no result</text>",
+          x + barWidth() / 2,
+          TOP + HEIGHT - 4,
+          colour);
+      return;
+    }
     int y = y(one.values.get(group));
     add(
         out,
@@ -145,7 +157,11 @@ public record BarChart(
     double most =
         Math.max(
             line.orElse(0),
-            series.stream().flatMap(s -> s.greatest.stream()).max(Double::compare).orElse(1.0));
+            series.stream()
+                .flatMap(s -> s.greatest.stream())
+                .filter(v -> !v.isNaN())
+                .max(Double::compare)
+                .orElse(1.0));
     return logarithmic ? Math.pow(10, Math.ceil(Math.log10(Math.max(most, 1e-3)))) : most * 1.1;
   }
 

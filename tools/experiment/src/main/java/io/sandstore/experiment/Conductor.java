@@ -31,6 +31,11 @@ final class Conductor {
   @FunctionalInterface
   interface Attempts {
     Attempt of(int round, Turn.Pair pair) throws IOException;
+
+    /** Probes the services that an attempt needs besides the site. */
+    default boolean canStart() {
+      return true;
+    }
   }
 
   private final Plan plan;
@@ -65,6 +70,7 @@ final class Conductor {
   private void run(int round, Turn.Pair pair) throws IOException, InterruptedException {
     for (int number = 1; number <= ATTEMPTS; number++) {
       watch.awaitSite();
+      watch.await("Docker or the registry", attempts::canStart);
       long outages = watch.outages();
       Attempt attempt = attempts.of(round, pair);
       try {

@@ -48,7 +48,7 @@ final class Disk implements AutoCloseable {
    * @param whole a device that is taken as it is, and whose content is lost; empty: an image
    * @param bytes of the image
    */
-  synchronized void make(Optional<String> whole, long bytes) throws IOException {
+  synchronized void make(Optional<Device> whole, long bytes) throws IOException {
     if (gone) {
       throw new IOException("interrupted");
     }
@@ -59,9 +59,9 @@ final class Disk implements AutoCloseable {
       return;
     }
     if (whole.isPresent()) {
-      device = whole.get();
+      device = whole.get().name();
       below = device;
-      shell.run("wipefs", "--all", "--quiet", device);
+      whole.get().erase(shell);
     } else {
       shell.run("fallocate", "-l", Long.toString(bytes), image.toString());
       device = shell.run("losetup", "--direct-io=on", "--find", "--show", image.toString());

@@ -200,6 +200,9 @@ final class Experiment implements Callable<Integer> {
 
   private final Cleanup cleanup = new Cleanup();
 
+  /** What {@code --device} named when the site was opened. */
+  private Optional<Device> erased = Optional.empty();
+
   public static void main(String[] args) {
     CommandLine line =
         new CommandLine(new Experiments())
@@ -263,13 +266,13 @@ final class Experiment implements Callable<Integer> {
   private int conduct(Site site, Plan plan, String id) throws IOException, InterruptedException {
     Path directory = out.resolve(id);
     plan.write(directory);
-    String advice = "; continue with --resume " + id + (where == Where.K8S ? " --where k8s" : "");
+    String advice = "; to continue, repeat the command with RESUME=%s (or --resume)".formatted(id);
     cleanup.advise(advice);
     System.out.println("experiment " + id);
     try (OutageWatch watch =
         new OutageWatch(site::isReachable, System::currentTimeMillis, OutageWatch.PERIOD)) {
       watch.start();
-      SiteAttempts attempts = new SiteAttempts(plan, directory, site, device, port, watch, cleanup);
+      SiteAttempts attempts = new SiteAttempts(plan, directory, site, erased, port, watch, cleanup);
       new Conductor(plan, directory, attempts, watch, cleanup).run();
     } catch (IOException e) {
       throw new IOException(ErrorText.of(e) + advice, e);
@@ -304,6 +307,10 @@ final class Experiment implements Callable<Integer> {
     Map<String, String> facts = new LinkedHashMap<>(site.open(names, owner));
     String place = device.map(name -> "on " + name).orElse("in " + site.directory());
     facts.put(WHERE, where == Where.K8S ? place + " of the node" : place);
+    if (device.isPresent()) {
+      erased = Optional.of(Device.find(site.shell(), device.get()));
+      facts.put("device", erased.get().identity());
+    }
     return facts;
   }
 
@@ -313,7 +320,7 @@ final class Experiment implements Callable<Integer> {
       String before = plan.machine().getOrDefault(now.getKey(), now.getValue());
       if (!before.equals(now.getValue())) {
         throw new IllegalArgumentException(
-            ("cannot resume: %s was %s and is now %s; use the same images, --where, "
+            ("cannot resume: %s was %s and is now %s; use the same images, NAMESPACE, --where, "
                     + "--device and --dir")
                 .formatted(now.getKey(), before, now.getValue()));
       }

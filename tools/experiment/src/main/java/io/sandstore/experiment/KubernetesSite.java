@@ -28,6 +28,7 @@ final class KubernetesSite implements Site {
   private String owner = "";
 
   private String node = "";
+  private String anyImage = "";
   private final Map<String, String> facts = new LinkedHashMap<>();
   private Optional<Path> directory;
   private boolean mayHavePod;
@@ -66,8 +67,10 @@ final class KubernetesSite implements Site {
         .filter(line -> line.startsWith("image "))
         .map(line -> line.split(": ", 2))
         .forEach(image -> facts.put(asGiven(image[0], profiles), image[1]));
+    anyImage = facts.values().iterator().next();
     node = kubectl.run("get", "pod", POD, "--output=jsonpath={.spec.nodeName}");
     facts.put("Kubernetes", "node %s of context %s".formatted(node, context));
+    facts.put("namespace", namespace);
     if (directory.isEmpty()) {
       String config =
           kubectl.run(
@@ -114,6 +117,17 @@ final class KubernetesSite implements Site {
   public boolean isReachable() {
     try {
       withoutDeadline.run("get", "--raw=/version", "--request-timeout=5s");
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Each deploy needs Docker and the registry. */
+  @Override
+  public boolean canStartNodes() {
+    try {
+      Shell.HERE.run(Checkout.resolve("deploy/flows/probe-registry.sh").toString(), anyImage);
       return true;
     } catch (IOException e) {
       return false;

@@ -15,7 +15,10 @@ enum Limit {
   private static final double LINK_SATURATED = 0.7;
   private static final double ROUND_TRIP_DOMINATES = 0.5;
 
-  /** An operation can take several round trips, so from this share on they may dominate. */
+  /**
+   * An operation can take more round trips than are counted, so from this share on they may
+   * dominate.
+   */
   private static final double ROUND_TRIP_MATTERS = 0.15;
 
   /** An operation that is clearly faster than a round trip was served by the client's cache. */

@@ -76,12 +76,17 @@ final class OutageWatch implements AutoCloseable {
    * @throws IOException after {@link #PROBES_MAX} failed probes
    */
   void awaitSite() throws IOException, InterruptedException {
-    for (int probes = 1; !probe(); probes++) {
+    await("the cluster", this::probe);
+  }
+
+  /** As {@link #awaitSite}, for any service. */
+  void await(String service, BooleanSupplier probe) throws IOException, InterruptedException {
+    for (int probes = 1; !probe.getAsBoolean(); probes++) {
       if (probes == 1) {
-        System.out.println("  the cluster is unreachable; waiting for it");
+        System.out.println("  " + service + " is unreachable; waiting for it");
       }
       if (probes == PROBES_MAX) {
-        throw new IOException("the cluster is still unreachable after " + probes + " attempts");
+        throw new IOException(service + " is still unreachable after " + probes + " attempts");
       }
       Thread.sleep(period);
     }

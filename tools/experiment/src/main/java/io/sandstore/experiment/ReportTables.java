@@ -91,13 +91,15 @@ final class ReportTables {
     rows.add(control("4 KiB writes with fsync, concurrency 1, /s", "fsync", Turn.Control::rate));
     rows.add(
         row(
-            "Sand Store sequential write (three replicas) relative to the first row",
+            "device writes of Sand Store's sequential write relative to the first row",
             pair -> {
-              Range store = results.range(pair, "seq-write x1", PhaseResult::megabytes);
+              Range store =
+                  results.range(
+                      pair, "seq-write x1", phase -> phase.megabytes() * phase.amplification());
               Range disk = results.control(pair, "seq-write", Turn.Control::megabytes);
-              return store.isEmpty() || disk.median() == 0
+              return store.median() == 0 || disk.median() == 0
                   ? ""
-                  : Math.round(300 * store.median() / disk.median()) + " %";
+                  : Math.round(100 * store.median() / disk.median()) + " %";
             }));
     rows.removeIf(row -> row.stream().skip(1).allMatch(String::isEmpty));
     return new Table("Substrate baseline (fio)", head("Control"), rows);

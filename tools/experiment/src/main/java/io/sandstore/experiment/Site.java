@@ -19,6 +19,11 @@ interface Site extends AutoCloseable {
   /** Probes the connection to the site, within seconds. */
   boolean isReachable();
 
+  /** Probes what else a run needs in order to start nodes. */
+  default boolean canStartNodes() {
+    return true;
+  }
+
   /** Of the machine that has the disk. */
   Shell shell();
 

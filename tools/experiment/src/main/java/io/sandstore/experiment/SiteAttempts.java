@@ -17,7 +17,7 @@ record SiteAttempts(
     Plan plan,
     Path directory,
     Site site,
-    Optional<String> device,
+    Optional<Device> device,
     int port,
     OutageWatch watch,
     Cleanup cleanup)
@@ -34,6 +34,11 @@ record SiteAttempts(
 
     @Override
     void close() throws IOException;
+  }
+
+  @Override
+  public boolean canStart() {
+    return site.canStartNodes();
   }
 
   @Override

@@ -36,7 +36,7 @@ final class SweepPlots {
             series.add(
                 new BarChart.Series(
                     pair.toString(),
-                    byValue.stream().map(Range::median).toList(),
+                    byValue.stream().map(r -> r.isEmpty() ? Double.NaN : r.median()).toList(),
                     byValue.stream().map(Range::least).toList(),
                     byValue.stream().map(Range::greatest).toList())));
     return new BarChart(

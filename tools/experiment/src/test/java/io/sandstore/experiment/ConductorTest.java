@@ -25,6 +25,7 @@ class ConductorTest {
   private Set<Integer> failingAttempts = Set.of();
   private long wallMillis;
   private int failingProbes;
+  private int failingRegistryProbes;
   private int failingCloses;
   private int attempts;
   private int closed;
@@ -41,7 +42,7 @@ class ConductorTest {
     public Turn measure() {
       assertThat(closed).as("earlier attempts that were cleaned up").isEqualTo(attempts);
       duringAttempt.accept(++attempts);
-      return failingAttempts.contains(attempts)
+      return failingAttempts.contains(attempts) || failingRegistryProbes > 0
           ? Turn.without(round, PAIR, "broken", false)
           : FindingsTest.turn(round, PAIR, attempts, 0);
     }
@@ -52,6 +53,19 @@ class ConductorTest {
         throw new IOException("cannot clean up");
       }
       closed++;
+    }
+  }
+
+  private final class Attempts implements Conductor.Attempts {
+
+    @Override
+    public Conductor.Attempt of(int round, Turn.Pair pair) {
+      return new Attempt(round);
+    }
+
+    @Override
+    public boolean canStart() {
+      return failingRegistryProbes-- <= 0;
     }
   }
 
@@ -79,7 +93,7 @@ class ConductorTest {
     plan.write(directory);
     try (OutageWatch watch =
         new OutageWatch(() -> failingProbes-- <= 0, () -> wallMillis, Duration.ZERO)) {
-      new Conductor(plan, directory, (round, _) -> new Attempt(round), watch, new Cleanup()).run();
+      new Conductor(plan, directory, new Attempts(), watch, new Cleanup()).run();
     }
   }
 
@@ -88,6 +102,13 @@ class ConductorTest {
     return Plan.turns(directory).stream()
         .map(t -> t.phases().isEmpty() ? t.problem() : "" + (int) t.phases().getFirst().rate())
         .toList();
+  }
+
+  @Test
+  void outageOfTheRegistryCostsOnlyTheCurrentRun() throws Exception {
+    duringAttempt = attempt -> failingRegistryProbes = attempt == 1 ? 5 : failingRegistryProbes;
+    conduct(true);
+    assertThat(stored()).containsExactly("broken", "2");
   }
 
   @Test

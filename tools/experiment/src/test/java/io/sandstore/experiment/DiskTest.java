@@ -28,6 +28,23 @@ class DiskTest {
   }
 
   @Test
+  void deviceWhoseNameNowBelongsToAnotherIsNotErased() throws Exception {
+    Path listed = Files.writeString(directory.resolve("listed"), "first 1000");
+    Path erased = directory.resolve("erased");
+    String commands = "case $1 in lsblk) cat \"$0/listed\" ;; wipefs) touch \"$0/erased\" ;; esac";
+    Shell shell = Shell.HERE.through("sh", "-c", commands, directory.toString());
+    Device device = Device.find(shell, "/dev/sdb1");
+
+    Files.writeString(listed, "second 1000");
+    assertThatThrownBy(() -> device.erase(shell)).hasMessageContaining("now another device");
+    assertThat(erased).doesNotExist();
+
+    Files.writeString(listed, "first   1000");
+    device.erase(shell);
+    assertThat(erased).exists();
+  }
+
+  @Test
   void nothingButASubstrateIsRemoved() throws Exception {
     Shell remove = Shell.HERE.through("../../substrates/remove.sh");
     Path home = Files.createDirectory(directory.resolve("sandstore-experiment-default"));

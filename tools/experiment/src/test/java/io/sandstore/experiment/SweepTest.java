@@ -3,6 +3,8 @@ package io.sandstore.experiment;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.sandstore.bench.internal.load.PhaseResult;
+import io.sandstore.bench.internal.load.Usage;
 import io.sandstore.replication.Profile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -98,5 +100,39 @@ class SweepTest {
         .contains("<title>1 raft on ext4: 600 </title>", "<title>3 flash on ext4: 100 </title>");
     assertThat(directory.resolve("report.md")).content().contains("(sweep-1.svg)");
     assertThat(directory.resolve("sweep-1.svg")).content().contains("create x8, /s, by replicas");
+  }
+
+  @Test
+  void valueWithoutAResultHasNoBar() throws IOException {
+    Sweep sweep = sweep("replicas=1,2", "raft");
+    Turn.Pair first = new Turn.Pair("raft replicas=1", "ext4");
+    Turn.Pair failed = new Turn.Pair("raft replicas=2", "ext4");
+    Results results = FindingsTest.results(FindingsTest.three(first, 600), sweep, first, failed);
+    assertThat(SweepPlots.of(results).getFirst().svg())
+        .contains("<title>1 raft on ext4: 600 </title>", ">no result<")
+        .doesNotContain("<title>2 ", "NaN");
+  }
+
+  @Test
+  void shareOfTheDiskFollowsTheBytesThatWereWritten() throws IOException {
+    Turn.Pair pair = new Turn.Pair("raft replicas=1", "ext4");
+    PhaseResult once = FindingsTest.phase("seq-write x1", 80, 4096, 0, 0, Usage.UNKNOWN);
+    Turn turn =
+        new Turn(
+            1,
+            pair.profile(),
+            pair.substrate(),
+            "",
+            false,
+            1,
+            List.of(once),
+            List.of(new Turn.Control("seq-write", 100, 100, 1, 1)),
+            Turn.Outage.NONE,
+            Map.of(),
+            List.of());
+    FindingsTest.results(List.of(turn), Sweep.NONE, pair).plan().write(directory);
+    Plan.keep(directory, turn);
+    Report.write(directory);
+    assertThat(directory.resolve("report.md")).content().contains("the first row | 80 % |");
   }
 }

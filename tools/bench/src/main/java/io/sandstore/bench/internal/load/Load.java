@@ -48,7 +48,7 @@ public final class Load {
       subject.fill(plan.files());
       warmUp(subject);
       if (!machine.equals(Shell.HERE)) {
-        link = Optional.of(Link.measure(new Bench(subject, BLOCK_BYTES)));
+        link = Optional.of(Link.measure(new Bench(subject, BLOCK_BYTES), machine, placement));
       }
       for (int concurrency : plan.concurrencies()) {
         for (Bench.Phase phase : plan.phases()) {

@@ -9,10 +9,10 @@ import java.util.Objects;
  * @param operations all that completed, including those outside the timed interval
  * @param userBytes of these operations
  * @param writtenBytes to the device, by all nodes together
- * @param readBytes from the device; 0 in results of 0.5.0 and earlier
+ * @param readBytes from the device; 0 in results of 0.4.0 and earlier
  * @param processorMicros CPU time of all nodes per operation
  * @param stolenPercent CPU steal of the nodes' machine
- * @param usage unknown in results of 0.5.0 and earlier
+ * @param usage unknown in results of 0.4.0 and earlier
  */
 public record PhaseResult(
     String name,

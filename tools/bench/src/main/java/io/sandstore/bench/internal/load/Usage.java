@@ -10,9 +10,9 @@ import java.util.List;
  * @param throttled of the scheduler periods in which a node reached its container's CPU limit, for
  *     the node with the most
  * @param loadCpu of the load generator's processors that it used
- * @param roundTrip one round trip of the idle link divided by the mean latency; unmeasured for
- *     streams, which have many requests in flight, and without a link
- * @param bandwidth of the link's measured throughput; unmeasured without a link
+ * @param roundTrip an operation's round trips on the idle link divided by the mean latency;
+ *     unmeasured for streams, which have many requests in flight, and without a link
+ * @param bandwidth of the link's measured throughput, if that is known
  */
 public record Usage(
     double disk, double cpu, double throttled, double loadCpu, double roundTrip, double bandwidth) {
