@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.node.Node;
+import java.io.File;
 import java.nio.file.Path;
 import javax.xml.parsers.DocumentBuilderFactory;
 import javax.xml.xpath.XPathFactory;
@@ -28,6 +29,13 @@ class VersionTest {
     String classPath = System.getProperty("java.class.path");
     assertThat(output(java, "-cp", classPath, "io.sandstore.cli.Main", "--version"))
         .isEqualTo("sandstore %s (commit %s)", Node.VERSION, commit);
+  }
+
+  @Test
+  void noShippedLibraryIsAPrerelease() {
+    assertThat(new File("../../tools/cli/target/lib").list())
+        .anyMatch(jar -> jar.startsWith("reactor-core-"))
+        .noneMatch(jar -> jar.matches("(?i).*[-.](rc|m|alpha|beta|snapshot)[-.]?\\d*\\.jar"));
   }
 
   private static String output(String... command) throws Exception {

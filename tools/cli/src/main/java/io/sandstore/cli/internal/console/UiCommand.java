@@ -17,7 +17,7 @@ import picocli.CommandLine.Option;
 @Command(
     description =
         "Serve the web console on 127.0.0.1 until interrupted, and open it in a browser. It has"
-            + " the rights of the caller's certificate, and so has whoever gets its link. See"
+            + " the rights of the caller's certificate, and so has anyone with its link. See"
             + " docs/guides/console.md.")
 public final class UiCommand extends FileCommand {
   private static final int PORT_MIN = 1024;
