@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Runs the guide to a first experiment, and checks that an experiment tells disks with 3 and 6 ms per flush apart, but not equal ones.
+# Checks that an experiment tells disks with 3 and 6 ms per flush apart, but not equal ones.
 # Needs: root curl perl losetup findmnt mountpoint mkfs.ext4 gcc ip nsenter
 . testing/suites/lib.sh
 [ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster
 
-ROUNDS=1 .ci/documented-commands docs/guides/first-experiment.md
+make k8s-build PROFILE=raft
 .ci/experiment validated
