@@ -32,6 +32,7 @@ final class KubernetesSite implements Site {
   private final Map<String, String> facts = new LinkedHashMap<>();
   private Optional<Path> directory;
   private boolean mayHavePod;
+  private boolean leftoversRemoved;
   private volatile boolean mayHaveSubstrate;
 
   /**
@@ -67,6 +68,7 @@ final class KubernetesSite implements Site {
         .filter(line -> line.startsWith("image "))
         .map(line -> line.split(": ", 2))
         .forEach(image -> facts.put(asGiven(image[0], profiles), image[1]));
+    leftoversRemoved = true;
     anyImage = facts.values().iterator().next();
     node = kubectl.run("get", "pod", POD, "--output=jsonpath={.spec.nodeName}");
     facts.put("Kubernetes", "node %s of context %s".formatted(node, context));
@@ -175,7 +177,12 @@ final class KubernetesSite implements Site {
                 home().toString());
         mayHaveSubstrate = false;
       }
-      kubectl.run("delete", "pods", "--selector=sandstore.io/experiment=" + owner);
+      String selector = "--selector=sandstore.io/experiment=" + owner;
+      String homes = "--output=jsonpath={.items[*].metadata.annotations.sandstore\\.io/home}";
+      // The pod of a killed process is the only record of its substrate.
+      if (leftoversRemoved || kubectl.run("get", "pods", selector, homes).isEmpty()) {
+        kubectl.run("delete", "pods", selector);
+      }
       mayHavePod = false;
     } catch (IOException e) {
       throw new IOException(
