@@ -21,7 +21,7 @@ run_tagged() {
     "-Dtest=$classes" -Dsurefire.failIfNoSpecifiedTests=false "$@"
 }
 
-# build_release VERSION COMMIT: caches the release's jars and its example extension.
+# build_release VERSION COMMIT: caches the release's jars, its AOT cache and its example extension.
 build_release() {
   local cache=target/releases/$1 build=target/releases/$1.build cli=cli
   [ ! -d "$cache" ] || return 0
@@ -35,6 +35,10 @@ build_release() {
   git archive "$2" | tar -x -C "$build"
   [ -d "$build/$cli" ] || cli=tools/cli
   (cd "$build" && mvn -B -ntp -q -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl "$cli" -am package)
+  if [ -x "$build/tools/create-aot-caches.sh" ]; then
+    "$build/tools/create-aot-caches.sh" 0
+    find "$build/$cli/target" -maxdepth 1 \( -name servers.aot -o -name '*.native' \) -exec mv {} "$build/result" ';'
+  fi
   mv "$build/$cli/target/lib" "$build/result/lib"
   find "$build" -path '*/src/test/*' -name ToyProfile.java -exec cp {} "$build/result" ';'
   mv "$build/result" "$cache"

@@ -28,7 +28,6 @@ import io.sandstore.wire.csi.Volume;
 import io.sandstore.wire.csi.VolumeCapability;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
@@ -65,11 +64,9 @@ public final class CsiPlugin implements AutoCloseable {
   }
 
   private static ProcessBuilder command(TestCluster cluster, Path socket, String... options) {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(JvmOptions.of("jvm_common", "jvm_short_lived"));
-    command.add("-Xmx96m");
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), "io.sandstore.cli.Main"));
+    List<String> jvm = JvmOptions.of("jvm_short_lived");
+    jvm.add("-Xmx96m");
+    List<String> command = JvmOptions.command(jvm, System.getProperty("java.class.path"));
     command.addAll(List.of("csi", socket.toString(), "--target", cluster.nodes.seeds()));
     command.addAll(List.of("--certs", cluster.certificates));
     command.addAll(List.of(options));

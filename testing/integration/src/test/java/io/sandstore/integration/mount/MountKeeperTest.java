@@ -6,7 +6,6 @@ import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.sandstore.cli.Main;
 import io.sandstore.testkit.FileExerciser;
 import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
@@ -273,10 +272,8 @@ class MountKeeperTest {
   }
 
   private static String[] program(String... words) {
-    List<String> all = new ArrayList<>();
-    all.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    all.addAll(JvmOptions.of("jvm_common"));
-    all.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
+    List<String> all =
+        JvmOptions.command(JvmOptions.of("jvm_short_lived"), System.getProperty("java.class.path"));
     all.addAll(List.of(words));
     return all.toArray(String[]::new);
   }

@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.sandstore.testkit.internal.JvmOptions;
 import java.io.File;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
@@ -14,6 +13,8 @@ import java.util.Map;
 record Release(String version, String classPath) {
 
   static final Release CURRENT = new Release("current", System.getProperty("java.class.path"));
+
+  private static final String HEAP = "-Xmx364m";
 
   /** Filled by {@code build_releases} in {@code testing/suites/lib.sh}. */
   private static final Path CACHE = Path.of("../../target/releases").toAbsolutePath().normalize();
@@ -24,7 +25,9 @@ record Release(String version, String classPath) {
     assumeTrue(selected.equals("all") || selected.contains(version), "FROM is " + selected);
     Path lib = CACHE.resolve(version).resolve("lib");
     assertThat(lib).as("release %s: run 'make test-long SUITE=upgrade'", version).isDirectory();
-    return new Release(version, lib + File.separator + "*");
+    // JvmOptions finds the release's AOT cache by the name of this jar.
+    File[] cli = lib.toFile().listFiles((_, name) -> name.matches("sandstore-cli-.*\\.jar"));
+    return new Release(version, cli[0] + File.pathSeparator + lib + File.separator + "*");
   }
 
   /** Returns the source of the example profile as this release had it. */
@@ -42,17 +45,24 @@ record Release(String version, String classPath) {
     return !version.equals("0.1.0");
   }
 
-  /** Prepares {@code sandstore ARGUMENTS}. */
+  /** Prepares {@code sandstore ARGUMENTS}, with the release's AOT cache if it has one. */
   ProcessBuilder command(Map<String, String> environment, String... arguments) {
-    return program("io.sandstore.cli.Main", environment, arguments);
+    List<String> options = JvmOptions.of("jvm_short_lived");
+    options.add(HEAP);
+    return process(JvmOptions.command(options, classPath), environment, arguments);
+  }
+
+  /** Prepares a program that uses the release's jars. */
+  ProcessBuilder program(String mainClass, Map<String, String> environment, String... arguments) {
+    List<String> command = JvmOptions.of("jvm_common", "jvm_short_lived");
+    command.addFirst(JvmOptions.java());
+    command.addAll(List.of(HEAP, "-cp", classPath, mainClass));
+    return process(command, environment, arguments);
   }
 
   /** Prepares a JVM that inherits no setting of Sand Store. */
-  ProcessBuilder program(String mainClass, Map<String, String> environment, String... arguments) {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(JvmOptions.of("jvm_common", "jvm_short_lived"));
-    command.addAll(List.of("-Xmx364m", "-cp", classPath, mainClass));
+  private static ProcessBuilder process(
+      List<String> command, Map<String, String> environment, String... arguments) {
     command.addAll(List.of(arguments));
     ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().keySet().removeIf(name -> name.startsWith("SANDSTORE_"));
