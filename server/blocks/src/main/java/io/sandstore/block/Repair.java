@@ -125,7 +125,7 @@ public final class Repair {
 
   public void close() {
     local.running = false;
-    scrubber.save();
+    scrubber.close();
   }
 
   Duration scrubAge() {

@@ -47,6 +47,7 @@ final class Scrubber {
   private final ScrubSchedule schedule;
   private final Optional<Disk> disk;
   private final Mailbox<Long> damaged;
+  private final Mailbox<Boolean> closed;
   private volatile ScrubPosition position;
   private boolean neverScrubbed;
   private Deadline nextSave;
@@ -68,6 +69,7 @@ final class Scrubber {
     this.schedule = schedule;
     this.disk = disk;
     this.damaged = damaged;
+    this.closed = new Mailbox<>(clock, 1);
     long now = clock.millis();
     Optional<ScrubPosition> saved = disk.flatMap(ScrubPosition::load);
     this.position = saved.orElse(new ScrubPosition(0, now, now));
@@ -95,13 +97,19 @@ final class Scrubber {
       while (local.running) {
         if (!local.cluster.hasReplayed()) { // The catalog may still list deleted blocks.
           clock.sleep(POLL);
-        } else if (!Chore.attempt(NAME, () -> clock.sleep(advance()))) {
+        } else if (!Chore.attempt(NAME, () -> closed.await(advance()))) {
           clock.sleep(RETRY);
         }
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Saves the position and ends a pause, whose thread would keep a stopped node in memory. */
+  void close() {
+    closed.offer(true);
+    save();
   }
 
   /** Runs a step if one is due, and returns the time until the next call. */
@@ -237,7 +245,7 @@ final class Scrubber {
     save();
   }
 
-  void save() {
+  private void save() {
     Long first = unrepaired.ceiling(0L);
     try {
       if (disk.isPresent()) {
