@@ -7,7 +7,11 @@ source "$(dirname "$0")/lib.sh"
 # The registry's credentials are there: it answers without any, or docker has some that it accepts.
 require_login() {
   local host=${REGISTRY_URL%%/*} config=${DOCKER_CONFIG:-$HOME/.docker}/config.json
-  case $host in *.* | *:* | localhost) ;; *) host= ;; esac # a bare name is the default registry's user
+  case $host in
+  docker.io | index.docker.io) host= ;; # Docker stores this login under another name
+  *.* | *:* | localhost) ;;
+  *) host= ;; # a bare name is the default registry's user
+  esac
   if [ -n "$host" ]; then
     curl -fsS -m 10 -o /dev/null "https://$host/v2/" 2>/dev/null && return
     case $host in localhost* | 127.*) curl -fsS -m 10 -o /dev/null "http://$host/v2/" 2>/dev/null && return ;; esac

@@ -168,6 +168,17 @@ class FlowsTest {
   }
 
   @Test
+  void loginToDockerHubCountsWithAndWithoutItsHostName() throws Exception {
+    Files.writeString(
+        here.repository.resolve(".docker/config.json"),
+        "{\"auths\":{\"https://index.docker.io/v1/\":{}}}");
+    for (String registry : List.of("me", "docker.io/me", "index.docker.io/me")) {
+      Result result = here.make("k8s-build", "REGISTRY_URL=" + registry);
+      assertThat(result.code()).as(result.output()).isZero();
+    }
+  }
+
+  @Test
   void theBuildNamesProfileAndPlatform() throws Exception {
     here.make("k8s-build", "PROFILE=raft");
     assertThat(here.calls)
