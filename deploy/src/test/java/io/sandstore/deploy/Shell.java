@@ -106,6 +106,7 @@ record Shell(Path checkout, Map<String, String> environment) {
 
   Result run(Duration limit, List<String> command) throws Exception {
     Path output = Files.createTempFile("sandstore-e2e", ".out");
+    long started = System.nanoTime();
     try {
       Process process = start(command, output);
       if (!process.waitFor(limit.toSeconds(), TimeUnit.SECONDS)) {
@@ -117,6 +118,14 @@ record Shell(Path checkout, Map<String, String> environment) {
           process.exitValue(), new String(Files.readAllBytes(output), StandardCharsets.UTF_8));
     } finally {
       Files.deleteIfExists(output);
+      reportIfSlow(String.join(" ", command), started);
+    }
+  }
+
+  private static void reportIfSlow(String step, long startedNanos) {
+    long seconds = Duration.ofNanos(System.nanoTime() - startedNanos).toSeconds();
+    if (seconds >= 5) {
+      System.out.printf("took %d s: %s%n", seconds, step);
     }
   }
 
@@ -163,10 +172,12 @@ record Shell(Path checkout, Map<String, String> environment) {
   }
 
   static void await(String what, Duration limit, Callable<Boolean> condition) throws Exception {
-    long end = System.nanoTime() + limit.toNanos();
+    long started = System.nanoTime();
+    long end = started + limit.toNanos();
     while (!condition.call()) {
       assertThat(System.nanoTime()).as(what).isLessThan(end);
       Thread.sleep(200);
     }
+    reportIfSlow("waiting until " + what, started);
   }
 }
