@@ -267,12 +267,10 @@ await_steady() {
 # find_foreign [LABEL]: objects that have our names and not our mark; with LABEL, also those that have only our
 # label. Somebody else's, or older than the mark. Sets foreign to one 'kind/name' a line.
 find_foreign() {
-  local kind names
-  foreign=''
-  for kind in statefulset deployment cronjob poddisruptionbudget networkpolicy service configmap secret serviceaccount role rolebinding storageclass pvc pod; do
-    ask names get "$kind" -l "!$MARK" -o "jsonpath={range .items[*]}$kind/{.metadata.name}|{.metadata.labels.app}{\"\\n\"}{end}"
-    foreign=$foreign$(printf '%s\n' "$names" | awk -F'|' -v label="${1:-no}" '
-      $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-certificates|sandstore-local-ssd|sandstore-pull|sandstore-sockets|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 ";" }')
-  done
-  foreign=$(printf '%s' "$foreign" | tr -d '\n' | tr ';' '\n')
+  local names
+  ask names get statefulset,deployment,cronjob,poddisruptionbudget,networkpolicy,service,configmap,secret,serviceaccount,role,rolebinding,storageclass,pvc,pod \
+    -l "!$MARK" -o 'jsonpath={range .items[*]}{.metadata.name}|{.metadata.labels.app}|{.kind}{"\n"}{end}'
+  foreign=$(printf '%s\n' "$names" | awk -F'|' -v label="${1:-no}" '
+    { kind = tolower($3); $1 = (kind == "persistentvolumeclaim" ? "pvc" : kind) "/" $1 }
+    $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-certificates|sandstore-local-ssd|sandstore-pull|sandstore-sockets|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 }')
 }
