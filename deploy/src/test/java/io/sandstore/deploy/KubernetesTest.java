@@ -596,12 +596,13 @@ class KubernetesTest {
   @Tag("kubernetes-upgrade")
   void aBuildThatLacksACommandIsUpdatedAndCanBeBroughtBackUntilTheLevelRisesAndNotAfterwards()
       throws Exception {
+    Shell newer = rolling(CheckoutEdit.NEWER_VERSION);
+    newer.make("k8s-build").succeeds(); // before the load, which would compete with it for minutes
     Shell older = rolling(CheckoutEdit.OLDER_VERSION);
     older.edit(CheckoutEdit.BASE_LEVEL_ONLY);
     older.make("k8s-build").succeeds();
     older.make("k8s-deploy").succeeds();
     assertThat(releasesAndLevels()).containsExactly(Node.VERSION + "-older at 1");
-    Shell newer = rolling(CheckoutEdit.NEWER_VERSION);
     try (Load load = new Load(endpoint, "/level")) {
       anUpdateUnderLoadLosesNothing(newer, load);
       newer.make("k8s-rollback").succeeds();

@@ -12,6 +12,7 @@ import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,6 +22,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 
 /** Writers from outside the cluster that remember what was acknowledged, and when. */
 final class Load implements AutoCloseable {
@@ -28,6 +32,7 @@ final class Load implements AutoCloseable {
   private static final Set<OpenFlag> CREATE = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT);
   private static final Set<OpenFlag> READ = EnumSet.of(OpenFlag.O_RDONLY);
   private static final int WRITERS = 4;
+  private static final int READERS = 8;
   private static final int BLOCK_EVERY = 20;
 
   /** Builds of images run beside: the load must leave them some of the machine. */
@@ -148,16 +153,28 @@ final class Load implements AutoCloseable {
     stop();
     assertThat(errors).as("errors that clients saw").isEmpty();
     assertThat(acknowledged).isNotEmpty();
-    for (Written file : acknowledged) {
-      try (SandFile in = client.open(file.path, READ, 0)) {
-        ByteBuffer bytes = ByteBuffer.allocate(file.size + 1);
-        while (in.read(bytes) > 0) {
-          // Until the end.
-        }
-        byte[] read = new byte[bytes.flip().remaining()];
-        bytes.get(read);
-        assertThat(read).as(file.path).isEqualTo(content(file));
+    try (ExecutorService readers = Executors.newFixedThreadPool(READERS)) {
+      List<Future<?>> checks = new ArrayList<>();
+      for (Written file : acknowledged) {
+        checks.add(readers.submit(() -> verify(file)));
       }
+      for (Future<?> check : checks) {
+        check.get();
+      }
+    }
+  }
+
+  private void verify(Written file) {
+    try (SandFile in = client.open(file.path, READ, 0)) {
+      ByteBuffer bytes = ByteBuffer.allocate(file.size + 1);
+      while (in.read(bytes) > 0) {
+        // Until the end.
+      }
+      byte[] read = new byte[bytes.flip().remaining()];
+      bytes.get(read);
+      assertThat(read).as(file.path).isEqualTo(content(file));
+    } catch (IOException e) {
+      throw new UncheckedIOException(file.path, e);
     }
   }
 
