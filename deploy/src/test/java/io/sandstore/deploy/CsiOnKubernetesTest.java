@@ -301,7 +301,7 @@ class CsiOnKubernetesTest {
     run(APPENDER);
     here.make("k8s-build", "DOCKER_BUILD_FLAGS=--label round=2").succeeds();
     String image = Files.readString(here.checkout().resolve("target/k8s/raft.image")).strip();
-    for (String program : List.of("helm", "helm3")) {
+    for (String program : Shell.HELMS) {
       String upgrade =
           "upgrade store %s --reuse-values --set=image=%s".formatted(ChartTest.CHART, image);
       for (String step : List.of(upgrade, "rollback store")) {
@@ -402,8 +402,9 @@ class CsiOnKubernetesTest {
 
   @Test
   @Order(8)
-  void fiftyPodsSeeOnlyTheirOwnVolumes() throws Exception {
-    List<String> names = IntStream.range(0, 50).mapToObj(i -> "pod-" + i).toList();
+  void manyPodsSeeOnlyTheirOwnVolumes() throws Exception {
+    int count = Integer.parseInt(System.getenv().getOrDefault("CSI_PODS", "50"));
+    List<String> names = IntStream.range(0, count).mapToObj(i -> "pod-" + i).toList();
     run(names.stream().map(name -> idle(name, inline("size: 8Mi"))).collect(Collectors.joining()));
     for (String name : names) {
       exec(name, "seq 10000 >/data/" + name).succeeds();
@@ -412,7 +413,7 @@ class CsiOnKubernetesTest {
       assertThat(output(name, "seq 10000 | cmp - /data/*; test /data/.. -ef /; ls -A /data"))
           .isEqualTo(name);
     }
-    assertThat(client.readdir(inlineDirectory)).hasSize(50);
+    assertThat(client.readdir(inlineDirectory)).hasSize(count);
     deletePods();
     awaitNoInlineVolumes();
   }
