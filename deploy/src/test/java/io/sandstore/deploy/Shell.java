@@ -29,6 +29,10 @@ record Shell(Path checkout, Map<String, String> environment) {
   /** The test kubelet's threshold. The default would stop writes on a disk with under 16% free. */
   static final String EVICTION = "1%";
 
+  /** The Helm programs with which a scenario on the cluster is repeated. */
+  static final List<String> HELMS =
+      List.of(System.getenv().getOrDefault("HELMS", "helm,helm3").split(",", -1));
+
   record Result(int code, String output) {
     Result succeeds() {
       assertThat(code).as(output).isZero();
@@ -106,6 +110,7 @@ record Shell(Path checkout, Map<String, String> environment) {
 
   Result run(Duration limit, List<String> command) throws Exception {
     Path output = Files.createTempFile("sandstore-e2e", ".out");
+    long started = System.nanoTime();
     try {
       Process process = start(command, output);
       if (!process.waitFor(limit.toSeconds(), TimeUnit.SECONDS)) {
@@ -117,6 +122,14 @@ record Shell(Path checkout, Map<String, String> environment) {
           process.exitValue(), new String(Files.readAllBytes(output), StandardCharsets.UTF_8));
     } finally {
       Files.deleteIfExists(output);
+      reportIfSlow(String.join(" ", command), started);
+    }
+  }
+
+  private static void reportIfSlow(String step, long startedNanos) {
+    long seconds = Duration.ofNanos(System.nanoTime() - startedNanos).toSeconds();
+    if (seconds >= 5) {
+      System.out.printf("took %d s: %s%n", seconds, step);
     }
   }
 
@@ -142,6 +155,9 @@ record Shell(Path checkout, Map<String, String> environment) {
             file, directory.resolve("tools/cli/target/lib").resolve(file.getFileName().toString()));
       }
     }
+    for (String cache : List.of("tools/cli/target/commands.aot", "tools/cli/target/servers.aot")) {
+      Files.createSymbolicLink(directory.resolve(cache), checkout.resolve(cache).toAbsolutePath());
+    }
     // The program on this machine stays the one that is tested: only the image is built anew.
     Files.setLastModifiedTime(
         directory.resolve("tools/cli/target/lib/.built"),
@@ -163,10 +179,12 @@ record Shell(Path checkout, Map<String, String> environment) {
   }
 
   static void await(String what, Duration limit, Callable<Boolean> condition) throws Exception {
-    long end = System.nanoTime() + limit.toNanos();
+    long started = System.nanoTime();
+    long end = started + limit.toNanos();
     while (!condition.call()) {
       assertThat(System.nanoTime()).as(what).isLessThan(end);
       Thread.sleep(200);
     }
+    reportIfSlow("waiting until " + what, started);
   }
 }
