@@ -362,13 +362,12 @@ class PlantedInFlowsTest {
         5,
         "whatHasOurNamesOnlyIsInTheWayAndStays",
         "storageclass/sandstore-local-ssd",
-        edit("cluster", "rolebinding storageclass pvc pod; do", "rolebinding pvc pod; do")),
+        edit("cluster", "rolebinding,storageclass,pvc,pod ", "rolebinding,pvc,pod ")),
     A_POD_IS_OURS_BY_ITS_NAME(
         5,
         "whatHasOurNamesOnlyIsInTheWayAndStays",
         "\"pod/sandstore-2\"",
-        edit(
-            "cluster", "rolebinding storageclass pvc pod; do", "rolebinding storageclass pvc; do")),
+        edit("cluster", "rolebinding,storageclass,pvc,pod ", "rolebinding,storageclass,pvc ")),
     A_VOLUME_IS_OURS_BY_ITS_CLAIMS_NAME(
         5,
         "whatHasOurNamesOnlyIsInTheWayAndStays",
