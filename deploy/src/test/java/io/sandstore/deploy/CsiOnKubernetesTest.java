@@ -301,7 +301,7 @@ class CsiOnKubernetesTest {
     run(APPENDER);
     here.make("k8s-build", "DOCKER_BUILD_FLAGS=--label round=2").succeeds();
     String image = Files.readString(here.checkout().resolve("target/k8s/raft.image")).strip();
-    for (String program : Shell.HELMS) {
+    for (String program : List.of("helm", "helm3")) {
       String upgrade =
           "upgrade store %s --reuse-values --set=image=%s".formatted(ChartTest.CHART, image);
       for (String step : List.of(upgrade, "rollback store")) {

@@ -15,7 +15,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.DisabledIfEnvironmentVariable;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -43,7 +42,6 @@ class EnvironmentsOnKubernetesTest {
   }
 
   @Test
-  @DisabledIfEnvironmentVariable(named = "COMBINATIONS", matches = "few")
   void chainOnTheLaptopBesideRaftOnTheEdge() throws Exception {
     besideEachOther(
         new Store(here, "chain", "ENVIRONMENT=laptop"),
@@ -53,9 +51,9 @@ class EnvironmentsOnKubernetesTest {
   /** A laptop has no load balancer: the cloud's Service is reached by its port of the machine. */
   @Test
   @Tag("kubernetes-profiles")
-  void largeOnTheLaptopBesideReadInTheCloud() throws Exception {
+  void flashOnTheLaptopBesideReadInTheCloud() throws Exception {
     besideEachOther(
-        new Store(here, "large", "ENVIRONMENT=laptop"),
+        new Store(here, "flash", "ENVIRONMENT=laptop"),
         new Store(
             here.with("ENDPOINT", here.machine() + ":30082"),
             "read",
@@ -64,19 +62,18 @@ class EnvironmentsOnKubernetesTest {
 
   @Test
   @Tag("kubernetes-profiles")
-  @DisabledIfEnvironmentVariable(named = "COMBINATIONS", matches = "few")
-  void relayOnTheEdgeBesideFlashOnTheLaptop() throws Exception {
+  void relayOnTheEdgeBesideAProfileFromElsewhere() throws Exception {
+    Path mine = temporary.resolve("mine.conf");
+    Files.writeString(mine, "log = raft\nblocks = segments\nreads = everyone\n");
     besideEachOther(
         new Store(here, "relay", "ENVIRONMENT=edge"),
-        new Store(here, "flash", "ENVIRONMENT=laptop"));
+        new Store(here, mine.toString(), "ENVIRONMENT=laptop"));
   }
 
   @Test
   @Tag("kubernetes-profiles")
-  void customProfileOnTheLaptop() throws Exception {
-    Path mine = temporary.resolve("mine.conf");
-    Files.writeString(mine, "log = raft\nblocks = segments\nreads = everyone\n");
-    Store store = new Store(here, mine.toString(), "ENVIRONMENT=laptop");
+  void largeOnTheLaptop() throws Exception {
+    Store store = new Store(here, "large", "ENVIRONMENT=laptop");
     try {
       System.out.println(store.live());
       store.destroy();
@@ -104,7 +101,6 @@ class EnvironmentsOnKubernetesTest {
     private final String namespace;
     private final String choices;
     private final Shell shell;
-    private boolean destroyed;
 
     Store(Shell from, String profile, String choices) throws Exception {
       this.choices = choices;
@@ -194,13 +190,10 @@ class EnvironmentsOnKubernetesTest {
           .isEmpty();
       assertThat(shell.field("pv", "{.items[*].spec.claimRef.namespace}"))
           .doesNotContain(namespace);
-      destroyed = true;
     }
 
     void remove() throws Exception {
-      if (!destroyed) {
-        shell.make("k8s-destroy");
-      }
+      shell.make("k8s-destroy");
       shell.tryKubectl("delete", "namespace", namespace, "--ignore-not-found");
     }
   }

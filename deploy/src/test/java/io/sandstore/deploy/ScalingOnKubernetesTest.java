@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.FieldSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Grows and shrinks a deployment under load on a real cluster, which is wiped afterwards. */
 @Tag("long")
@@ -174,7 +174,7 @@ class ScalingOnKubernetesTest {
   }
 
   @ParameterizedTest
-  @FieldSource("io.sandstore.deploy.Shell#HELMS")
+  @ValueSource(strings = {"helm3", "helm"})
   void helmShrinksOnlyOnRequestAfterAFailedUpgrade(String program) throws Exception {
     String image = Files.readString(ManifestsTest.ROOT.resolve("target/k8s/raft.image")).strip();
     String chart = " store " + ChartTest.CHART + " --wait --timeout=8m";

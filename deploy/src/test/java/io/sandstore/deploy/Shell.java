@@ -29,10 +29,6 @@ record Shell(Path checkout, Map<String, String> environment) {
   /** The test kubelet's threshold. The default would stop writes on a disk with under 16% free. */
   static final String EVICTION = "1%";
 
-  /** The Helm programs with which a scenario on the cluster is repeated. */
-  static final List<String> HELMS =
-      List.of(System.getenv().getOrDefault("HELMS", "helm,helm3").split(",", -1));
-
   record Result(int code, String output) {
     Result succeeds() {
       assertThat(code).as(output).isZero();
@@ -154,9 +150,6 @@ record Shell(Path checkout, Map<String, String> environment) {
         copy(
             file, directory.resolve("tools/cli/target/lib").resolve(file.getFileName().toString()));
       }
-    }
-    for (String cache : List.of("tools/cli/target/commands.aot", "tools/cli/target/servers.aot")) {
-      Files.createSymbolicLink(directory.resolve(cache), checkout.resolve(cache).toAbsolutePath());
     }
     // The program on this machine stays the one that is tested: only the image is built anew.
     Files.setLastModifiedTime(
