@@ -13,7 +13,7 @@ import pytest
 
 from cluster import ROOT
 
-RELEASES = {"0.3.0": "f833d8a3", "0.4.0": "21895bde"}
+RELEASES = {"0.3.0": "f833d8a3", "0.4.0": "21895bde", "0.5.0": "11a09837"}
 PACKAGE = "clients/python/src/sandstore"
 LIBRARIES = ["torch", "torch.distributed", "torch.distributed.checkpoint", "fsspec"]
 LIBRARIES += ["torch.utils", "torch.utils.data", "transformers", "transformers.trainer_utils"]

@@ -34,7 +34,14 @@ public final class Surface {
   private static final List<String> NODE_ROUTES =
       List.of("/", "/livez", "/readyz", "/metrics", "/ui", "/ui/events", "/log-level");
 
-  private static final List<String> GATEWAY_ROUTES = List.of("/-/healthz", "/-/metrics");
+  private static final List<String> GATEWAY_ROUTES =
+      List.of(
+          "/-/healthz",
+          "/-/metrics",
+          "/minio/health/live",
+          "/minio/health/ready",
+          "/minio/health/cluster",
+          "/minio/health/cluster/read");
 
   private static final Pattern DOCUMENTED_TARGET = Pattern.compile("(?m)^([a-z][a-z0-9-]*) ");
   private static final Pattern TARGET =

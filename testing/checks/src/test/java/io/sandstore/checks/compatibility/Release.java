@@ -84,7 +84,14 @@ record Release(String version, String commit, List<String> modules) {
           "21895bde865ec2c54e472f02c454a12184ddaace",
           Stream.concat(V0_3_0.modules.stream(), Stream.of("server/web")).toList());
 
-  static final List<Release> ALL = List.of(V0_1_0, V0_2_0, V0_3_0, V0_4_0);
+  /** Every shipped jar. The release follows this commit, and its jars have the same API. */
+  static final Release V0_5_0 =
+      new Release(
+          "0.5.0",
+          "11a09837d926a5012ca79c0ba6de9cc89a1b6c4f",
+          Stream.concat(V0_4_0.modules.stream(), Stream.of("server/zstd")).toList());
+
+  static final List<Release> ALL = List.of(V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0);
 
   private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
   private static final Path CACHE = Path.of("target/releases").toAbsolutePath();
