@@ -31,14 +31,12 @@ final class Etcd implements AutoCloseable {
   Etcd(Path directory, Optional<Path> certificates) throws IOException {
     this.directory = directory;
     this.certificates = certificates;
-    this.endpoint =
-        (certificates.isPresent() ? "https://localhost:" : "http://127.0.0.1:") + freePort();
-    this.peer = "http://127.0.0.1:" + freePort();
-  }
-
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
+    // Both are open at once, or the kernel could choose the same port twice.
+    try (ServerSocket clients = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+        ServerSocket peers = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String prefix = certificates.isPresent() ? "https://localhost:" : "http://127.0.0.1:";
+      this.endpoint = prefix + clients.getLocalPort();
+      this.peer = "http://127.0.0.1:" + peers.getLocalPort();
     }
   }
 

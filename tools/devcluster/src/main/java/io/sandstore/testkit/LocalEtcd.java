@@ -63,6 +63,9 @@ public final class LocalEtcd {
     }
     String endpoint = endpoint();
     String peers = url(freePort()); // of which there are none
+    while (peers.equals(endpoint)) { // The endpoint's port is still free too.
+      peers = url(freePort());
+    }
     Path log = directory.resolve("log");
     ProcessBuilder builder =
         new ProcessBuilder(
