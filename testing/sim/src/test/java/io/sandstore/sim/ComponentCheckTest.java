@@ -129,10 +129,8 @@ class ComponentCheckTest {
         "blocks = files;codec = zstd"
       })
   void correctComponentsPassManySeedsWithResizing(String lines) throws Exception {
-    check(
-        profile(lines),
-        Integer.getInteger("check.first", 1),
-        Integer.getInteger("check.seeds", 24));
+    int seeds = Math.max(4, Integer.getInteger("check.seeds", 24)); // Every fourth seed resizes.
+    check(profile(lines), Integer.getInteger("check.first", 1), seeds);
 
     assertThat(progress).anyMatch(line -> line.matches(".* [1-9]\\d* nodes added"));
   }
