@@ -71,13 +71,16 @@ def test_only_the_most_recent_secrets_are_remembered(forget):
 
 @pytest.mark.parametrize("version", RELEASES)
 def test_released_pickle_works_and_loses_its_secret_when_pickled_again(
-    cluster, bucket, dataset, forget, version, tmp_path
+    cluster, bucket, dataset, forget, version, tmp_path, monkeypatch
 ):
     with imported(export(RELEASES[version], tmp_path)):
         released = importlib.import_module("sandstore")
         old = released.Client(cluster.plain, access_key=cluster.key, secret_key=cluster.secret)
         pickled = pickle.dumps(released.BatchDataset(old, bucket, ["a"]))
     forget()
+    if version not in ("0.3.0", "0.4.0"):  # Only their pickles have the secret.
+        monkeypatch.setenv("AWS_ACCESS_KEY_ID", cluster.key)
+        monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", cluster.secret)
     loaded = pickle.loads(pickled)
     assert loaded[0] == b"data"
     assert cluster.secret.encode() not in pickle.dumps(loaded)
