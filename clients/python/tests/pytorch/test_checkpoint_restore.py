@@ -270,8 +270,13 @@ def test_checkpoint_of_a_release_comes_back_or_the_load_fails(cluster, run, tmp_
     load(run, {**second, "in": [holder, Holder(torch.zeros(1))]})
     load(run, state)
     assert (train(**second), contents(state), holder.value) == (train(**first), contents(plain), 7)
-    with pytest.raises(ValueError, match="whether the key is 1 or '1'"):
-        load(run, {"counts": {}})
+    unknown_keys = {"counts": {}}
+    if version in ("0.3.0", "0.4.0"):  # They did not record the types of keys.
+        with pytest.raises(ValueError, match="whether the key is 1 or '1'"):
+            load(run, unknown_keys)
+    else:
+        load(run, unknown_keys)
+        assert unknown_keys == {"counts": plain["counts"]}
 
 
 def test_plain_pytorch_loads_a_checkpoint_and_an_unknown_version_is_rejected(run, tmp_path):
