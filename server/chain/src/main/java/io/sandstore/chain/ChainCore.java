@@ -117,6 +117,7 @@ public final class ChainCore {
   private List<Long> suspects = List.of();
   private long suspectedAt;
   private boolean leaving;
+  private boolean founder;
 
   /** Whether all is here that entries refer to and do not hold. */
   private BooleanSupplier whole = () -> true;
@@ -161,6 +162,11 @@ public final class ChainCore {
     this.viewsAt = now;
     this.beatAt = now;
     this.heardAt = now;
+  }
+
+  /** Declares this process a member of the first view. */
+  void markAsFounder() {
+    founder = true;
   }
 
   // --- What it knows ---
@@ -303,9 +309,13 @@ public final class ChainCore {
     heardAt = now;
     if (newest.has(self)) {
       adopt(newest, now);
-    } else if (isMember()) {
+    } else if (isMember() || founder) {
       view = newest;
       stop(leaving ? "it left" : "the other members removed it");
+    } else if (entries.last() > 0 && newest.epoch() > view.epoch() + 1) {
+      // If the skipped view included it, no tail will admit this identity again.
+      view = newest;
+      stop("it missed a change of the chain while it joined");
     } else {
       view = newest; // there is another tail, or the same one in another epoch
       beatAt = now;

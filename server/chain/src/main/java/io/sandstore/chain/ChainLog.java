@@ -7,6 +7,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
 import io.sandstore.host.internal.Suspends;
 import io.sandstore.replication.CommandLog;
+import io.sandstore.replication.Configurations;
 import io.sandstore.replication.LeftOutException;
 import io.sandstore.replication.Route;
 import io.sandstore.replication.Site;
@@ -133,6 +134,9 @@ public final class ChainLog implements CommandLog {
     this.viewRecord = new ViewRecord(host, site.views(), core, this::tell);
     this.outgoingCopy = new OutgoingCopy(host, core, machine, copies, this::tell);
     this.membership = new Membership(core, machine, site.identity().getFounders());
+    if (Configurations.byId(site.identity().getFounders(), self).isPresent()) {
+      core.markAsFounder();
+    }
     host.telemetry().queue("log requests", inbox::size);
     this.shown = look();
   }
