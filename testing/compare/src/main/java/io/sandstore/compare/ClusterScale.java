@@ -1,6 +1,7 @@
 package io.sandstore.compare;
 
 import io.sandstore.client.BatchWriter;
+import io.sandstore.client.ClientConfig;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -252,8 +253,11 @@ final class ClusterScale implements AutoCloseable {
     kill();
     long start = System.nanoTime();
     nodes.startAll();
-    try (SandFile file =
-        client.open("/first", EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT), 0644)) {
+    // On a busy machine, replaying the log outlasts the default timeout.
+    ClientConfig config = ClientConfig.of(nodes.seeds()).withTimeout(START_LIMIT);
+    try (SandstoreClient patient = new SandstoreClient(nodes.host(32), config);
+        SandFile file =
+            patient.open("/first", EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT), 0644)) {
       file.write(ByteBuffer.allocate(1));
     }
     run.record(stage + ": first write", "s", (double) (System.nanoTime() - start) / 1e9);

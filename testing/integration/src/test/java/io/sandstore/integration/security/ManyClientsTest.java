@@ -23,6 +23,7 @@ import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +42,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("integration")
 class ManyClientsTest {
   private static final int CLIENTS = 1000;
+
+  /** On two busy cores, a thousand new clients need longer than the default timeout. */
+  private static final Duration TIMEOUT = Duration.ofMinutes(4);
 
   @TempDir Path directory;
   private final List<SandstoreClient> open = new ArrayList<>();
@@ -107,7 +111,8 @@ class ManyClientsTest {
   }
 
   private SandstoreClient client(Host user, String address) {
-    open.add(new SandstoreClient(user, ClientConfig.of(address).withSeedsOnly()));
+    open.add(
+        new SandstoreClient(user, ClientConfig.of(address).withSeedsOnly().withTimeout(TIMEOUT)));
     return open.getLast();
   }
 
