@@ -19,7 +19,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
@@ -225,7 +227,9 @@ class BadDayTest {
 
   @Test
   void aLostAnswerIsNoFailure() throws Exception {
-    here.fates = (number, call) -> number % 3 == 0 ? Fate.ANSWER_LOST : Fate.ANSWERED;
+    // Every distinct call loses its first answer, wherever it comes in the flow.
+    Set<String> seen = ConcurrentHashMap.newKeySet();
+    here.fates = (number, call) -> seen.add(call) ? Fate.ANSWER_LOST : Fate.ANSWERED;
     in(here.flow("deploy"), "deployed");
     here.pushed = 2;
     in(here.flow("update"), "updated");
