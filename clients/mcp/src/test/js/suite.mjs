@@ -162,7 +162,9 @@ test("plans and automatic snapshots", async (t) => {
   });
 
   await t.test("300 edits fit in a full quota and leave four snapshots", async () => {
-    await agent.call("clone", { source: "base", target: "tight" });
+    // The clone starts empty: data that it started with would count toward the allowance once it is reclaimed.
+    await agent.create("blank/d/f", "");
+    await agent.call("clone", { source: "blank", target: "tight" });
     const path = "tight/d/f";
     const write = (i) => agent.apply("write", { path, content: `${i}`.padEnd(1000) });
     await sandstore("quota", "set", "/team/plans/tight", "--max-bytes", "1000");
