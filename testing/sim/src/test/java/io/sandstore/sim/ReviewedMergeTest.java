@@ -29,6 +29,7 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -109,6 +110,31 @@ class ReviewedMergeTest {
     GitMirror git = new GitMirror(client, scratch);
     git.sh("src", "git init -q; commit .gitignore '*.o\nbuild/'; commit d/f; commit d/tracked");
     git.upload("src");
+  }
+
+  @Test
+  void sourceKeepsItsTimeUnlessOnlyTheWorkspaceHasSetOne() throws Exception {
+    run(
+        () -> {
+          Instant ours = Instant.ofEpochSecond(2000);
+          Instant theirs = Instant.ofEpochSecond(1000);
+          write("/src/both", "a");
+          write("/src/ours", "b");
+          write("/src/theirs", "c");
+          create("/w");
+          for (String path : List.of("/w/both", "/w/ours")) {
+            client.setattr(path, AttributeChange.NONE.withMtime(ours));
+          }
+          for (String path : List.of("/src/both", "/src/theirs")) {
+            client.setattr(path, AttributeChange.NONE.withMtime(theirs));
+          }
+          edit("/w/d/f", "1", "one");
+          edit("/src/d/f", "9", "nine");
+          workspaces.merge(plan("/w"));
+          assertThat(List.of("/src/both", "/src/ours", "/src/theirs"))
+              .map(path -> client.stat(path).mtime())
+              .containsExactly(theirs, ours, theirs);
+        });
   }
 
   @ParameterizedTest

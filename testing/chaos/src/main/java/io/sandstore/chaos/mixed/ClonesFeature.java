@@ -133,7 +133,7 @@ final class ClonesFeature implements Feature {
         || !write(world, CLONE + TEXT_FILE, TEXT.concat(CLONE_LINE))) {
       return;
     }
-    Tree wanted = promoted(world.model, source);
+    Tree wanted = merged(saved, world.model, source);
     wanted.update(
         source + TEXT_FILE, entry -> entry.written(SOURCE_LINE.concat(TEXT).concat(CLONE_LINE)));
     Workspaces workspaces = new Workspaces(world.admin());
@@ -157,6 +157,23 @@ final class ClonesFeature implements Feature {
     return wanted;
   }
 
+  /**
+   * Returns the result of a merge into a source whose version is unchanged. A version does not
+   * cover times. If the source has set a file's time, the merge may keep it, also across a rename.
+   */
+  static Tree merged(Tree saved, Tree model, String source) {
+    Tree wanted = promoted(model, source);
+    for (String file : model.files(source)) {
+      Entry now = model.get(file);
+      if (saved.has(file) && !saved.get(file).get(Entry.MTIME).equals(now.get(Entry.MTIME))) {
+        wanted
+            .paths(source, entry -> !entry.directory() && entry.contents().equals(now.contents()))
+            .forEach(path -> wanted.update(path, entry -> entry.withAny(Entry.MTIME)));
+      }
+    }
+    return wanted;
+  }
+
   private static boolean isStale(World world, String source) throws IOException {
     Workspaces workspaces = new Workspaces(world.admin());
     return !workspaces
@@ -174,7 +191,7 @@ final class ClonesFeature implements Feature {
             || saved.files(source).stream()
                 .anyMatch(file -> !saved.get(file).contents().equals(model.get(file).contents()));
     if (!stale && world.random.nextInt(3) == 0) {
-      merge(world, source, wanted, saved.hasControlsBelow(source), owner);
+      merge(world, source, merged(saved, model, source), saved.hasControlsBelow(source), owner);
       return;
     }
     Client.Copies client =

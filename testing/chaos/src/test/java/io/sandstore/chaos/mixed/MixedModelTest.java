@@ -73,6 +73,22 @@ class MixedModelTest {
   }
 
   @Test
+  void mergeMayKeepOnlyTheTimesThatTheSourceHasSet() {
+    String other = DIRECTORY + "/other";
+    Tree saved = tree();
+    saved.create(other, false, Actor.ANN);
+    saved.update(other, entry -> entry.written(bytes("x")));
+    Tree model = saved.copy();
+    model.duplicate(saved, DIRECTORY, "/tree/clone");
+    model.files("/tree/clone").forEach(f -> model.update(f, entry -> entry.with(Entry.MTIME, 1)));
+    model.update(FILE, entry -> entry.with(Entry.MTIME, 2));
+
+    Tree wanted = ClonesFeature.merged(saved, model, DIRECTORY);
+    assertThat(wanted.get(FILE).differences(model.get(FILE))).isEmpty();
+    assertThat(wanted.get(other).get(Entry.MTIME)).isEqualTo("1");
+  }
+
+  @Test
   void seedsDrawEveryPairOfFeatures() {
     Set<String> pairs = new HashSet<>();
     for (int seed = 0; seed < 100; seed++) {
