@@ -63,6 +63,11 @@ class PlainApplyTest {
   @Test
   @Order(2)
   void applyingAgainChangesNothing() throws Exception {
+    // The controller updates the status once more, minReadySeconds after the last pod is ready.
+    Shell.await(
+        "all nodes are available",
+        LIMIT,
+        () -> here.field("statefulset/sandstore", "{.status.availableReplicas}").equals("3"));
     String versions =
         "jsonpath={range .items[*]}{.kind}/{.metadata.name}={.metadata.resourceVersion} {end}";
     String before = here.kubectl("get", KINDS, "-l", "app=sandstore", "-o", versions);
