@@ -336,6 +336,7 @@ public final class ChainCore {
   private void adopt(ChainView newest, long now) {
     boolean lacksSome = view.chain().stream().anyMatch(link -> !newest.has(link.id()));
     boolean joins = !isMember();
+    ChainView previous = view;
     failReads();
     view = newest;
     wanted = null;
@@ -352,7 +353,7 @@ public final class ChainCore {
     if (lacksSome && !joins) {
       quietUntil = Math.max(quietUntil, earlierLeasesUntil);
     }
-    leases.begin(newest, self, now);
+    leases.begin(previous, newest, self, now);
     long after = newest.after(self);
     successor = after == 0 ? null : new Downstream(self, after, entries);
     role = newest.head() == self ? Role.HEAD : isTail() ? Role.TAIL : Role.MIDDLE;

@@ -19,6 +19,12 @@ final class Leases {
   /** Heartbeats whose time is remembered: answers to older ones come too late anyway. */
   private static final int BEATS = 64;
 
+  /**
+   * Extra leases for a new member's first answer. It must read the view from etcd first, and one
+   * request may time out. If it were removed meanwhile, it would start over and be late again.
+   */
+  private static final int NEWCOMER_PATIENCE = 5;
+
   private static final class Peer {
     /** Until when it granted this member a lease. */
     long lease = NEVER;
@@ -49,13 +55,15 @@ final class Leases {
   }
 
   /** A new view: leases begin anew, promises stay. */
-  void begin(ChainView view, long self, long now) {
+  void begin(ChainView previous, ChainView view, long self, long now) {
     peers.clear();
     promised.values().removeIf(until -> until <= now);
     for (ChainView.Link link : view.chain()) {
       if (link.id() != self) {
         Peer peer = new Peer();
-        peer.heardUsAt = now + timing.leaseNanos(); // it may not have heard of the view yet
+        boolean joins = previous.epoch() > 0 && !previous.has(link.id());
+        // It may not have heard of the view yet.
+        peer.heardUsAt = now + (joins ? NEWCOMER_PATIENCE : 1) * timing.leaseNanos();
         peers.put(link.id(), peer);
       }
     }

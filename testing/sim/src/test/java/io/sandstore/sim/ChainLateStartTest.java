@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** A chain member that stalls while it starts can be added and removed without seeing either. */
 class ChainLateStartTest {
   private static final String LATE = "sandstore-2";
-  private static final Duration STALL = Duration.ofSeconds(3);
+  private static final Duration STALL = Duration.ofSeconds(6);
   private static final Duration RECOVERY = Duration.ofSeconds(5);
 
   private final CalmCluster cluster = new CalmCluster(Map.of("SANDSTORE_PROFILE", "chain"));
