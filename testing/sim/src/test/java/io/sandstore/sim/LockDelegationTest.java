@@ -14,6 +14,7 @@ import io.sandstore.node.internal.auth.RequestLabels;
 import io.sandstore.sim.LockingClient.Handle;
 import io.sandstore.sim.LockingClient.Kind;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.LockState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -393,6 +394,27 @@ class LockDelegationTest {
     assertThat(await(second)).isTrue();
     assertThat(await(theirs.tryLock(0, 1, true), Duration.ofSeconds(1))).isFalse();
     assertThat(await(theirs.tryLock(2, 1, true))).isTrue();
+  }
+
+  @Test
+  void successorKeepsTheSessionIfItsPredecessorWasWaitingForADelegation() {
+    LockingClient holder = new LockingClient(cluster, "holder", Kind.MOUNT);
+    Handle kept = await(mount.open("/kept"));
+    assertThat(await(kept.tryLock(0, 1, false))).isTrue();
+    Handle file = await(mount.open("/f"));
+    delegated(holder, "/f");
+    holder.cutOff();
+    boolean[] answered = {false};
+    cluster.network.observer =
+        sent -> answered[0] |= sent.header().getOutcome().getLock() == LockState.LOCK_DELEGATED;
+    CompletableFuture<Boolean> waiting = file.tryLock(0, 1, false);
+    assertThat(cluster.world.run(Duration.ofSeconds(10).toNanos(), () -> answered[0])).isTrue();
+
+    mount.restart();
+    await(mount.open("/new"), Duration.ofSeconds(5));
+    cluster.network.heal();
+    assertThat(await(waiting, Duration.ofSeconds(30))).isTrue();
+    assertThat(await(await(other.open("/kept")).tryLock(0, 1, false))).isFalse();
   }
 
   @Test

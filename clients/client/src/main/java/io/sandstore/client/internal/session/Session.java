@@ -188,8 +188,7 @@ public final class Session {
         if (outcome.getLock() == LockState.LOCK_DELEGATED) {
           return outcome; // The caller decides how long to wait for the delegation.
         }
-        if (outcome.getFault().getErrno() == Errno.EAGAIN && !deadline.passed()) {
-          // Refused, not applied: too many answers wait for the oldest one to be acknowledged.
+        if (isDeferred(outcome) && !deadline.passed()) {
           host.clock().sleep(RETRY);
           continue;
         }
@@ -200,6 +199,15 @@ public final class Session {
         numbers.done(number, applied);
       }
     }
+  }
+
+  /**
+   * Returns true if a command was not applied because too many responses are unacknowledged. The
+   * EAGAIN of a delegated lock differs: it is the command's stored result, and never changes.
+   */
+  private static boolean isDeferred(Outcome outcome) {
+    return outcome.getFault().getErrno() == Errno.EAGAIN
+        && outcome.getLock() != LockState.LOCK_DELEGATED;
   }
 
   private static PosixException unknown() {
@@ -316,7 +324,7 @@ public final class Session {
               .setSequence(left.sequence())
               .setAcknowledgedBelow(numbers.lowest());
       Outcome outcome = send(request(keep), deadline);
-      if (outcome.getFault().getErrno() == Errno.EAGAIN) {
+      if (isDeferred(outcome)) {
         throw new PosixException(Errno.ETIMEDOUT, outcome.getFault().getMessage());
       }
       if (outcome.getFault().getErrno() == Errno.SESSION_EXPIRED) {
