@@ -35,14 +35,19 @@ definite() {
     -e '^(The [A-Za-z]+ .* is invalid|error: (You must be logged in|error validating|error executing|error parsing|unknown|invalid))'
 }
 
+# lost_race VERB: 'apply' reads an object and then creates or patches it. In between, a flow in another namespace,
+# or an earlier attempt that timed out, can create or delete that object.
+lost_race() { [ "$1" = apply ] && [[ $refusal = *'(AlreadyExists)'* || $refusal = *'(NotFound)'* ]]; }
+
 # call WORDS...: one call of kubectl, repeated. True with its output in answer, or false with the API
 # server's definite words in refusal. Without an answer it does not come back.
 call() {
   [ "$BASH_SUBSHELL" = 0 ] || { complain "internal error: a query ran in a subshell: kubectl $*"; kill -TERM $$; }
-  local began
+  local began races=0
   began=$(now)
   until answer=$(kube "$@" 2>"$scratch/words"); do
     refusal=$(cat "$scratch/words")
+    if lost_race "$1" && [ $((++races)) -lt 3 ]; then continue; fi
     if definite; then return 1; fi
     [ $(($(now) - began)) -lt "$QUERY_TIMEOUT" ] || unknown "$*"
     sleep 1

@@ -17,6 +17,21 @@ source "$flows/release.sh"
 names_its_end=yes
 : "${DEPLOY_TIMEOUT:=180}"
 
+apply_prerequisites() {
+  local file
+  for file in "$rendered"/*.yaml; do
+    case ${file##*/} in statefulset-* | gateway.yaml) ;; *) change apply -f "$file" ;; esac
+  done
+}
+
+# A flow in another namespace deletes the shared StorageClass if it finds no claim that uses it yet.
+restore_storage_class() {
+  local class
+  [ "$STORAGE_CLASS" = "$OWN_CLASS" ] || return 0
+  ask class get storageclass "$OWN_CLASS" --ignore-not-found -o name
+  [ -n "$class" ] || apply_prerequisites
+}
+
 # await_set STATEFULSET REPLICAS SECONDS: what goes wrong is said when it is known, once.
 await_set() {
   local set=$1 replicas=$2 deadline=$(($(now) + $3)) up shown='' told='' i reason
@@ -37,6 +52,7 @@ await_set() {
     if [ "$up" != "$shown" ]; then say "   $up of $replicas pods of $set are ready"; fi
     shown=$up known="$up of $replicas pods of $set are ready"
     [ $up -lt "$replicas" ] || return 0
+    restore_storage_class
     find_trouble "$set" "$replicas"
     [ -z "$hopeless" ] || die "$set cannot start: only $up of $replicas nodes are ready" "$trouble"
     if [ -n "$trouble" ] && [ "$trouble" != "$told" ]; then printf '%s\n' "$trouble" | sed 's/^/   /' >&2; fi
@@ -117,9 +133,7 @@ doing="applying"
 still_locked
 step "certificates, configuration and services"
 [ -n "$brought" ] || apply_secrets
-for file in "$rendered"/*.yaml; do
-  case ${file##*/} in statefulset-* | gateway.yaml) ;; *) change apply -f "$file" ;; esac
-done
+apply_prerequisites
 
 [ -z "$SUBSTRATE_MOUNT" ] || offer_volumes "$instance"
 

@@ -545,7 +545,10 @@ final class SimulatedCluster {
         map(claim, "status").put("phase", "Pending");
         map(map(claim, "metadata"), "annotations")
             .put("volume.kubernetes.io/storage-provisioner", "rancher.io/local-path");
-      } else if (used && podsFit && !text(".status.phase", claim).equals("Bound")) {
+      } else if (used
+          && podsFit
+          && hasClass(claim)
+          && !text(".status.phase", claim).equals("Bound")) {
         bind(claim);
       }
     }
@@ -556,6 +559,11 @@ final class SimulatedCluster {
         objects.remove(new Key("persistentvolume", "", text(".metadata.name", volume)));
       }
     }
+  }
+
+  private boolean hasClass(Map<String, Object> claim) {
+    String name = text(".spec.storageClassName", claim);
+    return name.isEmpty() || objects.containsKey(new Key("storageclass", "", name));
   }
 
   /** Gives a claim its volume. */

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 
@@ -90,6 +91,9 @@ final class SimulatedKubectl {
 
   /** The configuration of each machine's kubelet. Reading any other is forbidden. */
   final Map<String, String> kubelets = new HashMap<>();
+
+  /** Runs after {@code apply} has read an object and before it creates or patches it. */
+  Consumer<Key> beforeWrite = key -> {};
 
   SimulatedKubectl(SimulatedCluster cluster) {
     this.cluster = cluster;
@@ -344,6 +348,14 @@ final class SimulatedKubectl {
   }
 
   private void store(Key key, Map<String, Object> manifest, Map<String, Object> before) {
+    beforeWrite.accept(key);
+    String name = key.kind() + " \"" + key.name() + "\"";
+    if (before == null && cluster.objects.containsKey(key)) {
+      throw new Refusal("AlreadyExists", name + " already exists");
+    }
+    if (before != null && !cluster.objects.containsKey(key)) {
+      throw new Refusal("NotFound", name + " not found");
+    }
     cluster.history.add("applied " + key.kind() + "/" + key.name());
     Map<String, Object> object = copy(manifest);
     if (before != null) {
