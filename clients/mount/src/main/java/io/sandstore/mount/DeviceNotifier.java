@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -18,10 +19,11 @@ final class DeviceNotifier implements KernelNotifier {
   /** No drop depends on another, so further ones can queue: at most one for each open file. */
   private static final int THREADS = 16;
 
-  /**
-   * Each has a thread of its own, so that none delays a drop of pages. Further ones are skipped.
-   */
-  private static final int ENTRY_DROPS_MAX = 64;
+  /** Separate, so that a locked directory delays no drop of pages. */
+  private static final int ENTRY_THREADS = 64;
+
+  /** Running and queued drops of entries. Further ones are skipped. */
+  static final int ENTRY_DROPS_MAX = 16_384;
 
   private static final int MESSAGE_BYTES = Fuse.OUT_HEADER_BYTES + 24;
   private static final long NO_PAGES = -1;
@@ -29,19 +31,25 @@ final class DeviceNotifier implements KernelNotifier {
   private final FuseKernel kernel;
   private final int fd;
   private final Semaphore entryDrops = new Semaphore(ENTRY_DROPS_MAX);
-  private final ThreadPoolExecutor platformThreads =
-      new ThreadPoolExecutor(
-          THREADS,
-          THREADS,
-          1,
-          TimeUnit.MINUTES,
-          new LinkedBlockingQueue<>(),
-          Thread.ofPlatform().name("drop pages ", 0).daemon().factory());
+  private final Executor entryThreads = platformThreads("drop entry ", ENTRY_THREADS);
+  private final Executor pageThreads = platformThreads("drop pages ", THREADS);
 
   DeviceNotifier(FuseKernel kernel, int fd) {
     this.kernel = kernel;
     this.fd = fd;
-    platformThreads.allowCoreThreadTimeOut(true);
+  }
+
+  private static Executor platformThreads(String name, int count) {
+    ThreadPoolExecutor threads =
+        new ThreadPoolExecutor(
+            count,
+            count,
+            1,
+            TimeUnit.MINUTES,
+            new LinkedBlockingQueue<>(),
+            Thread.ofPlatform().name(name, 0).daemon().factory());
+    threads.allowCoreThreadTimeOut(true);
+    return threads;
   }
 
   @Override
@@ -53,7 +61,7 @@ final class DeviceNotifier implements KernelNotifier {
   public void dropPages(long node, LongSupplier minimumSize) {
     if (Thread.currentThread().isVirtual()) {
       // It would keep its carrier while it waits in the kernel, and the awaited read needs one.
-      CompletableFuture.runAsync(() -> dropPages(node, minimumSize), platformThreads).join();
+      CompletableFuture.runAsync(() -> dropPages(node, minimumSize), pageThreads).join();
       return;
     }
     invalidate(node, 0);
@@ -69,8 +77,7 @@ final class DeviceNotifier implements KernelNotifier {
       return CompletableFuture.completedFuture(null);
     }
     return CompletableFuture.runAsync(
-            () -> invalidateEntry(parent, name.getBytes(StandardCharsets.UTF_8)),
-            Thread.ofPlatform().name("drop entry").daemon()::start)
+            () -> invalidateEntry(parent, name.getBytes(StandardCharsets.UTF_8)), entryThreads)
         .whenComplete((_, _) -> entryDrops.release());
   }
 

@@ -26,17 +26,25 @@ final class DirectoryEntries {
   static final int ENTRIES_MAX = 16_384;
 
   /** The drop needs the old parent's lock, which the caller's own rename may hold. */
-  private static final Duration DROP_WAIT = Duration.ofMillis(200);
+  static final Duration FIRST_WAIT = Duration.ofMillis(200);
+
+  /** For later lookups of the moved directory, which lock at least its new parent. */
+  static final Duration LOCKED_WAIT = Duration.ofSeconds(1);
+
+  /** For the path to it, which the kernel walks once more after ESTALE. No wait ends later. */
+  static final Duration UNLOCKED_WAIT = Duration.ofSeconds(10);
 
   record Entry(long parent, String name) {}
+
+  private record Drop(long parent, CompletableFuture<Void> done, long deadlineNanos) {}
 
   private final NodeIds ids;
   private final KernelNotifier notifier;
   private final Clock clock;
   private final DirectoryGenerations generations;
 
-  /** Unfinished drops, by the thread whose lookup started them. */
-  private final Map<Integer, CompletableFuture<Void>> drops = new ConcurrentHashMap<>();
+  private final Map<Long, Drop> dropsByInode = new ConcurrentHashMap<>();
+  private final Map<Integer, Drop> dropsByCaller = new ConcurrentHashMap<>();
 
   /** By inode, least recently used first. */
   @GuardedBy("this")
@@ -70,18 +78,35 @@ final class DirectoryEntries {
   /** Must precede each response that gives the kernel a directory's entry. */
   void found(Entry entry, long inode, int pid) {
     Entry old = put(entry, inode);
+    Duration limit = LOCKED_WAIT;
     if (old != null && old.parent != entry.parent) {
-      CompletableFuture<Void> started = notifier.dropEntry(ids.node(old.parent), old.name);
-      drops.put(pid, started);
-      var _ = started.whenComplete((_, _) -> drops.remove(pid, started));
+      limit = FIRST_WAIT;
+      CompletableFuture<Void> done = notifier.dropEntry(ids.node(old.parent), old.name);
+      long deadline = clock.nanos() + UNLOCKED_WAIT.toNanos();
+      putUntilDone(dropsByInode, inode, new Drop(old.parent, done, deadline));
     }
-    CompletableFuture<Void> drop = drops.get(pid);
-    if (drop == null) {
+    Drop drop = dropsByInode.get(inode);
+    if (drop != null) {
+      putUntilDone(dropsByCaller, pid, drop);
+      await(drop, limit);
       return;
     }
+    Drop earlier = dropsByCaller.get(pid);
+    if (earlier != null) {
+      // A rename looks up its target with both parents locked.
+      await(earlier, earlier.parent == entry.parent ? FIRST_WAIT : UNLOCKED_WAIT);
+    }
+  }
+
+  private static <K> void putUntilDone(Map<K, Drop> drops, K key, Drop drop) {
+    drops.put(key, drop);
+    var _ = drop.done.whenComplete((_, _) -> drops.remove(key, drop));
+  }
+
+  private void await(Drop drop, Duration limit) {
+    long nanos = Math.clamp(drop.deadlineNanos - clock.nanos(), 0, limit.toNanos());
     try {
-      // After ESTALE the kernel unlocks and walks the path once more, which waits here again.
-      Waits.succeeds(clock, drop, DROP_WAIT);
+      Waits.succeeds(clock, drop.done, Duration.ofNanos(nanos));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

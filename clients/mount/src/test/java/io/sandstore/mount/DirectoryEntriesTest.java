@@ -1,5 +1,8 @@
 package io.sandstore.mount;
 
+import static io.sandstore.mount.DirectoryEntries.FIRST_WAIT;
+import static io.sandstore.mount.DirectoryEntries.LOCKED_WAIT;
+import static io.sandstore.mount.DirectoryEntries.UNLOCKED_WAIT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.host.Clock;
@@ -24,7 +27,8 @@ class DirectoryEntriesTest {
   private static final class Kernel implements KernelNotifier, Clock {
     final List<Entry> dropped = new ArrayList<>();
     final CompletableFuture<Void> unlocked = new CompletableFuture<>();
-    int waits;
+    final List<Duration> waits = new ArrayList<>();
+    long now;
 
     @Override
     public CompletableFuture<Void> dropEntry(long parent, String name) {
@@ -34,7 +38,7 @@ class DirectoryEntriesTest {
 
     @Override
     public <T> T await(CompletableFuture<T> future, Duration limit) throws TimeoutException {
-      waits++;
+      waits.add(limit);
       throw new TimeoutException();
     }
 
@@ -48,7 +52,7 @@ class DirectoryEntriesTest {
 
     @Override
     public long nanos() {
-      return 0;
+      return now;
     }
 
     @Override
@@ -85,15 +89,45 @@ class DirectoryEntriesTest {
   }
 
   @Test
-  void onlyTheThreadThatStartedADropWaitsForIt() {
+  void onlyTheCallerOfAMovedDirectoryWaitsInOtherLookups() {
     entries.found(A, 10, PID);
     entries.found(B, 10, PID);
     entries.found(C, 11, PID + 1);
-    assertThat(kernel.waits).isEqualTo(1);
+    assertThat(kernel.waits).containsExactly(FIRST_WAIT);
     entries.found(C, 11, PID);
     kernel.unlocked.complete(null);
     entries.found(C, 11, PID);
-    assertThat(kernel.waits).isEqualTo(2);
+    assertThat(kernel.waits).containsExactly(FIRST_WAIT, UNLOCKED_WAIT);
+  }
+
+  @Test
+  void renameIntoTheOldParentWaitsOnlyBriefly() {
+    entries.found(A, 10, PID);
+    entries.found(B, 10, PID);
+    entries.found(new Entry(A.parent(), "target"), 11, PID);
+    assertThat(kernel.waits).containsExactly(FIRST_WAIT, FIRST_WAIT);
+  }
+
+  @Test
+  void allWaitsForADropShareOneDeadline() {
+    entries.found(A, 10, PID);
+    entries.found(B, 10, PID);
+    kernel.now = UNLOCKED_WAIT.minusSeconds(1).toNanos();
+    entries.found(C, 11, PID);
+    kernel.now = UNLOCKED_WAIT.plusSeconds(1).toNanos();
+    entries.found(B, 10, PID);
+    assertThat(kernel.waits).containsExactly(FIRST_WAIT, Duration.ofSeconds(1), Duration.ZERO);
+  }
+
+  @Test
+  void everyCallerOfAMovedDirectoryWaitsLongestWhereItHoldsNoLock() {
+    entries.found(A, 10, PID);
+    entries.found(B, 10, PID);
+    entries.found(B, 10, PID);
+    entries.found(B, 10, PID + 1);
+    entries.found(C, 11, PID + 1);
+    assertThat(kernel.waits).containsExactly(FIRST_WAIT, LOCKED_WAIT, LOCKED_WAIT, UNLOCKED_WAIT);
+    assertThat(kernel.dropped).containsExactly(A);
   }
 
   @Test

@@ -132,12 +132,20 @@ class MountCacheTest {
     assertThat(shell(there, "find . -type f")).isEqualTo("./" + target + "/sub/f");
   }
 
-  /** 256 callers are four times as many as the mount drops entries for at once. */
   @Test
   void movedDirectoriesCanBeLookedUpAtOnce() throws Exception {
     shell(here, "mkdir a b; cd a; mkdir $(seq 256)");
     shell(there, "mv a/* b");
     assertThat(shell(here, "for i in $(seq 256); do ls -d b/$i & done | wc -l")).isEqualTo("256");
+  }
+
+  /** Each lookup locks the directory from which the others' old entries must be dropped. */
+  @Test
+  void directoriesThatMovedInOppositeDirectionsCanBeLookedUpAtOnce() throws Exception {
+    shell(here, "mkdir a b $(seq -f a/x%g 128) $(seq -f b/y%g 128)");
+    shell(there, "mv a/x* b; mv b/y* a");
+    String script = "for i in $(seq 128); do ls -d b/x$i & ls -d a/y$i & done | wc -l";
+    assertThat(shell(here, script)).isEqualTo("256");
   }
 
   @Test
@@ -146,6 +154,21 @@ class MountCacheTest {
     shell(there, "mv a/* b");
     String script = "touch $(seq -f a/f%g 300) & ls -d $(seq -f b/%g 20) | wc -l; wait";
     assertThat(shell(here, script)).isEqualTo("20");
+  }
+
+  /** The creation locks the old parent until the paused mount's lease has expired. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 256})
+  void lookupsOfMovedDirectoriesWaitForTheLockOfTheOldParent(int count) throws Exception {
+    shell(here, "mkdir a b; cd a; mkdir $(seq %d)".formatted(count));
+    shell(there, "mv a/* b; ls a");
+    String script =
+        """
+        kill -STOP %d; (sleep 1.5; kill -CONT %<d) &
+        touch a/f & sleep 0.2
+        for i in $(seq %d); do ls -d b/$i & ls -d b/$i & done | wc -l; wait"""
+            .formatted(mounted.server(shared).pid(), count);
+    assertThat(shell(here, script)).isEqualTo("" + 2 * count);
   }
 
   @Test
