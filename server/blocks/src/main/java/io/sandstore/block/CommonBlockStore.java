@@ -27,6 +27,7 @@ abstract class CommonBlockStore implements BlockStore {
   private final Set<Long> inProgress = ConcurrentHashMap.newKeySet();
   private volatile Runnable onRestored = () -> {};
   private volatile Consumer<List<Long>> onRelease = ids -> {};
+  private volatile Reclaimer reclaimer = () -> false;
 
   CommonBlockStore(Host host) {
     this.host = host;
@@ -36,6 +37,11 @@ abstract class CommonBlockStore implements BlockStore {
   public final void listen(Consumer<List<Long>> release, Runnable restored) {
     onRelease = release;
     onRestored = restored;
+  }
+
+  @Override
+  public final void whenFull(Reclaimer garbage) {
+    reclaimer = garbage;
   }
 
   @Override
@@ -85,13 +91,38 @@ abstract class CommonBlockStore implements BlockStore {
       if (isWhole(id)) {
         makeDurable(id); // the same request came twice: what was acknowledged stays as it is
       } else {
-        store(id, data, sums, purpose);
+        storeOrReclaim(id, data, sums, purpose);
       }
     } catch (NoRoomException e) {
       throw new PosixException(Errno.ENOSPC, "no space left on this node: " + e.getMessage());
     } finally {
       inProgress.remove(id);
     }
+  }
+
+  /** Tries once more after the garbage has run out, because another thread may have deleted it. */
+  private void storeOrReclaim(long id, ByteBuffer data, ChunkSums sums, Purpose purpose)
+      throws IOException {
+    for (boolean hasGarbage = true; ; hasGarbage = reclaim(data.remaining())) {
+      try {
+        store(id, data.duplicate(), sums, purpose);
+        return;
+      } catch (NoRoomException e) {
+        if (!hasGarbage) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Deletes garbage until a block should fit. Returns false if the garbage ran out first. */
+  private boolean reclaim(int bytes) throws IOException {
+    while (reclaimer.deleteSome()) {
+      if (hasRoom(bytes)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /**

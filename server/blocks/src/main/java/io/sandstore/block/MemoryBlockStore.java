@@ -53,7 +53,6 @@ public final class MemoryBlockStore extends CommonBlockStore {
   private final long capacityBytes;
   private final int reservePages;
   private long count;
-  private volatile Reclaimer reclaimer = () -> false;
 
   /** Blocks in each shard. Listing an empty shard needs no scan of the buckets. */
   private final int[] shardCounts = new int[256];
@@ -201,11 +200,6 @@ public final class MemoryBlockStore extends CommonBlockStore {
   // --- Writing ---
 
   @Override
-  public void whenFull(Reclaimer garbage) {
-    reclaimer = garbage;
-  }
-
-  @Override
   void store(long id, ByteBuffer data, ChunkSums sums, Purpose purpose) throws IOException {
     int spare =
         switch (purpose) {
@@ -213,12 +207,8 @@ public final class MemoryBlockStore extends CommonBlockStore {
           case COMPACTED -> reservePages / 2;
           case COPY -> 0;
         };
-    for (boolean reclaimed = true;
-        !keep(id, data, sums, spare);
-        reclaimed = reclaimer.deleteSome()) {
-      if (!reclaimed) {
-        throw new NoRoomException("no memory left for blocks");
-      }
+    if (!keep(id, data, sums, spare)) {
+      throw new NoRoomException("no memory left for blocks");
     }
     owed.remove(id);
   }

@@ -22,6 +22,9 @@ final class ReleasedBlocks {
 
   static final Duration READERS_GRACE = Duration.ofSeconds(5);
 
+  private static final long LOW_SPACE_BYTES_MAX = 256 << 20;
+  private static final int LOW_SPACE_DIVISOR = 16;
+
   private record Released(long block, long atNanos) {}
 
   private final Clock clock;
@@ -71,7 +74,16 @@ final class ReleasedBlocks {
     return oldest != null
         && (clock.nanos() - oldest.atNanos >= READERS_GRACE.toNanos()
             || waiting.size() > WAITING_MAX
-            || !store.hasRoom(Frame.PAYLOAD_BYTES_MAX));
+            || isSpaceLow());
+  }
+
+  /**
+   * Leaves a margin for other nodes on the same disk: they cannot delete this node's blocks when
+   * their own writes find no space.
+   */
+  private boolean isSpaceLow() throws IOException {
+    long margin = Math.min(LOW_SPACE_BYTES_MAX, store.totalBytes() / LOW_SPACE_DIVISOR);
+    return store.availableBytes() < margin || !store.hasRoom(Frame.PAYLOAD_BYTES_MAX);
   }
 
   /** Returns false if no block was waiting. */

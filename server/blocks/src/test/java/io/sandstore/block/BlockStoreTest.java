@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
+import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.FileDisk;
@@ -13,6 +14,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.reflect.InvocationTargetException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,10 +22,13 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Blocks on a real disk. */
 class BlockStoreTest {
@@ -95,6 +100,37 @@ class BlockStoreTest {
     }
     assertThatThrownBy(() -> store.find(5, 0, 1_000_004)).isInstanceOf(PosixException.class);
     assertThatThrownBy(() -> store.find(6, 0, 1)).isInstanceOf(PosixException.class);
+  }
+
+  /** Another thread may have taken the last garbage, so the store tries again even without any. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aFullStoreAsksForGarbageBeforeItRejectsABlock(boolean findsGarbage) throws IOException {
+    AtomicLong free = new AtomicLong();
+    FileDisk files = new FileDisk(directory);
+    Disk disk =
+        SyntheticMember.proxy(
+            Disk.class,
+            (_, method, arguments) -> {
+              try {
+                return method.getName().equals("freeBytes")
+                    ? free.get()
+                    : method.invoke(files, arguments);
+              } catch (InvocationTargetException e) {
+                throw e.getCause();
+              }
+            });
+    store = new FileBlockStore(host, disk, 0);
+    byte[] data = content(1, 100_000);
+    assertThatThrownBy(() -> put(store, 5, ByteBuffer.wrap(data)))
+        .isInstanceOfSatisfying(
+            PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
+
+    store.whenFull(() -> free.addAndGet(findsGarbage ? 30_000 : 120_000) > 0 && findsGarbage);
+    put(store, 5, ByteBuffer.wrap(data));
+
+    assertThat(read(5, 0, data.length)).isEqualTo(data);
+    assertThat(free).hasValue(120_000);
   }
 
   @Test

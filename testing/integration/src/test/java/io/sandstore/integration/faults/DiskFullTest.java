@@ -4,21 +4,28 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.integration.TestCluster;
+import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A disk that really is full: a small tmpfs where it may be mounted, else a reserve that leaves
@@ -73,6 +80,36 @@ class DiskFullTest {
       if (mounted) {
         run("umount", "-l", small.toString());
       }
+    }
+  }
+
+  /** The nodes share the file system, so each competes with the blocks that the others released. */
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "large"})
+  void aFileThatFitsCanBeOverwrittenAtFullSpeed(String profile, @TempDir Path small)
+      throws Exception {
+    assumeThat(run("mount", "-t", "tmpfs", "-o", "size=2800m", "tmpfs", small.toString()))
+        .as("a tmpfs may be mounted here")
+        .isZero();
+    // A segment holds four blocks and their headers.
+    Map<String, String> settings =
+        Profile.environment(
+            profile, Map.of("SANDSTORE_RESERVE_MB", "256", "SANDSTORE_BLOCK_SEGMENT_MB", "17"));
+    try (TestCluster cluster = new TestCluster(small, settings);
+        SandstoreClient client = cluster.client();
+        SandFile file = client.open("/f", Set.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT), 0644)) {
+      for (int pass = 0; pass < 6; pass++) {
+        byte[] data = TestCluster.content(pass, 4 << 20);
+        for (long at = 0; at < 512 << 20; at += data.length) {
+          file.write(ByteBuffer.wrap(data), at);
+        }
+        file.fsync();
+        ByteBuffer first = ByteBuffer.allocate(4096);
+        assertThat(file.read(first, 0)).isEqualTo(4096);
+        assertThat(data).startsWith(first.array());
+      }
+    } finally {
+      run("umount", "-l", small.toString());
     }
   }
 
