@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -34,6 +35,7 @@ public final class SandstoreSubject implements Bench.Subject {
   private final int blockBytes;
   private final String directory = "/bench-" + Long.toHexString(System.nanoTime());
   private final AtomicLong names = new AtomicLong();
+  private final List<SandFile> written = new CopyOnWriteArrayList<>();
   private final byte[] content;
   private boolean readable;
   private boolean listable;
@@ -66,7 +68,7 @@ public final class SandstoreSubject implements Bench.Subject {
       listable = true;
     }
     if (phase == Bench.Phase.SEQ_READ && !streamable) {
-      Bench.Operation write = sequentialWrite(directory + "/stream");
+      Bench.Operation write = sequentialWrite(client.open(directory + "/stream", CREATE, 0644));
       for (long at = 0; at < SEQUENTIAL_BYTES; at += blockBytes) {
         write.run();
       }
@@ -134,14 +136,35 @@ public final class SandstoreSubject implements Bench.Subject {
       case LISTDIR -> this::list;
       case SMALL_FILE -> () -> create(SMALL_BYTES);
       case MIXED -> mixed();
-      case SEQ_WRITE -> sequentialWrite(directory + "/" + names.incrementAndGet());
+      case SEQ_WRITE -> sequentialWrite(openForWriter());
       case SEQ_READ -> sequentialRead();
     };
   }
 
+  private SandFile openForWriter() throws IOException {
+    SandFile file = client.open(directory + "/" + names.incrementAndGet(), CREATE, 0644);
+    written.add(file);
+    return file;
+  }
+
+  /**
+   * Truncates and closes the files of the phases {@code WRITE} and {@code SEQ_WRITE}, whose workers
+   * must have stopped.
+   *
+   * @return false if there were none
+   */
+  public boolean discardWritten() throws IOException {
+    boolean found = !written.isEmpty();
+    while (!written.isEmpty()) {
+      try (SandFile file = written.removeLast()) {
+        file.truncate(0);
+      }
+    }
+    return found;
+  }
+
   /** Fills a file, makes all of it durable, and begins again at its start. */
-  private Bench.Operation sequentialWrite(String path) throws IOException {
-    SandFile file = client.open(path, CREATE, 0644);
+  private Bench.Operation sequentialWrite(SandFile file) {
     long[] at = {0};
     return () -> {
       file.write(ByteBuffer.wrap(content, 0, blockBytes), at[0]);
@@ -166,7 +189,7 @@ public final class SandstoreSubject implements Bench.Subject {
   }
 
   private Bench.Operation write() throws IOException {
-    SandFile file = client.open(directory + "/" + names.incrementAndGet(), CREATE, 0644);
+    SandFile file = openForWriter();
     return () -> {
       file.write(ByteBuffer.wrap(content, 0, blockBytes));
       file.fsync();

@@ -21,6 +21,9 @@ public final class Load {
 
   static final int BLOCK_BYTES = 1 << 20;
 
+  /** Nodes delete a block 5 s after it was released, and check for that once a second. */
+  private static final Duration DELETION_TIME = Duration.ofSeconds(7);
+
   private final LoadPlan plan;
   private final SandstoreClient client;
   private final Shell machine;
@@ -54,6 +57,7 @@ public final class Load {
         for (Bench.Phase phase : plan.phases()) {
           if (concurrency == plan.concurrencies().getFirst() || !isStream(phase)) {
             phases.add(measure(subject, phase, isStream(phase) ? 1 : concurrency));
+            freeSpace(subject);
           }
         }
       }
@@ -78,6 +82,14 @@ public final class Load {
     for (Bench.Phase phase : plan.phases()) {
       int concurrency = isStream(phase) ? 1 : plan.concurrencies().getLast();
       bench.run(phase, new Bench.Shape(concurrency, share, 0));
+      freeSpace(subject);
+    }
+  }
+
+  /** Keeps the files of several phases from adding up, and their deletion out of the next phase. */
+  private static void freeSpace(SandstoreSubject subject) throws IOException, InterruptedException {
+    if (subject.discardWritten()) {
+      Thread.sleep(DELETION_TIME);
     }
   }
 
