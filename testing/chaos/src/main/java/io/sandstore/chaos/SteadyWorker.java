@@ -40,7 +40,10 @@ final class SteadyWorker {
   private static final List<Integer> BYTES =
       List.of(0, 200, 200, 4 << 10, 4 << 10, 40 << 10, 40 << 10, 40 << 10, 200 << 10);
 
-  /** One in so many is of several blocks. */
+  /**
+   * One file in this many has several blocks. These are never removed: if their number varied, disk
+   * use would vary by as much as a soak tolerates as growth.
+   */
   private static final int LARGE_ONE_IN = 60;
 
   private static final int LARGE_BYTES = 6 << 20;
@@ -147,17 +150,17 @@ final class SteadyWorker {
   // --- Changes ---
 
   private void replace(int i) throws IOException {
-    wholes[i] = write(whole(i));
+    wholes[i] = write(whole(i), bytes(i));
   }
 
   private void replaceByRename(int i) throws IOException {
-    Whole written = write(directory + "/new");
+    Whole written = write(directory + "/new", bytes(i));
     store().rename(directory + "/new", whole(i));
     wholes[i] = written;
   }
 
-  private Whole write(String path) throws IOException {
-    Whole next = new Whole(true, ++value, bytes());
+  private Whole write(String path, int bytes) throws IOException {
+    Whole next = new Whole(true, ++value, bytes);
     try (SandFile file = store().open(path, REPLACE, 0644)) {
       file.write(ByteBuffer.wrap(content(next.value, next.bytes)));
       file.fsync();
@@ -165,14 +168,16 @@ final class SteadyWorker {
     return next;
   }
 
-  private int bytes() {
-    return random.nextInt(LARGE_ONE_IN) == 0
-        ? LARGE_BYTES
-        : BYTES.get(random.nextInt(BYTES.size()));
+  private int bytes(int i) {
+    return isLarge(i) ? LARGE_BYTES : BYTES.get(random.nextInt(BYTES.size()));
+  }
+
+  private static boolean isLarge(int i) {
+    return i % LARGE_ONE_IN == 0;
   }
 
   private void remove(int i) throws IOException {
-    if (wholes[i].exists) {
+    if (wholes[i].exists && !isLarge(i)) {
       store().unlink(whole(i));
       wholes[i] = new Whole(false, 0, 0);
     } else {
