@@ -119,10 +119,16 @@ abstract class DiskBlockStore extends CommonBlockStore {
 
   /** Opens a block for reading its original bytes. */
   private StoredBlock require(long id) throws IOException {
-    return decoded(
-        open(id)
-            .orElseThrow(
-                () -> new PosixException(Errno.ENOENT, "block " + id + " is not on this node")));
+    return decoded(open(id).orElseThrow(() -> missing(id)));
+  }
+
+  private static PosixException missing(long id) {
+    return new PosixException(Errno.ENOENT, "block " + id + " is not on this node");
+  }
+
+  /** A medium does not keep a deleted block for its readers, to whom it then looks truncated. */
+  private IOException corruptOrDeleted(long id, CorruptBlockException e) {
+    return has(id) ? e : missing(id);
   }
 
   private StoredBlock decoded(StoredBlock block) throws IOException {
@@ -149,17 +155,23 @@ abstract class DiskBlockStore extends CommonBlockStore {
     }
     try (StoredBlock block = require(id)) {
       return block.read(host, offset, length);
+    } catch (CorruptBlockException e) {
+      throw corruptOrDeleted(id, e);
     }
   }
 
   @Override
   public final Chunks find(long id, int offset, int length) throws IOException {
-    StoredBlock block = require(id);
     try {
-      return block.find(offset, length);
-    } catch (IOException | RuntimeException e) {
-      block.close();
-      throw e;
+      StoredBlock block = require(id);
+      try {
+        return block.find(offset, length);
+      } catch (IOException | RuntimeException e) {
+        block.close();
+        throw e;
+      }
+    } catch (CorruptBlockException e) {
+      throw corruptOrDeleted(id, e);
     }
   }
 

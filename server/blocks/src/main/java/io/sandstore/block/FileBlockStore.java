@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 
@@ -30,6 +31,7 @@ public final class FileBlockStore extends DiskBlockStore {
   private static final HexFormat HEX = HexFormat.of();
 
   private final AtomicLong count = new AtomicLong();
+  private final ReentrantLock deleting = new ReentrantLock();
 
   /** Ids of the blocks that were here at the start, in order, until somebody takes them. */
   private final AtomicReference<long[]> found;
@@ -235,9 +237,17 @@ public final class FileBlockStore extends DiskBlockStore {
   }
 
   private void drop(long id) throws IOException {
-    if (isKept(id)) {
-      disk.delete(path(id));
-      count.decrementAndGet();
+    if (!isKept(id)) {
+      return; // Keeps new blocks from waiting for the lock.
+    }
+    deleting.lock();
+    try {
+      if (isKept(id)) {
+        disk.delete(path(id));
+        count.decrementAndGet();
+      }
+    } finally {
+      deleting.unlock();
     }
   }
 

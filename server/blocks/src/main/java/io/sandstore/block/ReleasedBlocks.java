@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * Blocks that no file refers to any more. They stay for a few seconds, for readers that use an
@@ -33,6 +34,7 @@ final class ReleasedBlocks {
   private final Queue<Released> waiting = new LinkedBlockingQueue<>(2 * WAITING_MAX);
   private final Mailbox<Boolean> added;
   private final AtomicLong total = new AtomicLong();
+  private final ReentrantLock deleting = new ReentrantLock();
 
   ReleasedBlocks(Clock clock, Catalog catalog, BlockStore store) {
     this.clock = clock;
@@ -86,12 +88,17 @@ final class ReleasedBlocks {
     return store.availableBytes() < margin || !store.hasRoom(Frame.PAYLOAD_BYTES_MAX);
   }
 
-  /** Returns false if no block was waiting. */
+  /** Returns false if no block was waiting and no other thread is still deleting one. */
   boolean deleteOldest() throws IOException {
-    Released oldest = waiting.poll();
-    if (oldest != null && catalog.blockLength(oldest.block) == 0) {
-      store.delete(oldest.block);
+    deleting.lock();
+    try {
+      Released oldest = waiting.poll();
+      if (oldest != null && catalog.blockLength(oldest.block) == 0) {
+        store.delete(oldest.block);
+      }
+      return oldest != null;
+    } finally {
+      deleting.unlock();
     }
-    return oldest != null;
   }
 }

@@ -22,6 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.BeforeEach;
@@ -102,25 +103,53 @@ class BlockStoreTest {
     assertThatThrownBy(() -> store.find(6, 0, 1)).isInstanceOf(PosixException.class);
   }
 
+  private interface Replacement {
+    Object call(Callable<Object> original) throws Exception;
+  }
+
+  /** Returns the real disk with one method replaced. */
+  private Disk diskWith(String name, Replacement replacement) throws IOException {
+    FileDisk files = new FileDisk(directory);
+    return SyntheticMember.proxy(
+        Disk.class,
+        (_, method, arguments) -> {
+          Callable<Object> original = () -> method.invoke(files, arguments);
+          try {
+            return method.getName().equals(name) ? replacement.call(original) : original.call();
+          } catch (InvocationTargetException e) {
+            throw e.getCause();
+          }
+        });
+  }
+
+  @Test
+  void aBlockThatTwoThreadsDeleteCountsOnce() throws Exception {
+    Overlap<Boolean> rival =
+        new Overlap<>(
+            () -> {
+              store.delete(5);
+              return store.has(5);
+            });
+    Replacement overlapped =
+        original -> {
+          rival.here();
+          return original.call();
+        };
+    put(store, 5, ByteBuffer.wrap(content(1, 100)));
+    store = new FileBlockStore(host, diskWith("delete", overlapped), 0);
+
+    store.delete(5);
+
+    assertThat(rival.result()).isFalse();
+    assertThat(store.count()).isZero();
+  }
+
   /** Another thread may have taken the last garbage, so the store tries again even without any. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aFullStoreAsksForGarbageBeforeItRejectsABlock(boolean findsGarbage) throws IOException {
     AtomicLong free = new AtomicLong();
-    FileDisk files = new FileDisk(directory);
-    Disk disk =
-        SyntheticMember.proxy(
-            Disk.class,
-            (_, method, arguments) -> {
-              try {
-                return method.getName().equals("freeBytes")
-                    ? free.get()
-                    : method.invoke(files, arguments);
-              } catch (InvocationTargetException e) {
-                throw e.getCause();
-              }
-            });
-    store = new FileBlockStore(host, disk, 0);
+    store = new FileBlockStore(host, diskWith("freeBytes", _ -> free.get()), 0);
     byte[] data = content(1, 100_000);
     assertThatThrownBy(() -> put(store, 5, ByteBuffer.wrap(data)))
         .isInstanceOfSatisfying(

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -36,5 +39,27 @@ class ReleasedBlocksTest {
     member.sleep(ReleasedBlocks.READERS_GRACE);
     released.deleteDue();
     assertThat(deleted).containsExactly(7L);
+  }
+
+  @Test
+  void aWriterThatFindsNoGarbageWaitsForADeleteInProgress() throws Exception {
+    AtomicBoolean isDeleted = new AtomicBoolean();
+    AtomicReference<ReleasedBlocks> released = new AtomicReference<>();
+    Overlap<Boolean> writer =
+        new Overlap<>(() -> !released.get().deleteOldest() && isDeleted.get());
+    BlockStore store =
+        SyntheticMember.proxy(
+            BlockStore.class,
+            (_, _, _) -> {
+              writer.here();
+              return isDeleted.getAndSet(true);
+            });
+    SyntheticMember member = new SyntheticMember(0);
+    released.set(new ReleasedBlocks(member, member, store));
+
+    released.get().add(List.of(7L));
+    released.get().deleteOldest();
+
+    assertThat(writer.result()).isTrue();
   }
 }

@@ -63,6 +63,23 @@ class MediumBlockStoreTest extends BlockStoreContract {
     assertThat(store.count()).isEqualTo(1);
   }
 
+  /** A client retries with a new layout only after ENOENT. */
+  @Test
+  void aBlockThatIsDeletedDuringAReadIsMissingAndNotCorrupt() throws IOException {
+    use(
+        new MapMedium() {
+          @Override
+          public int read(long id, int offset, ByteBuffer into) throws IOException {
+            if (offset > 0) {
+              blocks.remove(id);
+            }
+            return super.read(id, offset, into);
+          }
+        });
+    put(1, content(1, 50_000));
+    refused(Errno.ENOENT, () -> read(1, 0, 50_000));
+  }
+
   private List<Future<?>> putConcurrently(ExecutorService threads, int blocks, int bytes) {
     return LongStream.rangeClosed(1, blocks)
         .<Future<?>>mapToObj(
