@@ -40,7 +40,7 @@ abstract class CommonBlockStore implements BlockStore {
   }
 
   @Override
-  public final void whenFull(Reclaimer garbage) {
+  public void whenFull(Reclaimer garbage) {
     reclaimer = garbage;
   }
 
