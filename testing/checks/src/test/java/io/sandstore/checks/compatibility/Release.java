@@ -88,7 +88,7 @@ record Release(String version, String commit, List<String> modules) {
   static final Release V0_5_0 =
       new Release(
           "0.5.0",
-          "11a09837d926a5012ca79c0ba6de9cc89a1b6c4f",
+          "7617e00ed12a3c664cff2ecdb6f58d74fc3722e6",
           Stream.concat(V0_4_0.modules.stream(), Stream.of("server/zstd")).toList());
 
   static final List<Release> ALL = List.of(V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0);
