@@ -9,13 +9,16 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * What an experiment shows, in sentences. A difference is claimed only where every round agrees on
- * its direction: otherwise it is within what the machine does by itself.
+ * What an experiment shows, in sentences. A difference is claimed only if the same side is more
+ * than 5% faster in every round.
  */
 final class Findings {
 
-  /** Below, two that are the same differ as much from run to run. */
-  private static final double SMALLEST = 0.05;
+  /**
+   * Every round must exceed this ratio. Agreement on the direction is not enough: equal subjects
+   * agree in one of four experiments with three rounds.
+   */
+  private static final double SMALLEST_RATIO = 1.05;
 
   private static final int FEWEST_ROUNDS = 3;
 
@@ -121,9 +124,9 @@ final class Findings {
               ratio.median(),
               ratio.least(),
               ratio.greatest());
-      if (ratio.least() > 1 && ratio.median() > 1 + SMALLEST) {
+      if (ratio.least() > SMALLEST_RATIO) {
         faster.add(times);
-      } else if (ratio.greatest() < 1 && ratio.median() < 1 - SMALLEST) {
+      } else if (ratio.greatest() < 1 / SMALLEST_RATIO) {
         slower.add(times);
       } else {
         alike.add(phase);

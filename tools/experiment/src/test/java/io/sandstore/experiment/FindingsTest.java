@@ -10,6 +10,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.function.DoubleSupplier;
+import java.util.stream.DoubleStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -100,6 +103,50 @@ class FindingsTest {
         .containsExactly(
             "flash on ext4 against raft on ext4: no difference beyond run-to-run variation: "
                 + "create x8.");
+  }
+
+  private static boolean isClaimed(double[] raft, double[] flash) {
+    List<Turn> turns = new ArrayList<>(three(RAFT, raft));
+    turns.addAll(three(FLASH, flash));
+    return !Findings.of(results(turns, RAFT, FLASH)).getFirst().contains("no difference");
+  }
+
+  @Test
+  void ratesMeasuredOnEqualDisksAreNotFoundDifferent() {
+    double[] first = {24.5, 24, 24};
+    double[] second = {25.5, 25.5, 27};
+    assertThat(isClaimed(first, second)).isFalse();
+    assertThat(isClaimed(second, first)).isFalse();
+  }
+
+  @Test
+  void differenceJustAboveFivePercentIsClaimedInBothDirections() {
+    double[] first = {1000, 1000, 1000};
+    double[] second = {1051, 1051, 20_000};
+    assertThat(isClaimed(first, second)).isTrue();
+    assertThat(isClaimed(second, first)).isTrue();
+  }
+
+  /** Returns the share of 4,000 experiments on equal subjects that claim a difference. */
+  private static double falseClaims(int rounds, double noise) {
+    Random random = new Random(1);
+    DoubleSupplier rate = () -> 1000 * Math.exp(noise * random.nextGaussian());
+    int claims = 0;
+    for (int i = 0; i < 4000; i++) {
+      if (isClaimed(
+          DoubleStream.generate(rate).limit(rounds).toArray(),
+          DoubleStream.generate(rate).limit(rounds).toArray())) {
+        claims++;
+      }
+    }
+    return claims / 4000.0;
+  }
+
+  @Test
+  void noiseIsRarelyClaimedAsADifference() {
+    assertThat(falseClaims(3, 0.03)).isLessThan(0.01);
+    assertThat(falseClaims(3, 0.10)).isLessThan(0.11);
+    assertThat(falseClaims(5, 0.10)).isLessThan(0.02);
   }
 
   @Test
