@@ -147,16 +147,18 @@ final class Lab implements AutoCloseable {
 
     /** Ends the process at once, and waits until it is gone. */
     void kill() {
-      process.ifPresent(p -> p.destroyForcibly().onExit().join());
+      process.filter(Process::isAlive).ifPresent(p -> p.destroyForcibly().onExit().join());
     }
 
     /** Ends the process as an operator would; kills it when that takes too long. */
     void stop() {
-      process.ifPresent(
-          p -> {
-            p.destroy();
-            p.onExit().completeOnTimeout(p, 15, java.util.concurrent.TimeUnit.SECONDS).join();
-          });
+      process
+          .filter(Process::isAlive)
+          .ifPresent(
+              p -> {
+                p.destroy();
+                p.onExit().completeOnTimeout(p, 15, java.util.concurrent.TimeUnit.SECONDS).join();
+              });
       kill();
     }
 

@@ -40,8 +40,13 @@ final class Processes implements AutoCloseable {
   public void close() throws IOException {
     running.forEach(Process::destroy);
     for (Process process : running) {
-      process.onExit().completeOnTimeout(process, STOP_SECONDS, TimeUnit.SECONDS).join();
-      process.destroyForcibly().onExit().join();
+      // onExit() waits on the pid, which may have been reused if the process has exited.
+      if (process.isAlive()) {
+        process.onExit().completeOnTimeout(process, STOP_SECONDS, TimeUnit.SECONDS).join();
+      }
+      if (process.isAlive()) {
+        process.destroyForcibly().onExit().join();
+      }
     }
     try (Stream<Path> all = Files.walk(directory)) {
       for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {

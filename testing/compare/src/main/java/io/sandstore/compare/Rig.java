@@ -147,6 +147,9 @@ final class Rig implements AutoCloseable {
 
   /** Waits for a process that has a reason to end, and kills it after a while. */
   static void awaitEnd(ProcessHandle process) {
+    if (!process.isAlive()) {
+      return; // its pid may have been reused
+    }
     long seconds = LocalCluster.ENDS_WITHIN.toSeconds();
     process.onExit().completeOnTimeout(process, seconds, TimeUnit.SECONDS).join();
     List<ProcessHandle> children = process.descendants().toList();

@@ -236,7 +236,9 @@ public final class SampleCluster implements AutoCloseable {
   @Override
   public void close() throws IOException {
     http.shutdownNow();
-    processes.forEach(process -> process.destroyForcibly().onExit().join());
+    processes.stream()
+        .filter(Process::isAlive)
+        .forEach(process -> process.destroyForcibly().onExit().join());
     for (String name : nodes.names()) {
       nodes.kill(name);
     }

@@ -155,7 +155,9 @@ public final class CsiPlugin implements AutoCloseable {
 
   @Override
   public void close() {
-    process.destroyForcibly().onExit().join();
+    if (process.isAlive()) {
+      process.destroyForcibly().onExit().join();
+    }
     loop.shutdownGracefully(0, 1, TimeUnit.SECONDS);
   }
 }

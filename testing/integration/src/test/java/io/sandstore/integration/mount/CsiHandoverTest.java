@@ -96,6 +96,9 @@ class CsiHandoverTest {
     }
 
     void kill() {
+      if (!process.isAlive()) {
+        return; // its pid may have been reused
+      }
       List<ProcessHandle> descendants = process.descendants().toList();
       process.destroyForcibly();
       descendants.forEach(ProcessHandle::destroyForcibly);

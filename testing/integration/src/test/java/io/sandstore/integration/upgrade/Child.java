@@ -48,6 +48,9 @@ record Child(Process process, Path log) implements AutoCloseable {
 
   @Override
   public void close() {
-    process.destroyForcibly().onExit().join();
+    // onExit() waits on the pid, which may have been reused if the process has exited.
+    if (process.isAlive()) {
+      process.destroyForcibly().onExit().join();
+    }
   }
 }

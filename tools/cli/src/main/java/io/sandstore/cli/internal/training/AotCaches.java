@@ -183,7 +183,10 @@ final class AotCaches {
   }
 
   private void cleanUp() {
-    children.forEach(child -> child.destroyForcibly().onExit().join());
+    // onExit() waits on the pid, which may have been reused if the process has exited.
+    children.stream()
+        .filter(Process::isAlive)
+        .forEach(child -> child.destroyForcibly().onExit().join());
     try {
       cluster.unmount();
       Files.deleteIfExists(unverified(SERVERS));
