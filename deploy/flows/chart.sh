@@ -62,10 +62,10 @@ find_records() {
 # 'helm template', an object belongs to the namespace in its name or to the one that runs its driver.
 find_cluster_wide() {
   list_permitted "$cluster_kinds" -l app -o 'jsonpath={range .items[*]}{.kind}|{.metadata.name}|{.metadata.labels.app}|{.metadata.annotations.meta\.helm\.sh/release-namespace}|{.provisioner}{.driver}{"\n"}{end}'
-  cluster_wide=$(awk -F'|' -v namespace="$NAMESPACE" -v shared="$OWN_CLASS" -v drivers=" $drivers " '
+  cluster_wide=$(awk -F'|' -v ns="$NAMESPACE" -v shared="$OWN_CLASS" -v drivers=" $drivers " '
     ($3 != "sandstore" && $3 != "sandstore-csi") || $2 == shared { next }
     { kind = tolower($1); driver = kind == "csidriver" ? $2 : $5 }
-    $4 == namespace || ($4 == "" && ($2 == "sandstore-csi-" namespace || (driver != "" && index(drivers, " " driver " ")))) {
+    $4 == ns || ($4 == "" && ($2 == "sandstore-csi-" ns || (driver != "" && index(drivers, " " driver " ")))) {
       print kind "/" $2
     }' <<<"$listed")
   drivers="$drivers $(sed -n 's,^csidriver/,,p' <<<"$cluster_wide" | tr '\n' ' ')"

@@ -11,8 +11,8 @@ find_drivers() {
   list_permitted daemonset,deployment -l "$DRIVER_LABEL" -o "$names"
   [[ $listed = *--name=* ]] || return 0
   ask all get daemonset,deployment --all-namespaces -l "$DRIVER_LABEL" -o "$names"
-  drivers=$(awk -v namespace="$NAMESPACE" '
-    { for (i = 2; i <= NF; i++) if (sub(/^--name=/, "", $i)) { if ($1 == namespace) here[$i] = 1; else elsewhere[$i] = 1 } }
+  drivers=$(awk -v ns="$NAMESPACE" '
+    { for (i = 2; i <= NF; i++) if (sub(/^--name=/, "", $i)) { if ($1 == ns) here[$i] = 1; else elsewhere[$i] = 1 } }
     END { for (name in here) if (!(name in elsewhere)) printf "%s ", name }' <<<"$all")
 }
 

@@ -16,12 +16,12 @@ find_volumes() {
   local all claims
   ask claims get pvc -o "jsonpath={range .items[*]}claim|{.metadata.uid}|{.metadata.labels.app}|{.metadata.labels.sandstore\\.io/instance}|{.metadata.labels.component}{\"\\n\"}{end}"
   ask all get pv -o 'jsonpath={range .items[*]}{.metadata.name}|{.spec.storageClassName} {.spec.persistentVolumeReclaimPolicy}|{.spec.claimRef.namespace}|{.spec.claimRef.name}|{.spec.claimRef.uid}{"\n"}{end}'
-  volumes=$(printf '%s\n' "$claims" "$all" | awk -F'|' -v class="$OWN_CLASS" -v namespace="$NAMESPACE" '
+  volumes=$(printf '%s\n' "$claims" "$all" | awk -F'|' -v class="$OWN_CLASS" -v ns="$NAMESPACE" '
     $1 == "claim" { alive[$2] = 1; if ($3 == "sandstore" && $4 != "" && $5 != "backup") ours[$2] = 1; next }
-    $3 != namespace { next }
+    $3 != ns { next }
     $2 ~ / Retain$/ && $2 != class " Retain" { next } # the deploy takes no such class: somebody else keeps it
     ($5 in ours) || (!($5 in alive) && $4 ~ /^(data-sandstore-[0-9]+|data-etcd-cluster-[0-2]|sandstore-sockets)$/) { print "persistentvolume/" $1 }')
-  retained=$(awk -F'|' -v namespace="$NAMESPACE" '$3 == namespace && $2 ~ / Retain$/ && $4 ~ /^data-sandstore-[0-9]+$/ { printf " %s", $1 }' <<<"$all")
+  retained=$(awk -F'|' -v ns="$NAMESPACE" '$3 == ns && $2 ~ / Retain$/ && $4 ~ /^data-sandstore-[0-9]+$/ { printf " %s", $1 }' <<<"$all")
 }
 
 find_left() { # WHAT: sets left

@@ -320,7 +320,7 @@ class PlantedInFlowsTest {
         "persistentvolume/shop-volume",
         edit(
             "teardown",
-            "    $3 != namespace { next }\n",
+            "    $3 != ns { next }\n",
             "    index($2, class) { print \"persistentvolume/\" $1; next }\n")),
     ADVICE_NAMES_VOLUMES_OF_OTHERS(
         5,
@@ -328,7 +328,7 @@ class PlantedInFlowsTest {
         "not to contain:\n  \"persistentvolume/shop-volume\"",
         edit(
             "teardown",
-            "    $3 != namespace { next }\n",
+            "    $3 != ns { next }\n",
             "    index($2, class) { print \"persistentvolume/\" $1; next }\n")),
     A_STORAGE_CLASS_IS_TAKEN_FROM_OTHERS(
         5,
