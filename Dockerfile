@@ -1,12 +1,14 @@
-# The image of a node. Four stages:
-#   poms     collects every module's pom.xml, which Maven needs before it builds any module
-#   build    compiles on the builder's own platform (no emulation of Maven on Apple silicon)
-#   runtime  links a Java runtime of just the modules we use, for the target platform
-#   node     Debian, that runtime and the jars; no compiler, no package of its own, no root
+# The image of a node, in these stages:
+#   poms      collects every module's pom.xml, which Maven needs before it builds any module
+#   build     compiles on the builder's own platform (no emulation of Maven on Apple silicon)
+#   jars      those of 'build'; or with JARS=prebuilt those of the workstation, and the two stages above do not run
+#   runtime   links a Java runtime of just the modules we use, and trims the libraries, for the target platform
+#   node      Debian, that runtime and the jars; no compiler, no package of its own, no root
 ARG TARGETOS=linux
 ARG TARGETARCH=amd64
 ARG JDK_IMAGE=eclipse-temurin:25-jdk
 ARG BASE_IMAGE=debian:bookworm-slim
+ARG JARS=compiled
 
 # This stage runs after every change, but its output, and so the cache of the next stage, changes only with a pom.
 FROM --platform=$BUILDPLATFORM maven:3-eclipse-temurin-25 AS poms
@@ -27,13 +29,19 @@ COPY server server
 COPY profiles profiles
 RUN --mount=type=cache,target=/root/.m2 $BUILD -am -pl "$(echo server/*/pom.xml | tr ' ' ,)"
 COPY tools tools
-COPY deploy/docker/sbom.sh /sbom/
-# The commit that --version prints. Declared here so that a new commit does not invalidate the layers above.
-ARG COMMIT
-# ENTRYPOINT cannot expand a pattern, so the main jar gets a name without the version.
-RUN --mount=type=cache,target=/root/.m2 $BUILD ${COMMIT:+-Dsandstore.commit=$COMMIT} -am -pl tools/cli \
-    && cd tools/cli/target/lib && sh /sbom/sbom.sh jars . >/sbom/jars \
-    && mv sandstore-cli-*.jar sandstore-cli-current.jar
+COPY deploy/docker/jars.sh deploy/docker/
+RUN --mount=type=cache,target=/root/.m2 $BUILD -am -pl tools/cli,tools/generators && sh deploy/docker/jars.sh
+
+FROM scratch AS compiled
+COPY --from=build /src/target/image /
+
+FROM scratch AS prebuilt
+COPY target/image/libraries /libraries
+COPY target/image/dependencies.txt /
+COPY target/image/protocol /protocol
+COPY target/image/code /code
+
+FROM $JARS AS jars
 
 FROM --platform=$TARGETOS/$TARGETARCH $JDK_IMAGE AS runtime
 COPY tools/devcluster/src/main/resources/jvm-options.env /jvm-options.env
@@ -44,7 +52,7 @@ RUN more=$(sh /runtime.sh modules /extensions) \
     && jlink --output /opt/jre --strip-java-debug-attributes --no-header-files --no-man-pages --compress zip-6 \
     --add-modules java.base,java.logging,java.management,java.naming,java.net.http,java.xml,jdk.httpserver,jdk.management,jdk.net,jdk.unsupported,jdk.jcmd,jdk.jfr$more \
     && . /jvm-options.env && /opt/jre/bin/java $jvm_archive_writer -Xshare:dump
-COPY --from=build /src/tools/cli/target/lib /opt/sandstore
+COPY --from=jars /libraries /opt/sandstore
 # BoringSSL where the JVM finds it even if /tmp is full, or may not hold programs, as with Compose.
 RUN library=META-INF/native/libconscrypt_openjdk_jni-linux-$(uname -m | sed s/aarch64/aarch_64/).so \
     && cd /tmp && jar xf /opt/sandstore/conscrypt-*.jar "$library" && mv "$library" /opt/jre/lib
@@ -56,16 +64,23 @@ RUN sh /runtime.sh libraries /opt/sandstore /extensions /opt/jre \
     && mkdir /opt/sandstore/extensions && find /extensions -maxdepth 1 -iname '*.jar' -exec install -m 644 -t /opt/sandstore/extensions {} +
 # ENTRYPOINT cannot expand a variable, so it reads an argument file.
 RUN . /jvm-options.env && echo "$jvm_image" >/opt/sandstore/jvm.options && chmod 644 /opt/sandstore/jvm.options
-# The AOT cache, from a temporary cluster on loopback. A node also starts without it, only more slowly.
-RUN . /jvm-options.env; /opt/jre/bin/java $jvm_common $jvm_client_heap $jvm_short_lived -Dsandstore.log=ERROR \
-      -cp /opt/sandstore/sandstore-cli-current.jar io.sandstore.cli.internal.training.AotCaches /opt/sandstore 3 --servers-only \
-    || echo "warning: continuing without an AOT cache"
 
+# The layers are in the order of how rarely they change, because a push sends those from the first change on.
 FROM --platform=$TARGETOS/$TARGETARCH $BASE_IMAGE AS node
-ARG BASE_IMAGE
 COPY --from=runtime /opt/jre /opt/jre
-RUN --mount=from=build,source=/sbom,target=/sbom sh /sbom/sbom.sh json /sbom/jars >/opt/sbom.cdx.json
 COPY --from=runtime /opt/sandstore /opt/sandstore
+RUN --mount=source=deploy/docker/sbom.sh,target=/sbom/sbom.sh --mount=from=jars,source=/dependencies.txt,target=/sbom/dependencies.txt \
+    sh /sbom/sbom.sh /sbom/dependencies.txt >/opt/sbom.cdx.json
+COPY --from=jars /protocol /opt/sandstore
+COPY --from=jars /code /opt/sandstore
+# Checks three nodes and a gateway on loopback, and records the AOT cache from them.
+RUN --mount=type=tmpfs,target=/tmp --mount=from=runtime,source=/jvm-options.env,target=/tmp/jvm-options.env \
+    . /tmp/jvm-options.env && /opt/jre/bin/java $jvm_common $jvm_client_heap $jvm_short_lived -Dsandstore.log=ERROR \
+      -cp /opt/sandstore/sandstore-cli-current.jar io.sandstore.cli.internal.training.AotCaches /opt/sandstore 3 --servers-only
+# The commit that --version and 'make k8s-status' print.
+ARG COMMIT
+RUN echo "${COMMIT:-unknown}" >/opt/sandstore/commit
+ARG BASE_IMAGE
 ARG PROFILE
 # The profile's parts, if it is not one of those that were copied.
 ARG PROFILE_PARTS=
@@ -75,10 +90,10 @@ ENV SANDSTORE_PROFILE=$PROFILE SANDSTORE_PROFILE_PARTS=$PROFILE_PARTS LC_ALL=C.U
 LABEL io.sandstore.profile=$PROFILE io.sandstore.sbom=/opt/sbom.cdx.json org.opencontainers.image.title=sandstore-node \
   org.opencontainers.image.base.name=$BASE_IMAGE
 USER 10001:10001
-# Stores and reads a block as a node would. As with Compose, no library can be loaded from the JVM's temporary
-# directory: /dev/shm is mounted noexec.
+# Runs the smoke test on one node of the profile, which must start from the AOT cache. As with Compose, no library can
+# be loaded from the JVM's temporary directory: /dev/shm is mounted noexec.
 RUN --mount=type=tmpfs,target=/tmp /opt/jre/bin/java @/opt/sandstore/jvm.options -XX:AOTCache=/opt/sandstore/servers.aot \
-      -Djava.io.tmpdir=/dev/shm -Dsandstore.checkDirectory=/tmp \
+      -XX:AOTMode=on -Djava.io.tmpdir=/dev/shm -Dsandstore.checkDirectory=/tmp \
       -cp "/opt/sandstore/sandstore-cli-current.jar:/opt/sandstore/extensions/*" \
       io.sandstore.cli.Main node --check-profile "$PROFILE" \
     || { echo "the profile $PROFILE does not work in the image; for modules and native libraries, see extensions/README.md"; exit 1; }

@@ -47,7 +47,7 @@ $(error NAMESPACE is set in the environment; say on the command line which one y
 endif
 endif
 
-.PHONY: help demo man models chaos soak compare experiment programs up status down check test build format clean sim lint no-stale-outputs jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
+.PHONY: help demo man models chaos soak compare experiment programs up status down check test build jars format clean sim lint no-stale-outputs jdk tools k8s-build k8s-destroy k8s-deploy k8s-update \
 	k8s-generate k8s-rollback k8s-scale k8s-certs k8s-logs k8s-logs-crash k8s-status k8s-smoke compose-up compose-smoke compose-down parity e2e e2e-environments
 
 help: ## list the targets
@@ -101,22 +101,38 @@ record-surface: build ## at a release: record the commands, flags, JSON fields, 
 	@$(GENERATE) io.sandstore.cli.Surface .
 
 # A commit that changes no source runs no Maven, but --version prints it.
+RECORD_COMMIT = if head=$$(git --git-dir=.git rev-parse --short=8 HEAD 2>/dev/null); then echo "$$head" > tools/cli/target/lib/commit; fi
 build: tools/cli/target/lib/.built ## compile and package the jars that bin/sandstore runs
-	@if head=$$(git --git-dir=.git rev-parse --short=8 HEAD 2>/dev/null); then echo "$$head" > tools/cli/target/lib/commit; fi
+	@$(RECORD_COMMIT)
 
 # Prints a line for each module that Maven starts. The shell reads line by line; awk and sed may buffer.
 PROGRESS = { module='Building Sand Store: (.*) [0-9][^ ]* +.([0-9]+/[0-9]+).$$'; while read -r line; do \
   [[ ! $$line =~ $$module ]] || printf '  %5s %s\n' "$${BASH_REMATCH[2]}" "$${BASH_REMATCH[1]}"; done; }
 
+# $(call package,MAVEN_ARGUMENTS). The stamp has the time of the start, so a file that is saved meanwhile is built next time.
+define package
+@echo "building; the first time takes about two minutes, plus the downloads (log: target/build.log)"
+@tools/remove-stale-outputs.sh
+@mkdir -p target && touch target/.building
+@set -o pipefail; $(MVN) --threads 2 -Dmaven.test.skip=true $(1) package 2>&1 | tee target/build.log | $(PROGRESS) || { grep -E 'ERROR|^.WARNING. .*java' target/build.log | head -40; echo "the build failed; all of it: target/build.log"; exit 1; }
+@deploy/docker/jars.sh
+@mv target/.building tools/cli/target/.jars
+endef
+
 tools/cli/target/lib/.built: $(SOURCES) | jdk tools
-	@echo "building; the first time takes about two minutes, plus the downloads (log: target/build.log)"
-	@tools/remove-stale-outputs.sh
-	@mkdir -p target
-	@set -o pipefail; $(MVN) --threads 2 -Dmaven.test.skip=true package 2>&1 | tee target/build.log | $(PROGRESS) || { grep -E 'ERROR|^.WARNING. .*java' target/build.log | head -40; echo "the build failed; all of it: target/build.log"; exit 1; }
+	$(call package)
 	@echo "  recording the caches that make commands and nodes start faster"
-	@$(JAVA_HOME)/bin/java -XX:TieredStopAtLevel=1 -cp tools/generators/target/classes io.sandstore.cli.ClassFiles $(@D)/picocli-*.jar $(@D)/bc*-jdk18on-*.jar $(@D)/org.eclipse.jgit-*.jar
 	@tools/create-aot-caches.sh 0
 	@touch $@
+
+# Only what bin/sandstore and the image run, and no AOT caches: the image records its own.
+jars: tools/cli/target/.jars
+	@$(RECORD_COMMIT)
+
+JAR_MODULES := tools/cli,tools/generators
+.PHONY: missing-jars
+tools/cli/target/.jars: $(SOURCES) deploy/docker/jars.sh $(if $(wildcard target/image),,missing-jars) | jdk tools
+	$(call package,-pl $(JAR_MODULES) -am)
 
 .PHONY: train
 train: build ## add method profiles to the AOT caches, as in the image and the tarball; lasts until the next build
@@ -227,10 +243,10 @@ format: | jdk tools ## format all sources
 clean: ## delete all build output
 	@$(MVN) -q clean
 
-# Without a JDK or Maven, the image writes the manifests. A profile file needs the build.
+# Without a JDK or Maven, Docker compiles and the image writes the manifests. A profile file needs the jars.
 CAN_BUILD = $(and $(JAVA_HOME),$(shell command -v mvn))
-k8s-build: $(if $(CAN_BUILD)$(filter %.conf,$(PROFILE)),build) ## build a profile's image, push it and write manifests/ for 'kubectl apply': REGISTRY_URL=..., PROFILE=raft (default: raft and large)
-	@RENDER_IN_IMAGE=$(if $(filter build,$^),,1) deploy/flows/build.sh
+k8s-build: $(if $(CAN_BUILD)$(filter %.conf,$(PROFILE)),jars) ## build a profile's image, push it and write manifests/ for 'kubectl apply': REGISTRY_URL=..., PROFILE=raft (default: raft and large)
+	@$(if $^,JARS=prebuilt RENDER_IN_IMAGE=,JARS=compiled RENDER_IN_IMAGE=1) deploy/flows/build.sh
 
 k8s-generate: build ## regenerate the manifests in deploy/ from the Helm chart; needs Helm
 	@deploy/generate.sh
@@ -241,16 +257,16 @@ k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, including it
 k8s-deploy: build ## destroy any existing deployment and its data, deploy the pushed image and verify it: ENVIRONMENT=laptop|edge|cloud, NAMESPACE=default; S3=1 adds gateways
 	@deploy/flows/deploy.sh
 
-k8s-update: build ## build, push and roll out code and configuration under load, one pod at a time
-	@deploy/flows/update.sh
+k8s-update: jars ## build, push and roll out code and configuration under load, one pod at a time
+	@JARS=prebuilt deploy/flows/update.sh
 
 k8s-rollback: ## roll back to the image and configuration from before the last update
 	@deploy/flows/rollback.sh
 
-k8s-scale: build ## grow the running cluster, or drain nodes and shrink it: NODES=5, VOTERS=3 or 5
+k8s-scale: jars ## grow the running cluster, or drain nodes and shrink it: NODES=5, VOTERS=3 or 5
 	@deploy/flows/scale.sh
 
-k8s-certs: build ## fetch the client certificates, or manage them: DO=rotate, DO='create --client ann --role user', DO='revoke ann'
+k8s-certs: jars ## fetch the client certificates, or manage them: DO=rotate, DO='create --client ann --role user', DO='revoke ann'
 	@deploy/flows/certs.sh
 
 k8s-logs: ## show the logs of all pods in one stream
@@ -259,10 +275,10 @@ k8s-logs: ## show the logs of all pods in one stream
 k8s-logs-crash: ## show the log of a pod's crashed container: POD=sandstore-0
 	@deploy/flows/logs-crash.sh
 
-k8s-status: build ## show members, primary, term, lag, disk usage, pods and volume claims
+k8s-status: jars ## show the profile, commit, members, primary, term, lag, disk usage, pods and volume claims
 	@deploy/flows/status.sh
 
-k8s-smoke: build ## run the smoke test from outside Kubernetes, through the NodePort
+k8s-smoke: jars ## run the smoke test from outside Kubernetes, through the NodePort
 	@deploy/flows/smoke.sh
 
 compose-up: build ## run the pushed image locally with Docker Compose: REGISTRY_URL=..., PROFILE=raft

@@ -3,6 +3,7 @@
 # build.sh [FILE]: where to note what was pushed.
 source "$(dirname "$0")/lib.sh"
 : "${BUILD_TIMEOUT:=3600}"
+: "${JARS:=compiled}" # make passes 'prebuilt' when target/image is current; see the Dockerfile
 
 # The registry's credentials are there: it answers without any, or docker has some that it accepts.
 require_login() {
@@ -28,8 +29,9 @@ build_and_push() {
   local digest
   find_tag
   step "building $tag"
+  # An attestation has the time of the build, which would give the same image a new digest.
   # shellcheck disable=SC2086 # the flags are words
-  DOCKER_BUILDKIT=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" \
+  DOCKER_BUILDKIT=1 BUILDX_NO_DEFAULT_ATTESTATIONS=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" --build-arg JARS="$JARS" \
     --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
     --build-arg COMMIT="${revision:0:8}$dirty" --label "org.opencontainers.image.revision=$revision$dirty" \
     --label "org.opencontainers.image.version=$version" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
@@ -80,7 +82,7 @@ inputs=(Dockerfile .dockerignore ':(exclude)*/src/test/*')
 while read -r input; do inputs+=("$input"); done < <(sed -n 's/^!//p' .dockerignore 2>/dev/null)
 revision=$(git log -1 --format=%H -- "${inputs[@]}" 2>/dev/null || true)
 dirty=
-[ -z "$revision" ] || git diff --quiet HEAD -- "${inputs[@]}" || dirty=-dirty
+[ -z "$revision" ] || [ -z "$(git status --porcelain --untracked-files=all -- "${inputs[@]}")" ] || dirty=-dirty
 version=$(sed -n 's|^  <version>\(.*\)</version>$|\1|p' pom.xml)
 push_image "${1:-target/k8s/$profile.image}"
 # Only the deploy can see whether a cluster is new. The two images share all their large layers.

@@ -5,11 +5,6 @@
   <artifactId>sandstore-cli</artifactId>
   <name>Sand Store: cli</name>
 
-  <properties>
-    <!-- The commit in the version. Empty: ask git. -->
-    <sandstore.commit/>
-  </properties>
-
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-control</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-profiles</artifactId><version>${project.version}</version></dependency>
@@ -47,7 +42,6 @@
                   <arg value="--git-dir=${project.basedir}/../../.git"/>
                   <arg line="rev-parse --short=8 HEAD"/>
                 </exec>
-                <condition property="commit" value="${sandstore.commit}"><length string="${sandstore.commit}" when="greater" length="0"/></condition>
                 <condition property="commit" value="${head}" else="unknown"><equals arg1="${status}" arg2="0"/></condition>
                 <echo file="${project.build.directory}/lib/commit" message="${commit}"/>
               </target>
@@ -90,6 +84,17 @@
             <configuration>
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
               <includeScope>runtime</includeScope>
+            </configuration>
+          </execution>
+          <execution>
+            <!-- For the image's bill of materials. -->
+            <id>list-dependencies</id>
+            <phase>package</phase>
+            <goals><goal>list</goal></goals>
+            <configuration>
+              <outputFile>${project.build.directory}/dependencies.txt</outputFile>
+              <includeScope>runtime</includeScope>
+              <sort>true</sort>
             </configuration>
           </execution>
         </executions>

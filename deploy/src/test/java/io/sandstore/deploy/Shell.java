@@ -145,13 +145,15 @@ record Shell(Path checkout, Map<String, String> environment) {
             .toList()) {
       copy(checkout.resolve(file), directory.resolve(file));
     }
-    try (Stream<Path> lib = Files.list(checkout.resolve("tools/cli/target/lib"))) {
-      for (Path file : lib.toList()) {
-        copy(
-            file, directory.resolve("tools/cli/target/lib").resolve(file.getFileName().toString()));
+    for (String output : List.of("tools/cli/target/lib", "target/image")) {
+      try (Stream<Path> files = Files.walk(checkout.resolve(output))) {
+        for (Path file : files.filter(Files::isRegularFile).toList()) {
+          copy(file, directory.resolve(checkout.relativize(file)));
+        }
       }
     }
-    // The program on this machine stays the one that is tested: only the image is built anew.
+    // An edit of a source makes the copy compile its jars, but never record AOT caches.
+    Files.writeString(directory.resolve("tools/cli/target/.jars"), "");
     Files.setLastModifiedTime(
         directory.resolve("tools/cli/target/lib/.built"),
         FileTime.from(Instant.now().plus(Duration.ofDays(1))));
@@ -169,6 +171,12 @@ record Shell(Path checkout, Map<String, String> environment) {
     String text = Files.readString(path);
     assertThat(text).contains(edit.from);
     Files.writeString(path, text.replace(edit.from, edit.to));
+  }
+
+  /** Gives the edited file the text that it has in the project. */
+  void revert(CheckoutEdit edit) throws IOException {
+    Files.writeString(
+        checkout.resolve(edit.file), Files.readString(ManifestsTest.ROOT.resolve(edit.file)));
   }
 
   static void await(String what, Duration limit, Callable<Boolean> condition) throws Exception {

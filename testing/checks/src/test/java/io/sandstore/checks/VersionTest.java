@@ -23,8 +23,7 @@ class VersionTest {
 
   @Test
   void versionPrintsTheReleaseAndTheCommit() throws Exception {
-    String given = System.getProperty("sandstore.commit", "");
-    String commit = given.isEmpty() ? output("git", "rev-parse", "--short=8", "HEAD") : given;
+    String commit = output("git", "rev-parse", "--short=8", "HEAD");
     String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
     String classPath = System.getProperty("java.class.path");
     assertThat(output(java, "-cp", classPath, "io.sandstore.cli.Main", "--version"))

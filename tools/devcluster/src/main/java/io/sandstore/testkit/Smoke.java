@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 
@@ -39,28 +40,64 @@ public final class Smoke {
   private final String dir;
   private final List<Step> steps = new ArrayList<>();
   private final java.util.function.Consumer<Step> onStep;
+  private final int block;
+  private final int size;
+  private boolean stopsAtFailure;
 
   public Smoke(SandstoreClient client, String dir, java.util.function.Consumer<Step> onStep) {
+    this(client, dir, 4 << 20, onStep);
+  }
+
+  /**
+   * @param blockBytes the client's block size; the largest file has two and a quarter blocks
+   */
+  public Smoke(
+      SandstoreClient client,
+      String dir,
+      int blockBytes,
+      java.util.function.Consumer<Step> onStep) {
     this.client = client;
     this.dir = dir;
     this.onStep = onStep;
+    this.block = blockBytes;
+    this.size = blockBytes / 4 * 9;
   }
 
   public List<Step> run() throws IOException {
     client.mkdir(dir, 0755);
     try {
-      filesAndBuffers();
-      flags();
-      offsets();
-      names();
-      directories();
+      allSteps();
     } finally {
       TreeRemoval.remove(client, dir);
     }
     return List.copyOf(steps);
   }
 
+  /** Runs the steps up to the first that fails, and returns that one. Leaves the directory. */
+  public Optional<Step> firstFailure() {
+    stopsAtFailure = true;
+    step("create a directory", () -> client.mkdir(dir, 0755));
+    allSteps();
+    return Optional.of(steps.getLast()).filter(step -> !step.passed());
+  }
+
+  /** Returns the path of the file that is stored in blocks. */
+  public String largeFile() {
+    return dir + "/big";
+  }
+
+  private void allSteps() {
+    filesAndBuffers();
+    flags();
+    offsets();
+    names();
+    directories();
+  }
+
   private void step(String name, Task check) {
+    if (stopsAtFailure && !steps.isEmpty() && !steps.getLast().passed()) {
+      return;
+    }
     long begin = System.nanoTime();
     String failure = "";
     try {
@@ -89,13 +126,13 @@ public final class Smoke {
     step(
         "a full buffer is flushed, in order",
         () -> {
-          byte[] data = random(9 << 20, 1);
-          try (SandFile file = client.open(dir + "/big", CREATE, 0644)) {
-            for (int at = 0; at < data.length; at += 1 << 20) {
-              file.write(ByteBuffer.wrap(data, at, 1 << 20));
+          byte[] data = random(size, 1);
+          try (SandFile file = client.open(largeFile(), CREATE, 0644)) {
+            for (int at = 0; at < data.length; at += block / 4) {
+              file.write(ByteBuffer.wrap(data, at, block / 4));
             }
           }
-          expectBytes(data, readAll(dir + "/big"));
+          expectBytes(data, readAll(largeFile()));
         });
     step(
         "close flushes",
@@ -160,16 +197,16 @@ public final class Smoke {
     step(
         "a ranged read at any offset",
         () -> {
-          byte[] data = random(9 << 20, 1);
-          try (SandFile file = client.open(dir + "/big", READ, 0)) {
-            for (int offset : new int[] {0, 1, 65535, (4 << 20) - 3, (9 << 20) - 7}) {
+          byte[] data = random(size, 1);
+          try (SandFile file = client.open(largeFile(), READ, 0)) {
+            for (int offset : new int[] {0, 1, 65535, block - 3, size - 7}) {
               ByteBuffer some = ByteBuffer.allocate(7);
               while (some.hasRemaining() && file.read(some, offset + some.position()) > 0) {
                 // Until all seven are there.
               }
               expectBytes(java.util.Arrays.copyOfRange(data, offset, offset + 7), some.array());
             }
-            expect(-1, file.read(ByteBuffer.allocate(1), 9 << 20));
+            expect(-1, file.read(ByteBuffer.allocate(1), size));
           }
         });
     step(
@@ -187,13 +224,13 @@ public final class Smoke {
     step(
         "an overwrite changes only its own range",
         () -> {
-          byte[] data = random(9 << 20, 1);
+          byte[] data = random(size, 1);
           byte[] patch = random(100_000, 2);
-          try (SandFile file = client.open(dir + "/big", WRITE, 0)) {
-            file.write(ByteBuffer.wrap(patch), 4_000_000);
+          try (SandFile file = client.open(largeFile(), WRITE, 0)) {
+            file.write(ByteBuffer.wrap(patch), block - 50_000);
           }
-          System.arraycopy(patch, 0, data, 4_000_000, patch.length);
-          expectBytes(data, readAll(dir + "/big"));
+          System.arraycopy(patch, 0, data, block - 50_000, patch.length);
+          expectBytes(data, readAll(largeFile()));
         });
     step(
         "truncate shrinks and extends a file",

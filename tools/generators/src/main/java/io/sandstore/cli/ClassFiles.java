@@ -16,6 +16,9 @@ import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributeView;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.Enumeration;
 import java.util.List;
 import java.util.jar.JarEntry;
@@ -32,6 +35,9 @@ final class ClassFiles {
 
   /** Java 6, the first with stack maps. */
   private static final int FIRST_WITH_STACK_MAPS = ClassFile.JAVA_6_VERSION;
+
+  /** Of a rewritten entry. Every build gives the same bytes, so Docker keeps their layer. */
+  private static final FileTime TIME = FileTime.from(Instant.parse("2000-01-01T00:00:00Z"));
 
   private ClassFiles() {}
 
@@ -63,6 +69,7 @@ final class ClassFiles {
       try (OutputStream out = Files.newOutputStream(path)) {
         manifest.write(out);
       }
+      Files.getFileAttributeView(path, BasicFileAttributeView.class).setTimes(TIME, TIME, TIME);
     }
   }
 

@@ -51,7 +51,7 @@ class JvmOptionsTest {
             "tools/create-aot-caches.sh")) {
       String text = Files.readString(Path.of("../..", script));
       assertThat(find("\\$(jvm_\\w+)", text)).as(script).isNotEmpty().isSubsetOf(names());
-      assertThat(text).doesNotContainPattern("-Xm[xn]\\d|-XX:(?!AOTCache|Shared|DumpLoaded)");
+      assertThat(text).doesNotContainPattern("-Xm[xn]\\d|-XX:(?!AOT|Shared|DumpLoaded)");
     }
   }
 

@@ -24,6 +24,7 @@ import io.sandstore.replication.Views;
 import io.sandstore.replication.ViewsInMemory;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.NodeMemory;
+import io.sandstore.testkit.Smoke;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -89,7 +90,7 @@ public final class NodeCommand implements Callable<Integer> {
       names = "--check-profile",
       paramLabel = "PROFILE",
       description =
-          "start a temporary single node with this profile, store and read a block, and exit")
+          "start a temporary single node with this profile, run the smoke test on it, and exit")
   String checked = "";
 
   @picocli.CommandLine.Option(
@@ -200,14 +201,14 @@ public final class NodeCommand implements Callable<Integer> {
         }
         host.clock().sleep(Duration.ofMillis(20));
       }
-      storeAndRead(config.profile().name());
+      tryFiles(config.profile().name());
     }
     LocalCluster.wipe(data);
     System.out.println("profile " + config.profile().name() + " works");
   }
 
-  /** The file is too large to travel in the log, and compressible so that a codec is used. */
-  private static void storeAndRead(String profile) throws IOException {
+  /** The first file is too large to travel in the log, and compressible so that a codec is used. */
+  private static void tryFiles(String profile) throws IOException {
     byte[] written = "a line of text\n".repeat(20_000).getBytes(StandardCharsets.UTF_8);
     Host host = JvmHost.create(2, Telemetry.NONE, Optional.empty());
     try (SandstoreClient client = new SandstoreClient(host, ClientConfig.of(CHECK_ADDRESS))) {
@@ -218,6 +219,12 @@ public final class NodeCommand implements Callable<Integer> {
       }
       if (!Arrays.equals(client.readAll("/check"), written)) {
         throw new IOException("profile " + profile + ": a file was read back with other bytes");
+      }
+      Optional<Smoke.Step> failed = new Smoke(client, "/smoke", _ -> {}).firstFailure();
+      if (failed.isPresent()) {
+        throw new IOException(
+            "profile %s: the step '%s' failed: %s"
+                .formatted(profile, failed.get().name(), failed.get().failure()));
       }
     }
   }

@@ -14,8 +14,10 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -127,10 +129,14 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
 
   /** Runs the servers until standard input ends, which it also does if the parent is killed. */
   public void serve(Consumer<List<String>> commands) throws IOException, InterruptedException {
+    List<Thread> servers = new ArrayList<>();
     for (int i = 0; i < NODES; i++) {
-      start(commands, List.of("node", "--config", writeSettings(i).toString()));
+      servers.add(start(commands, List.of("node", "--config", writeSettings(i).toString())));
     }
-    start(commands, client("s3", "--listen", gateway(), "--keys", keys().toString()));
+    servers.add(start(commands, client("s3", "--listen", gateway(), "--keys", keys().toString())));
+    for (int port : ports) {
+      awaitListener(port, servers);
+    }
     Optional<Certificates> own = Optional.of(new Certificates(certificates("client")));
     try (var client =
         new SandstoreClient(JvmHost.create(4, Telemetry.NONE, own), ClientConfig.of(seeds()))) {
@@ -146,6 +152,19 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
     Files.createFile(ready());
     System.in.transferTo(OutputStream.nullOutputStream());
     unmount();
+  }
+
+  private static void awaitListener(int port, List<Thread> servers)
+      throws IOException, InterruptedException {
+    while (servers.stream().allMatch(Thread::isAlive)) {
+      try {
+        new Socket(InetAddress.ofLiteral("127.0.0.1"), port).close();
+        return;
+      } catch (ConnectException _) {
+        Thread.sleep(Duration.ofMillis(50));
+      }
+    }
+    throw new IOException("a node or the gateway did not start");
   }
 
   private void trainMcp(Consumer<List<String>> commands) {
