@@ -73,6 +73,11 @@ require_spare_node() {
 # Of two nodes neither is in a quorum while one is broken: waiting for the other would never end.
 pod_holds_up_the_other() { [ "$node_count" = 2 ] && ! pod_is_ready; }
 
+# An unfinished rollout created it, and it does not work.
+pod_is_left_broken() { [ -n "$pod_uid" ] && [ "$pod_revision" != "$set_current" ] && ! pod_is_ready; }
+
+delete_pod() { change delete pod "$1" --ignore-not-found --wait=false >"$scratch/deleted"; }
+
 partition() {
   change patch statefulset sandstore --type=merge -p "{\"spec\":{\"updateStrategy\":{\"rollingUpdate\":{\"partition\":$1}}}}" >"$scratch/patched"
 }
@@ -122,14 +127,16 @@ choose_next() {
   next=$stale
 }
 
-# roll_out: every pod to the StatefulSet's template. What is right already is not touched, so that an
+# roll_out [CHECK]: every pod to the StatefulSet's template. What is right already is not touched, so that an
 # interrupted rollout goes on where it was. broken POD REASON says what happens where a new pod does not work.
+# CHECK POD runs before each replacement.
 roll_out() {
   while :; do
     see_settled_set
     see_pods
     choose_next
     [ -n "$next" ] || break
+    "${1:-:}" "$next"
     replace "$next"
   done
   doing="waiting for all nodes to be in the quorum"
@@ -151,9 +158,9 @@ await_current() {
   done
 }
 
-# replace POD: a living pod goes only while all others are in the quorum, steadily and by their own word.
-replace() {
-  local pod=$1 deadline
+# A living pod goes only while all others are in the quorum, steadily and by their own word.
+require_replaceable() { # POD
+  local pod=$1
   doing="checking the other pods before $pod is replaced"
   look "$pod"
   if ! pod_is_dead; then
@@ -161,6 +168,11 @@ replace() {
     pod_holds_up_the_other || await_steady "$POD_TIMEOUT" $(needed_to_replace "$pod") ||
       stop_here "$pod is not replaced, because $missing: stopping another pod could lose the quorum"
   fi
+}
+
+replace() { # POD
+  local pod=$1
+  require_replaceable "$pod"
   find_failed_create
   failed_before=$failed
   still_locked
@@ -169,10 +181,13 @@ replace() {
   known="${rolled:+replaced and in the quorum: $rolled; }the replacement of $pod was requested"
   if [ "$set_update" != "$set_current" ]; then
     partition "${pod##*-}" # the controller does it
+    look "$pod"
+    # With maxUnavailable, a controller waits for a pod that is not Ready.
+    if pod_is_left_broken; then delete_pod "$pod"; fi
   elif [ -n "$pod_uid" ] && [ -z "$pod_deleted" ]; then
     # Under the hold it comes back as what runs everywhere else. By hand, because a pod that never
     # became Ready is not replaced by a StatefulSet (kubernetes#67250).
-    change delete pod "$pod" --ignore-not-found --wait=false >"$scratch/deleted"
+    delete_pod "$pod"
   fi
   await_new "$pod"
 }

@@ -17,9 +17,17 @@ report_services() {
   done < <(awk 'NF { ready[$1] += /true/ } END { for (name in ready) if (!ready[name]) print name }' <<<"$slices")
 }
 
+# Sets commit to that of the pod that was looked at. Its image knows, whatever has been pushed since.
+find_commit() { # POD
+  [ "$pod_image" != "$commit_image" ] || return 0
+  commit=unknown commit_image=''
+  [ -n "$pod_started" ] || return 0
+  if answer=$(kube exec "$1" -- cat /opt/sandstore/commit 2>/dev/null); then commit=${answer:-unknown} commit_image=$pod_image; fi
+}
+
 require_context
 see_set
-code=69 unready=''
+code=69 unready='' commit=unknown commit_image=''
 if [ -n "$set_name" ]; then
   find_endpoint
   fetch_client
@@ -31,6 +39,8 @@ step "Kubernetes"
 if [ -n "$set_name" ]; then
   say "instance   ${set_instance:-none: not created by a current deploy}"
   say "deployed   NAMESPACE=$NAMESPACE $set_choices"
+  ask running get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
+  say "profile    ${running:-unknown}"
   say "image      $set_image"
   say "ConfigMap  $set_config"
   say "client     SANDSTORE_CERTS=$SANDSTORE_CERTS"
@@ -44,7 +54,8 @@ if [ -n "$set_name" ]; then
   for pod in $(all_pods); do
     look "$pod"
     pod_is_ready || unready=yes
-    say "$pod  ${pod_revision:-missing}  ready: ${pod_ready:-no}  restarts: ${pod_restarts:-0}${pod_waiting:+  $pod_waiting}  $pod_image"
+    find_commit "$pod"
+    say "$pod  ${pod_revision:-missing}  commit: $commit  ready: ${pod_ready:-no}  restarts: ${pod_restarts:-0}${pod_waiting:+  $pod_waiting}  $pod_image"
   done
   report_services
   if [ "$set_replicas" -lt "$node_count" ]; then

@@ -8,6 +8,7 @@ source "$flows/config.sh"
 source "$flows/explain.sh"
 pod_timeout_given=${POD_TIMEOUT:-}
 source "$flows/rollout.sh"
+source "$flows/proof.sh"
 source "$flows/gateway.sh"
 source "$flows/space.sh"
 names_its_end=yes
@@ -83,27 +84,10 @@ require_same_manifests() {
   esac
 }
 
-# No further pod is replaced, and the new code starts nowhere else.
-broken() { # POD REASON
-  local other serving=0
-  hold
-  save_crash "$1"
-  for other in $(others_of "$1"); do
-    look "$other"
-    if pod_is_ready; then serving=$((serving + 1)); fi
-  done
-  complain "the rollout is halted: $1 $2. $serving of the $((node_count - 1)) other pods are Ready." \
-    "crash log: $crash_file" \
-    "inspect:   make k8s-logs-crash POD=$1" \
-    "roll back: make k8s-rollback"
-  state=halted
-  exit 1
-}
-
-require_all_steady() {
-  # shellcheck disable=SC2046 # the names are words
-  await_steady "$1" $(all_pods) ||
-    die "$missing: replacing another pod could lose the quorum" "see: make k8s-status; after a halted rollout: make k8s-rollback"
+# require_steady SECONDS POD...
+require_steady() {
+  await_steady "$@" ||
+    die "$missing: replacing another pod could lose the quorum" "see: make k8s-status; after a halted rollout, update with a fix or: make k8s-rollback"
 }
 
 # That nobody could be asked says nothing of a primary.
@@ -143,7 +127,9 @@ find_profile_change() {
 
 # A pod that is not converted yet may be unable to catch up. It is safe to go on: each replacement checks the others.
 require_steady_unless_converting() {
-  [ -n "$set_converts" ] || require_all_steady "$1"
+  find_left_broken
+  # shellcheck disable=SC2086 # the names are words
+  [ -n "$set_converts$halt_took_quorum" ] || require_steady "$1" $not_left_broken
 }
 
 # The nodes check their release and disk space, and record the profile that they may convert to.
@@ -196,7 +182,7 @@ compare_configuration
 require_steady_unless_converting 20
 find_endpoint
 fetch_client
-require_primary
+[ -n "$halt_took_quorum" ] || require_primary
 require_space_for_reserve
 announce_headroom
 
@@ -211,6 +197,11 @@ still_locked
 require_running
 require_steady_unless_converting "$POD_TIMEOUT"
 see_settled_set
+if [ -n "$left_broken" ] && [ -z "$set_converts" ]; then
+  [ "$new $new_config" != "$set_image $set_config" ] ||
+    die "${left_broken# } is not Ready, and this is the same build and configuration" "update with a fix, or: make k8s-rollback"
+  restore_left_broken
+fi
 # After a rollback that was interrupted the StatefulSet is right, and pods are not.
 see_pods
 choose_next
@@ -219,6 +210,7 @@ if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set
   [ -z "$converts" ] || end_conversion
   update_gateway "$new"
   update_renewal "$new"
+  smoke_after_update
   say "the pods already run this image and configuration: nothing to do"
   state=updated
   exit 0
@@ -240,7 +232,7 @@ fi
 [ -z "$changes_profile" ] || begin_conversion
 add_startup_probe
 set_template "$new" "$new_config"
-roll_out
+roll_out prove_new_pods
 see_set
 [ "$set_image" = "$new" ] || die "the image was changed to $set_image during the update"
 [ -z "$converts" ] || end_conversion
@@ -250,5 +242,6 @@ update_renewal "$new"
 # From now on, an update notices edits of the manifests again.
 [ -z "$outdated_sum" ] || change annotate statefulset sandstore --overwrite "sandstore.io/manifests=$manifests_sum" >"$scratch/annotated"
 disk_conditions
+smoke_after_update
 say "all pods run $new"
 state=updated

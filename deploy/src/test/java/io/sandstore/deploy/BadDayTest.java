@@ -477,7 +477,6 @@ class BadDayTest {
     cluster.images.put("by/hand:1", Image.CRASHES);
     here.byHand("set", "image", "statefulset/sandstore", "sandstore=by/hand:1");
     cluster.advance(20_000);
-    assertThat(in(here.flow("update"), "refused").output()).contains("make k8s-rollback");
     in(here.flow("rollback"), "rolled-back");
     assertThat(here.images()).containsOnly(StandIns.image(1));
     here.pushed = 2;

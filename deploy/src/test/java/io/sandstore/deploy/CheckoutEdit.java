@@ -12,11 +12,22 @@ enum CheckoutEdit {
       Sources.NODE_COMMAND,
       "    AtomicReference<@Nullable Running> running =",
       """
-          if (config.buffers() > 0) {
+          if (ApiServer.isThere()) {
             throw new IllegalStateException("planted by the test");
           }
           AtomicReference<@Nullable Running> running =\
       """),
+  LISTING_THROWS(Sources.QUERIES, Sources.QUERY, Sources.QUERY + Sources.throwInListingIf("true")),
+  LISTING_THROWS_IN_A_POD(
+      Sources.QUERIES, Sources.QUERY, Sources.QUERY + Sources.throwInListingIf(Sources.IN_A_POD)),
+  WRONG_SIZE_IN_A_POD(
+      "server/node/src/main/java/io/sandstore/namespace/internal/table/Inode.java",
+      ".setSize(size)",
+      ".setSize(size == 5 && " + Sources.IN_A_POD + " ? 4 : size)"),
+  STORES_NO_BLOCK_IN_A_POD(
+      "server/blocks/src/main/java/io/sandstore/block/CommonBlockStore.java",
+      "    if (!inProgress.add(id)) {",
+      "    if (" + Sources.IN_A_POD + " || !inProgress.add(id)) {"),
   SHORT_LEVEL_GRACE(
       "server/node/src/main/java/io/sandstore/node/Build.java",
       "GRACE = Duration.ofHours(1)",
@@ -49,5 +60,17 @@ enum CheckoutEdit {
     static final String NODE = "server/node/src/main/java/io/sandstore/node/Node.java";
     static final String NODE_COMMAND =
         "tools/cli/src/main/java/io/sandstore/cli/internal/admin/NodeCommand.java";
+    static final String QUERIES =
+        "server/node/src/main/java/io/sandstore/namespace/internal/query/Queries.java";
+    static final String QUERY = "  public Answer answer(Ask ask) {\n";
+
+    /** A bug under this condition passes the checks of the image's build. */
+    static final String IN_A_POD = "System.getenv(\"KUBERNETES_SERVICE_HOST\") != null";
+
+    static String throwInListingIf(String condition) {
+      return "if (ask.getQuery().hasReadDirectory() && "
+          + condition
+          + ") { throw new IllegalStateException(\"planted by the test\"); }\n";
+    }
   }
 }

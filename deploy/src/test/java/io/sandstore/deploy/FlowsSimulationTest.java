@@ -104,11 +104,18 @@ class FlowsSimulationTest {
 
     private void update(boolean good) throws Exception {
       here.pushed++;
-      cluster.images.put(
-          StandIns.image(here.pushed),
-          good ? Image.GOOD : random.nextBoolean() ? Image.CRASHES : Image.NEVER_READY);
+      if (!good && random.nextInt(3) == 0) {
+        here.faultyImages.add(StandIns.image(here.pushed));
+      } else if (!good) {
+        cluster.images.put(
+            StandIns.image(here.pushed), random.nextBoolean() ? Image.CRASHES : Image.NEVER_READY);
+      }
       String end = attempt("update");
-      if (good && !end.equals("updated") && random.nextBoolean()) {
+      if (!good) {
+        assertThat(end).as(this::told).isNotEqualTo("updated");
+      }
+      if (!end.equals("updated") && random.nextBoolean()) {
+        here.pushed += good ? 0 : 1; // a fix
         insist("update");
       } else if (!end.equals("updated")) {
         rollBack();

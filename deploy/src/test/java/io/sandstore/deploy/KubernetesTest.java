@@ -247,7 +247,7 @@ class KubernetesTest {
   void aBuildThatDoesNotCompileChangesNothing() throws Exception {
     Shell broken = here.copyTo(temporary.resolve("broken"));
     broken.edit(CheckoutEdit.COMPILE_ERROR);
-    untouched(() -> broken.make("k8s-update").fails("was not built", "was not touched"));
+    untouched(() -> broken.make("k8s-update").fails("NodeCommand.java", "the build failed"));
   }
 
   @Test
@@ -560,7 +560,7 @@ class KubernetesTest {
           .contains("IllegalStateException: planted by the test", "NodeCommand.run");
       assertNoSecretIn(here.make("k8s-logs-crash", "POD=sandstore-2").output());
 
-      here.make("k8s-update").fails("is not Ready", "k8s-rollback");
+      crashing.make("k8s-update").fails("is not Ready", "the same build", "k8s-rollback");
 
       here.make("k8s-rollback").succeeds();
       assertRunning();

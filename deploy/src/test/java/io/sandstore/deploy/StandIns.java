@@ -92,6 +92,15 @@ final class StandIns implements AutoCloseable {
   /** Programs and calls that fail: {@code docker info}, {@code sandstore status}. */
   final Set<String> broken = new HashSet<>();
 
+  /** Images whose nodes are Ready and fail {@code smoke --node}. */
+  final Set<String> faultyImages = new HashSet<>();
+
+  /** Nodes that cannot be the primary. */
+  final Set<String> storageNodes = new HashSet<>();
+
+  /** What {@code smoke} reports for the whole cluster; empty if it passes. */
+  String smokeFailure = "";
+
   /** A node cannot store its replicas. */
   boolean degraded;
 
@@ -155,6 +164,8 @@ final class StandIns implements AutoCloseable {
     Files.copy(ManifestsTest.ROOT.resolve("bin/find-jdk"), repository.resolve("bin/find-jdk"));
     Files.createDirectories(repository.resolve("tools/cli/target/lib"));
     Files.writeString(repository.resolve("tools/cli/target/lib/.built"), "");
+    Files.createDirectories(repository.resolve("target/image"));
+    Files.writeString(repository.resolve("tools/cli/target/.jars"), "");
     Path programs = Files.createDirectory(repository.resolve("programs"));
     for (String name : List.of("kubectl", "docker", "curl", "sleep", "date")) {
       Files.copy(STAND_IN, programs.resolve(name));
@@ -447,9 +458,29 @@ final class StandIns implements AutoCloseable {
     if (broken.contains("sandstore")) {
       return new Answer(69, "", "sandstore: cannot reach 192.0.2.7:30080: Connect timed out\n");
     }
+    if (verb.equals("smoke") && arguments.contains("--node") && cluster.quorum()) {
+      return smoke(arguments.get(arguments.indexOf("--node") + 1));
+    }
+    if (verb.equals("smoke") && !smokeFailure.isEmpty()) {
+      return new Answer(65, "FAIL  listing\n      " + smokeFailure + "\n", "");
+    }
     boolean leads = cluster.quorum() && !broken.contains("sandstore " + verb);
     int healthy = degraded && verb.equals("status") ? 3 : 0;
     return new Answer(leads ? healthy : 69, "NODE ADDRESS ROLE READY\n" + status, "");
+  }
+
+  private Answer smoke(String node) {
+    cluster.history.add("checking " + node);
+    String image =
+        cluster
+            .get("pod", node)
+            .map(pod -> SimulatedCluster.text(".spec.containers[0].image", pod))
+            .orElse("");
+    if (faultyImages.contains(image)) {
+      return new Answer(65, "FAIL  " + node + " as the primary: listing: EIO: planted\n", "");
+    }
+    String verdict = storageNodes.contains(node) ? "SKIP" : "PASS";
+    return Answer.of("%s  %s as the primary\n".formatted(verdict, node));
   }
 
   /** Runs the real {@code sandstore manifests} in this JVM, as if in the given directory. */

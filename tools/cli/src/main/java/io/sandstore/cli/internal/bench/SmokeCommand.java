@@ -35,9 +35,24 @@ public final class SmokeCommand extends FileCommand {
               + "load, and print the longest write outage")
   Optional<String> failover = Optional.empty();
 
+  @Option(
+      names = "--node",
+      paramLabel = "NAME",
+      description =
+          "check this node instead: as the primary, as a follower and as a replica. Moves the "
+              + "primary there and back; needs the admin role")
+  Optional<String> node = Optional.empty();
+
   @Override
   protected void run(SandstoreClient client) throws IOException, InterruptedException {
-    exitCode = run(client, json, failover) ? ExitCode.DONE : ExitCode.DATA;
+    if (node.isPresent() && (json || failover.isPresent())) {
+      throw new IllegalArgumentException("--node cannot be combined with --json or --failover");
+    }
+    boolean passed =
+        node.isPresent()
+            ? new NodeSmoke(client, target.seeds(), node.get()).run()
+            : run(client, json, failover);
+    exitCode = passed ? ExitCode.DONE : ExitCode.DATA;
   }
 
   /** Runs all steps; true if all passed. */
