@@ -3,6 +3,7 @@ package io.sandstore.client;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Responses;
 import io.sandstore.wire.Command;
@@ -38,7 +39,7 @@ public final class BatchWriter {
     private final PosixException reason;
 
     private RejectedException(int index, String path, PosixException reason) {
-      super("cannot create " + path + ": " + reason.getMessage(), reason);
+      super("cannot create " + path + ": " + Failures.describe(reason), reason);
       this.index = index;
       this.reason = reason;
     }

@@ -3,6 +3,7 @@ package io.sandstore.csi;
 import io.grpc.Status;
 import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -38,7 +39,7 @@ final class Errors {
           default -> Status.INTERNAL.withCause(failure);
         };
     return status.withDescription(
-        failure instanceof PosixException ? failure.getMessage() : failure.toString());
+        failure instanceof IOException ? Failures.describe(failure) : Failures.internal(failure));
   }
 
   private static Status statusOf(Errno errno) {

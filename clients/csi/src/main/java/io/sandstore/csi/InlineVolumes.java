@@ -2,6 +2,7 @@ package io.sandstore.csi;
 
 import io.grpc.Status.Code;
 import io.sandstore.client.internal.ClusterTracker;
+import io.sandstore.host.Failures;
 import io.sandstore.text.Units;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -125,7 +126,7 @@ final class InlineVolumes implements AutoCloseable {
         fsync(released); // Before the key is reused: a revived marker would delete the new volume.
       }
     } catch (IOException | RuntimeException e) {
-      LOG.warn("cannot delete inline volume {}, will retry: {}", key, e.getMessage());
+      LOG.warn("cannot delete inline volume {}, will retry: {}", key, Failures.describe(e));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.host.Failures;
 import io.sandstore.host.jvm.ServerCertificate;
 import java.io.Closeable;
 import java.io.IOException;
@@ -81,7 +82,7 @@ public final class HttpTransport implements Closeable {
       server.start();
     } catch (Exception e) {
       stop(server);
-      throw new IOException("cannot listen on " + address + ": " + e.getMessage(), e);
+      throw new IOException("cannot listen on " + address + ": " + Failures.describe(e), e);
     }
     String scheme = certificate.isPresent() ? "https://" : "http://";
     return new HttpTransport(
@@ -125,7 +126,7 @@ public final class HttpTransport implements Closeable {
     try {
       server.stop();
     } catch (Exception e) {
-      throw new IOException("cannot stop the HTTP server: " + e.getMessage(), e);
+      throw new IOException("cannot stop the HTTP server: " + Failures.describe(e), e);
     }
   }
 }

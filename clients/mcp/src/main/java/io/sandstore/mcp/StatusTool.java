@@ -7,6 +7,7 @@ import io.sandstore.health.internal.Code;
 import io.sandstore.health.internal.Condition;
 import io.sandstore.health.internal.Health;
 import io.sandstore.health.internal.Severity;
+import io.sandstore.host.Failures;
 import io.sandstore.wire.ClusterStatus;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -102,7 +103,10 @@ final class StatusTool {
     } catch (IOException e) {
       problems.add(
           Json.clip(
-              "The root directory is inaccessible: " + Tool.errno(e) + ": " + e.getMessage()));
+              "The root directory is inaccessible: "
+                  + Tool.errno(e)
+                  + ": "
+                  + Failures.describe(e)));
     }
   }
 

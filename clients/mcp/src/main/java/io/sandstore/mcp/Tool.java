@@ -1,6 +1,7 @@
 package io.sandstore.mcp;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -8,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /** A tool, independent of the protocol generation that serves it. */
 record Tool(String name, String description, Effect effect, List<Parameter> parameters, Body body) {
@@ -49,7 +51,11 @@ record Tool(String name, String description, Effect effect, List<Parameter> para
       return new Result(
           body.run(new Arguments(parameters, given == null ? Map.of() : given)).toString(), false);
     } catch (IOException e) {
-      return new Result(Json.clip(errno(e) + ": " + e.getMessage()), true);
+      return new Result(Json.clip(errno(e) + ": " + Failures.describe(e)), true);
+    } catch (RuntimeException | LinkageError e) {
+      LoggerFactory.getLogger(Tool.class).error("tool {} failed unexpectedly", name, e);
+      Errno errno = e instanceof IllegalArgumentException ? Errno.EINVAL : Errno.EIO;
+      return new Result(Json.clip(errno + ": " + Failures.describe(e)), true);
     }
   }
 

@@ -2,6 +2,7 @@ package io.sandstore.mount;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
+import io.sandstore.host.Failures;
 import io.sandstore.mount.internal.files.OpenFile;
 import java.io.IOException;
 import java.util.Map;
@@ -59,7 +60,7 @@ final class Durability {
         writeBack.close();
       }
     } catch (IOException e) {
-      LOG.warn("cannot complete write-back: {}", e.getMessage());
+      LOG.warn("cannot complete write-back: {}", Failures.describe(e));
     }
   }
 }

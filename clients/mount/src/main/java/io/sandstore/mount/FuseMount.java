@@ -4,6 +4,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Disk;
+import io.sandstore.host.Failures;
 import io.sandstore.mount.internal.files.Owners;
 import java.io.Closeable;
 import java.io.IOException;
@@ -110,7 +111,7 @@ public final class FuseMount implements Closeable {
       try (cluster) {
         cluster.latest().closeAll();
       } catch (IOException e) {
-        LOG.warn("buffered writes were lost: {}", e.getMessage());
+        LOG.warn("buffered writes were lost: {}", Failures.describe(e));
       }
     }
   }

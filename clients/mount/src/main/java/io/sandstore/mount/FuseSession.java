@@ -1,6 +1,8 @@
 package io.sandstore.mount;
 
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.Failures;
+import io.sandstore.host.LogLimit;
 import io.sandstore.mount.internal.posix.BlockedCalls;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -104,6 +106,7 @@ final class FuseSession {
     }
   }
 
+  private final LogLimit ioErrors = new LogLimit(Duration.ofSeconds(10), System::nanoTime);
   private final FuseKernel kernel;
   private final int fd;
   private final Handler handler;
@@ -374,6 +377,17 @@ final class FuseSession {
         });
   }
 
+  /** The caller gets only the error number, so the log must give the cause of an EIO. */
+  private void logFailure(FuseRequest request, IOException e, int error) {
+    String format = "operation {} on inode {} failed: {}{}";
+    if (error == KernelException.EIO) {
+      ioErrors.say(
+          more -> LOG.warn(format, request.opcode(), request.node(), Failures.describe(e), more));
+    } else {
+      LOG.debug(format, request.opcode(), request.node(), e.toString(), "");
+    }
+  }
+
   /**
    * @param spare for the response, unless the request has a buffer
    */
@@ -385,8 +399,7 @@ final class FuseSession {
       payload = request.opcode() == Fuse.INIT ? begin(request) : handler.handle(request);
     } catch (IOException e) {
       error = number(e);
-      LOG.debug(
-          "operation {} on inode {} failed: {}", request.opcode(), request.node(), e.toString());
+      logFailure(request, e, error);
     } catch (RuntimeException | Error e) { // a class whose file was replaced, for instance
       error = KernelException.EIO;
       LOG.error("operation {} on inode {} failed", request.opcode(), request.node(), e);

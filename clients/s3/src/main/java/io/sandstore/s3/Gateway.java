@@ -3,6 +3,7 @@ package io.sandstore.s3;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.ClusterTracker;
+import io.sandstore.host.Failures;
 import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.s3.internal.auth.KeyRing;
 import io.sandstore.s3.internal.bucket.Buckets;
@@ -164,7 +165,8 @@ public final class Gateway implements Closeable {
       server.start();
     } catch (Exception e) { // it says no more of what it throws
       gateway.close();
-      throw new IOException("cannot listen on " + options.listen() + ": " + e.getMessage(), e);
+      throw new IOException(
+          "cannot listen on " + options.listen() + ": " + Failures.describe(e), e);
     }
     return gateway;
   }
@@ -226,7 +228,7 @@ public final class Gateway implements Closeable {
     try (cluster) {
       server.stop();
     } catch (Exception e) {
-      throw new IOException("cannot stop the HTTP server: " + e.getMessage(), e);
+      throw new IOException("cannot stop the HTTP server: " + Failures.describe(e), e);
     } finally {
       cluster.latest().stop();
     }

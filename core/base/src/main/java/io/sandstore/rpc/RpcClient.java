@@ -330,8 +330,7 @@ public final class RpcClient implements Closeable {
   }
 
   private static String reason(ExecutionException e) {
-    Throwable cause = e.getCause();
-    return cause == null ? "unknown" : String.valueOf(cause.getMessage());
+    return Failures.describe(e.getCause());
   }
 
   /** At most one open connection, and at most one attempt to open it. */

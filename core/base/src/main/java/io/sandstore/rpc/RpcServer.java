@@ -1,6 +1,7 @@
 package io.sandstore.rpc;
 
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Link;
@@ -64,6 +65,11 @@ public final class RpcServer implements Closeable {
 
   /** What a process does with those who call. */
   public interface Handler {
+
+    /** Returns the name by which users find the log of this process. */
+    default String name() {
+      return "the server";
+    }
 
     /** Accepts or refuses a connection. */
     HelloReply hello(Caller caller, Hello hello) throws PosixException;
@@ -262,8 +268,10 @@ public final class RpcServer implements Closeable {
       }
     } catch (ProtocolException e) { // a person may have mixed something up
       refusals.say(more -> log.info("{}{}", e.getMessage(), more));
-    } catch (IOException | RuntimeException | Error e) { // its place is to be given back
+    } catch (IOException e) {
       log.debug("handshake with {} failed: {}", link.remote(), e.toString());
+    } catch (RuntimeException | Error e) { // its place is to be given back
+      defects.say(more -> log.error("handshake with {} failed{}", link.remote(), more, e));
     }
     // A thread of its own is woken once for a message, a virtual one that waits for a socket twice.
     if (caller.isEmpty()) {
@@ -522,21 +530,26 @@ public final class RpcServer implements Closeable {
     } catch (PosixException e) {
       return fault(e.fault());
     } catch (LostException e) {
-      return fault(Errno.ETIMEDOUT, e);
+      return fault(Errno.ETIMEDOUT, Failures.describe(e));
     } catch (IOException | InterruptedException e) {
-      return fault(Errno.EAGAIN, e);
-    } catch (RuntimeException e) {
-      defects.say(
-          more ->
-              log.error(
-                  "request {} failed unexpectedly{}", request.header().getBodyCase(), more, e));
-      return fault(Errno.EIO, e);
+      return Failures.isInternal(e)
+          ? internalError(Errno.EAGAIN, request, e)
+          : fault(Errno.EAGAIN, Failures.describe(e));
+    } catch (RuntimeException | LinkageError | StackOverflowError e) {
+      return internalError(Errno.EIO, request, e);
     }
   }
 
-  private static Reply fault(Errno errno, Exception e) {
+  private Reply internalError(Errno errno, Frame request, Throwable e) {
+    defects.say(
+        more ->
+            log.error("request {} failed unexpectedly{}", request.header().getBodyCase(), more, e));
     return fault(
-        Fault.newBuilder().setErrno(errno).setMessage(String.valueOf(e.getMessage())).build());
+        errno, Failures.internal(e) + "; the stack trace is in the log of " + handler.name());
+  }
+
+  private static Reply fault(Errno errno, String message) {
+    return fault(Fault.newBuilder().setErrno(errno).setMessage(message).build());
   }
 
   private static Reply fault(Fault fault) {

@@ -39,4 +39,31 @@ class FailuresTest {
     assertThat(describe(new NoSuchFileException("mnt"))).isEqualTo("mnt: no such file");
     assertThat(describe(new UnknownHostException("node-1"))).isEqualTo("node-1: unknown host");
   }
+
+  @Test
+  void uncheckedExceptionIsNamedWhetherWrappedOrNot() {
+    String expected = "internal error: java.lang.NullPointerException";
+    assertThat(describe(new NullPointerException())).isEqualTo(expected);
+    assertThat(describe(new IOException(new ExecutionException(new NullPointerException()))))
+        .isEqualTo(expected);
+    assertThat(describe(new IllegalStateException("cannot list", new NoSuchFileException("a"))))
+        .isEqualTo(
+            "internal error: java.lang.IllegalStateException: cannot list,"
+                + " caused by java.nio.file.NoSuchFileException: a");
+  }
+
+  @Test
+  void invalidArgumentIsInternalOnlyWithoutAMessage() {
+    assertThat(describe(new IllegalArgumentException("size is -1"))).isEqualTo("size is -1");
+    assertThat(describe(new IllegalArgumentException()))
+        .isEqualTo("internal error: java.lang.IllegalArgumentException");
+  }
+
+  @Test
+  void cyclicCausesAndHugeMessagesGiveABoundedText() {
+    RuntimeException first = new RuntimeException();
+    first.initCause(new RuntimeException(null, first));
+    assertThat(describe(first)).startsWith("internal error: java.lang.RuntimeException");
+    assertThat(describe(new IllegalStateException("x".repeat(100_000)))).hasSizeLessThan(1000);
+  }
 }

@@ -2,6 +2,7 @@ package io.sandstore.block;
 
 import io.sandstore.component.BlockMedium;
 import io.sandstore.host.DiskFile;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -149,7 +150,7 @@ final class GuardedMedium {
     try {
       medium.sync();
     } catch (IOException | RuntimeException e) {
-      host.halt().halt("cannot sync the block medium: " + e.getMessage(), e);
+      host.halt().halt("cannot sync the block medium: " + Failures.describe(e), e);
       throw new IllegalStateException("the process was halted", e);
     }
   }

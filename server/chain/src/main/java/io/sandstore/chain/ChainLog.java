@@ -3,6 +3,7 @@ package io.sandstore.chain;
 import com.google.protobuf.ByteString;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
 import io.sandstore.host.internal.Suspends;
@@ -172,7 +173,7 @@ public final class ChainLog implements CommandLog {
       }
     } catch (IOException | RuntimeException | Error e) {
       if (running) {
-        host.halt().halt("chain replication failed on this node: " + e.getMessage(), e);
+        host.halt().halt("chain replication failed on this node: " + Failures.describe(e), e);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -1,5 +1,6 @@
 package io.sandstore.chain;
 
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.replication.Views;
 import java.io.IOException;
@@ -69,7 +70,7 @@ final class ViewRecord {
       }
       trouble = views.place(ChainView.RECORD) + " does not exist";
     } catch (IOException | RuntimeException | Error e) { // The core must get a result.
-      trouble = "cannot read the chain's membership record: " + e.getMessage();
+      trouble = "cannot read the chain's membership record: " + Failures.describe(e);
     }
     chainThread.accept(at -> core.viewFailed());
   }
@@ -84,7 +85,7 @@ final class ViewRecord {
         return;
       }
     } catch (IOException | RuntimeException | Error e) {
-      trouble = "cannot update the chain's membership record: " + e.getMessage();
+      trouble = "cannot update the chain's membership record: " + Failures.describe(e);
       log.info("{}", trouble);
     }
     chainThread.accept(at -> core.swapFailed());

@@ -9,6 +9,7 @@ import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.config.TlsFiles;
+import io.sandstore.host.LogLimit;
 import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.node.Audit;
 import io.sandstore.node.Node;
@@ -22,6 +23,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
@@ -47,6 +49,7 @@ import org.slf4j.LoggerFactory;
 final class HttpEndpoint implements Closeable {
 
   private static final Logger log = LoggerFactory.getLogger(HttpEndpoint.class);
+  private static final LogLimit failures = new LogLimit(Duration.ofSeconds(10), System::nanoTime);
   private static final String TEXT = "text/plain; charset=utf-8";
   private static final int BACKLOG = 64;
   private static final int LEVEL_BYTES_MAX = 200;
@@ -151,6 +154,13 @@ final class HttpEndpoint implements Closeable {
       if (exchange.getResponseCode() < 0) { // else it has begun, and ends here
         exchange.getResponseHeaders().set("WWW-Authenticate", "Bearer");
         text(exchange, e.errno() == Errno.EACCES ? 401 : 503, e.getMessage() + "\n");
+      }
+    } catch (RuntimeException e) {
+      String path = exchange.getHttpContext().getPath();
+      failures.say(more -> log.error("request for {} failed unexpectedly{}", path, more, e));
+      if (exchange.getResponseCode() < 0) {
+        // These pages are open to anonymous callers.
+        text(exchange, 500, "internal error; the stack trace is in this node's log\n");
       }
     }
   }

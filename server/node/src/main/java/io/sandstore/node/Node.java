@@ -197,7 +197,8 @@ public final class Node implements Closeable {
         new RequestDispatcher(state, handshake, founding, traffic, doors, status::respond);
     host.network().spillTo(blockDisk);
     this.server =
-        new RpcServer(host, config.listen(), new RequestHandler(host, dispatcher, background));
+        new RpcServer(
+            host, config.listen(), new RequestHandler(host, config.name(), dispatcher, background));
   }
 
   private Login login(Caller caller) {

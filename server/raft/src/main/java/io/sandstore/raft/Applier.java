@@ -2,6 +2,7 @@ package io.sandstore.raft;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
 import io.sandstore.host.NoRoomException;
@@ -375,7 +376,7 @@ final class Applier {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (IOException | RuntimeException | Error e) {
-      host.halt().halt("cannot apply the log: " + e.getMessage(), e);
+      host.halt().halt("cannot apply the log: " + Failures.describe(e), e);
     } finally {
       ended.complete(true);
     }
@@ -677,7 +678,7 @@ final class Applier {
       onSnapshot.taken(discardable);
     } catch (IOException | RuntimeException | Error e) {
       // A force that failed may have lost blocks that only the log still has.
-      host.halt().halt("cannot write a snapshot: " + e.getMessage(), e);
+      host.halt().halt("cannot write a snapshot: " + Failures.describe(e), e);
     }
   }
 }

@@ -2,6 +2,7 @@ package io.sandstore.raft;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.host.Clock;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.raft.RaftInbox.Barrier;
 import io.sandstore.raft.RaftInbox.Event;
@@ -241,7 +242,7 @@ final class RaftEventLoop {
     failed = true;
     sleepsUntil = Long.MIN_VALUE;
     if (inbox.isOpen()) {
-      host.halt().halt("the Raft log failed: " + cause.getMessage(), cause);
+      host.halt().halt("the Raft log failed: " + Failures.describe(cause), cause);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.raft;
 
 import io.sandstore.host.Clock;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
 import java.io.IOException;
@@ -121,7 +122,7 @@ final class StallWatch {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (RuntimeException | Error e) {
-      host.halt().halt("the Raft log failed during a disk stall: " + e.getMessage(), e);
+      host.halt().halt("the Raft log failed during a disk stall: " + Failures.describe(e), e);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.testkit;
 
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import java.nio.file.AccessDeniedException;
@@ -12,7 +13,7 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.NotLinkException;
 import java.util.Locale;
 
-/** Formats exceptions for the users of the command-line tools, without Java class names. */
+/** Formats exceptions for users of the command-line tools. Only internal errors name a class. */
 public final class ErrorText {
 
   private ErrorText() {}
@@ -22,6 +23,9 @@ public final class ErrorText {
    * characters are escaped; a message about a file or an argument is always one line.
    */
   public static String of(Throwable failure) {
+    if (Failures.isInternal(failure)) {
+      return Escapes.text(Failures.internal(failure));
+    }
     if (failure instanceof PosixException posix) {
       return Escapes.value(posix.errno() + ": " + posix.getMessage());
     }

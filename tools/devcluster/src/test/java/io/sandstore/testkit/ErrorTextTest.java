@@ -68,4 +68,12 @@ class ErrorTextTest {
     assertThat(ErrorText.of(new IllegalArgumentException("invalid template a\nb")))
         .isEqualTo("invalid template a\\nb");
   }
+
+  @Test
+  void uncheckedExceptionIsNamedWhetherWrappedOrNot() {
+    assertThat(ErrorText.of(new IndexOutOfBoundsException("7")))
+        .isEqualTo("internal error: java.lang.IndexOutOfBoundsException: 7");
+    assertThat(ErrorText.of(new IOException(new NullPointerException())))
+        .isEqualTo("internal error: java.lang.NullPointerException");
+  }
 }

@@ -66,7 +66,7 @@ final class AcceptLoop implements Runnable {
         return;
       } catch (IOException | RuntimeException | Error e) { // of memory, say, or of a class
         failedAt = nanos.getAsLong();
-        failure = "cannot accept connections: " + e.getMessage();
+        failure = "cannot accept connections: " + Failures.describe(e);
         lines.say(more -> log.warn("accept failed: {}{}", Failures.describe(e), more));
         try {
           sleeper.sleep(pause);

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -54,7 +55,7 @@ final class WriteLoss {
                 + " inode "
                 + inode
                 + ": earlier data was not written: "
-                + earlier.getMessage());
+                + Failures.describe(earlier));
     error.initCause(earlier);
     return error;
   }

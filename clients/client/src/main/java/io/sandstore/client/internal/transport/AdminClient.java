@@ -4,6 +4,7 @@ import static io.sandstore.rpc.internal.Waits.interrupted;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
@@ -99,7 +100,7 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
       } catch (UntrustedException e) {
         throw e;
       } catch (IOException e) {
-        failures.add(peer.address() + ": " + e.getMessage());
+        failures.add(peer.address() + ": " + Failures.describe(e));
       }
     }
     throw new PosixException(Errno.ETIMEDOUT, "no node responds: " + String.join("; ", failures));
@@ -123,7 +124,7 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
           if (e instanceof PosixException rejection) {
             requireRetryable(rejection, address);
           }
-          failure = address + ": " + e.getMessage();
+          failure = address + ": " + Failures.describe(e);
         }
         clock.sleep(deadline.leftAtMost(CHANGE_RETRY));
       }

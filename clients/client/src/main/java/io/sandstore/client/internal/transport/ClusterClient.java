@@ -10,6 +10,7 @@ import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Logs;
@@ -625,7 +626,8 @@ public final class ClusterClient implements Closeable {
     List<String> addresses = routes.peers().stream().map(RpcClient::address).toList();
     PosixException timeout =
         new PosixException(
-            Errno.ETIMEDOUT, "request to %s timed out: %s".formatted(addresses, last.getMessage()));
+            Errno.ETIMEDOUT,
+            "request to %s timed out: %s".formatted(addresses, Failures.describe(last)));
     timeout.initCause(last);
     return timeout;
   }

@@ -2,6 +2,7 @@ package io.sandstore.client.internal.transport;
 
 import io.sandstore.client.internal.transport.ReplicaSelector.Route;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.DamagedException;
@@ -127,7 +128,7 @@ public final class HedgedRead implements PendingRead {
       return host.clock().await(race, limit.left());
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
-      throw new LostException("no replica responded: " + cause.getMessage(), cause);
+      throw new LostException("no replica responded: " + Failures.describe(cause), cause);
     } catch (TimeoutException e) {
       downloads.attempted(first.begunNanos);
       attempts.forEach(attempt -> attempt.peer.failed());

@@ -10,6 +10,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -188,7 +189,7 @@ final class LocalTarget implements CopyTarget {
       // Another attempt would write the start of the file into the pipe again.
       throw regular || !Outages.isStale(e)
           ? e
-          : new PosixException(Errno.EIO, file.from() + ": " + e.getMessage());
+          : new PosixException(Errno.EIO, file.from() + ": " + Failures.describe(e));
     }
   }
 

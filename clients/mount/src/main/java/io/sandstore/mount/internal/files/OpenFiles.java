@@ -1,6 +1,7 @@
 package io.sandstore.mount.internal.files;
 
 import io.sandstore.client.SandFile;
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -312,9 +313,9 @@ public final class OpenFiles {
   /** Whoever wrote is told by the next call; what is not lost is tried again until then. */
   private static void tell(OpenFile file, IOException failure) {
     if (file.hasFailed()) { // from now on, so that this is said once
-      LOG.warn("inode {}: buffered writes were lost: {}", file.inode(), failure.getMessage());
+      LOG.warn("inode {}: buffered writes were lost: {}", file.inode(), Failures.describe(failure));
     } else {
-      LOG.debug("inode {}: cannot flush now: {}", file.inode(), failure.getMessage());
+      LOG.debug("inode {}: cannot flush now: {}", file.inode(), Failures.describe(failure));
     }
   }
 
@@ -325,7 +326,7 @@ public final class OpenFiles {
       try {
         close(handle);
       } catch (IOException e) {
-        LOG.warn("buffered writes were lost: {}", e.getMessage());
+        LOG.warn("buffered writes were lost: {}", Failures.describe(e));
       }
     }
   }

@@ -6,6 +6,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;
 import io.sandstore.mount.internal.files.Owners;
@@ -105,7 +106,7 @@ final class Backend implements Closeable {
     } catch (IOException e) {
       Status status = Status.of(e);
       if (status == Status.JUKEBOX || status == Status.IO) {
-        warnings.say(more -> LOG.warn("{} failed: {}{}", procedure, e.getMessage(), more));
+        warnings.say(more -> LOG.warn("{} failed: {}{}", procedure, Failures.describe(e), more));
       }
       // The change may have been applied, and the client would send it again as a new one.
       boolean unknownOutcome =
@@ -136,7 +137,7 @@ final class Backend implements Closeable {
     try {
       cluster.call(Connection::procedures);
     } catch (IOException e) {
-      warnings.say(more -> LOG.warn("cannot start write-back: {}{}", e.getMessage(), more));
+      warnings.say(more -> LOG.warn("cannot start write-back: {}{}", Failures.describe(e), more));
     }
   }
 

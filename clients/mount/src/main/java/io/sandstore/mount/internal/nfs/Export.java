@@ -6,6 +6,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
+import io.sandstore.host.Failures;
 import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.files.RedundantChanges;
 import io.sandstore.mount.internal.rpc.XdrReader;
@@ -101,7 +102,7 @@ final class Export {
         writeBack.close();
       }
     } catch (IOException e) {
-      LOG.warn("cannot complete write-back: {}", e.getMessage());
+      LOG.warn("cannot complete write-back: {}", Failures.describe(e));
     }
   }
 

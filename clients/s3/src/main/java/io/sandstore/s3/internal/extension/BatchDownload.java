@@ -4,6 +4,7 @@ import io.sandstore.client.BatchEntry;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.extension.BatchRequest.Item;
 import io.sandstore.s3.internal.object.ObjectBuffers;
@@ -221,6 +222,6 @@ final class BatchDownload {
           case EINVAL -> S3Error.INVALID_ARGUMENT;
           default -> S3Exception.of(e).error();
         };
-    return error.with("cannot read " + name + ": " + e.getMessage());
+    return error.with("cannot read " + name + ": " + Failures.describe(e));
   }
 }

@@ -2,6 +2,7 @@ package io.sandstore.s3.internal.server;
 
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ClusterTracker;
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.auth.Signatures;
 import io.sandstore.s3.internal.event.BucketEvents;
@@ -106,6 +107,7 @@ public final class S3Handler extends Handler.Abstract {
     private String resource = "/";
     private Api api = Api.S3;
     private boolean listens;
+    private boolean authenticated;
 
     Call(Request request, Response response) {
       this.request = request;
@@ -150,6 +152,7 @@ public final class S3Handler extends Handler.Abstract {
       }
       Seal seal =
           backend.signatures().verify(message, parameters, target.hosted() ? target.bucket() : "");
+      authenticated = true;
       if (presigned) {
         message = message.withQuery(parameters);
       }
@@ -259,8 +262,16 @@ public final class S3Handler extends Handler.Abstract {
         case EofException gone ->
             S3Error.INCOMPLETE_BODY.with("the request body is shorter than its declared length");
         case PosixException posix -> S3Exception.of(posix);
-        default -> S3Error.INTERNAL.with("internal error: retry the request");
+        default -> S3Error.INTERNAL.with(cause(e) + "; the stack trace is in the gateway's log");
       };
+    }
+
+    /** An anonymous caller gets no details, because they may describe another user's data. */
+    private String cause(Exception e) {
+      if (!authenticated) {
+        return "internal error";
+      }
+      return e instanceof IOException ? Failures.describe(e) : Failures.internal(e);
     }
   }
 }

@@ -3,6 +3,7 @@ package io.sandstore.s3.internal.server;
 import static java.util.Objects.requireNonNullElse;
 
 import io.sandstore.client.internal.ClusterTracker;
+import io.sandstore.host.Failures;
 import io.sandstore.s3.internal.auth.Signatures;
 import io.sandstore.s3.internal.protocol.Message;
 import io.sandstore.s3.internal.protocol.S3Exception;
@@ -75,7 +76,7 @@ record StatusPages(ClusterTracker<Backend> cluster, GatewayMetrics metrics, Stri
       cluster.call(backend -> backend.store().client().stat(backend.store().root()));
       return new Page(200, "ok\n");
     } catch (IOException e) {
-      return new Page(503, "the cluster is unavailable: " + e.getMessage() + "\n");
+      return new Page(503, "the cluster is unavailable: " + Failures.describe(e) + "\n");
     }
   }
 }

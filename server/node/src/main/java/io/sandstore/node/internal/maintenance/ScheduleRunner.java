@@ -2,6 +2,7 @@ package io.sandstore.node.internal.maintenance;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.state.ScheduleTable;
 import io.sandstore.replication.Cluster;
@@ -91,6 +92,6 @@ final class ScheduleRunner {
     failures.incrementAndGet();
     failing.add(ScheduleTable.Key.of(schedule));
     retries.put(ScheduleTable.Key.of(schedule), clock.deadline(RETRY));
-    log.warn("scheduled snapshot of {} failed: {}", schedule.getPath(), cause.getMessage());
+    log.warn("scheduled snapshot of {} failed: {}", schedule.getPath(), Failures.describe(cause));
   }
 }

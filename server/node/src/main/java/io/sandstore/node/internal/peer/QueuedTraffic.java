@@ -3,6 +3,7 @@ package io.sandstore.node.internal.peer;
 import com.google.protobuf.ByteString;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
@@ -141,7 +142,7 @@ public final class QueuedTraffic implements Closeable {
       try {
         step.run();
       } catch (IOException | RuntimeException | Error e) {
-        log.debug("cannot send messages to {}: {}", to, e.getMessage());
+        log.debug("cannot send messages to {}: {}", to, Failures.describe(e));
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         return;

@@ -36,6 +36,7 @@ public final class RequestHandler implements RpcServer.Handler {
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(10);
 
   private final Host host;
+  private final String name;
   private final Handshake handshake;
   private final RequestDispatcher dispatcher;
   private final BackgroundBudget background;
@@ -45,7 +46,9 @@ public final class RequestHandler implements RpcServer.Handler {
   private final LogLimit deniedLog;
   private final LogLimit unauthenticatedLog;
 
-  public RequestHandler(Host host, RequestDispatcher dispatcher, BackgroundBudget background) {
+  public RequestHandler(
+      Host host, String name, RequestDispatcher dispatcher, BackgroundBudget background) {
+    this.name = name;
     this.host = host;
     this.handshake = dispatcher.handshake();
     this.dispatcher = dispatcher;
@@ -53,6 +56,11 @@ public final class RequestHandler implements RpcServer.Handler {
     this.droppedLog = new LogLimit(LOG_INTERVAL, host.clock()::nanos);
     this.deniedLog = new LogLimit(LOG_INTERVAL, host.clock()::nanos);
     this.unauthenticatedLog = new LogLimit(LOG_INTERVAL, host.clock()::nanos);
+  }
+
+  @Override
+  public String name() {
+    return name;
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.sandstore.node.internal.request;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
@@ -242,7 +243,7 @@ public final class Router implements Cluster {
         why = String.valueOf(e.getMessage());
       } catch (IOException e) {
         mayHaveHappened |= e instanceof LostException && forward.get().hasMutate();
-        why = String.valueOf(e.getMessage());
+        why = Failures.describe(e);
       }
       if (deadline.left().compareTo(RETRY) <= 0) {
         throw new LostException("the primary could not be reached in time: " + why);

@@ -2,6 +2,7 @@ package io.sandstore.cli.internal.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -42,7 +43,8 @@ interface Kubectl {
       return output.get(SECONDS_MAX, TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
       Throwable cause = e.getCause();
-      String reason = cause == null ? "timed out after " + SECONDS_MAX + " s" : cause.getMessage();
+      String reason =
+          cause == null ? "timed out after " + SECONDS_MAX + " s" : Failures.describe(cause);
       throw new IOException("'%s' failed: %s".formatted(String.join(" ", command), reason), e);
     } finally {
       process.destroyForcibly();
