@@ -61,7 +61,7 @@ push_image() {
     ARCH=$architecture build_and_push
     images+=("$image")
   done
-  [ ${#images[@]} = 1 ] || push_manifest_list "${images[@]}"
+  [ ${#images[@]} = 1 ] || push_manifest_list ${images[@]+"${images[@]}"}
   say "pushed $image"
   printf '%s\n' "$image" >"$1"
 }

@@ -52,7 +52,7 @@ find_records() {
   records=''
   list_permitted secret -l owner=helm -o 'jsonpath={range .items[*]}{.metadata.name} {.data.release}{"\n"}{end}'
   while read -r name release; do
-    if { base64 --decode <<<"$release" | base64 --decode | gunzip | grep -c '"chart":{"metadata":{"name":"sandstore"'; } >/dev/null 2>&1; then
+    if { base64 -d <<<"$release" | base64 -d | gunzip | grep -c '"chart":{"metadata":{"name":"sandstore"'; } >/dev/null 2>&1; then
       records=$(lines "$records" "secret/$name")
     fi
   done <<<"$listed"

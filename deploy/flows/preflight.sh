@@ -184,7 +184,7 @@ require_quota() {
     }
     BEGIN {
       factor["m"] = 0.001; factor["k"] = 1000; factor["M"] = 1e6; factor["G"] = 1e9; factor["T"] = 1e12
-      factor["Ki"] = 1024; factor["Mi"] = 1024 ^ 2; factor["Gi"] = 1024 ^ 3; factor["Ti"] = 1024 ^ 4
+      factor["Ki"] = 1024; factor["Mi"] = 1024 * 1024; factor["Gi"] = 1024 * factor["Mi"]; factor["Ti"] = 1024 * factor["Gi"]
     }
     /^pod\|/ { split($0, p, "|"); add(goes, p[2], p[3], p[4], p[5]) }
     /^claim\|/ { split($0, p, "|"); claim(goes, p[2]) }

@@ -39,7 +39,7 @@ require_usable_secrets() {
     ask data get secret "$name" -o 'jsonpath={.data.ca\.crt}|{.data.tls\.key}|{.data.tls\.crt}'
     mkdir -p "$scratch/brought/$name"
     for key in ca.crt tls.key tls.crt; do
-      printf '%s\n' "${data%%|*}" | base64 --decode >"$scratch/brought/$name/$key"
+      printf '%s\n' "${data%%|*}" | base64 -d >"$scratch/brought/$name/$key"
       data=${data#*|}
     done
   done
@@ -62,7 +62,7 @@ fetch_authorities() {
   ask archive get secret $AUTHORITIES --ignore-not-found -o 'jsonpath={.data.archive}'
   [ -n "$archive" ] || return 1
   mkdir -p "$authorities"
-  printf '%s\n' "$archive" | base64 --decode | tar -xzf - -C "$authorities" || die "cannot unpack the Secret $AUTHORITIES"
+  printf '%s\n' "$archive" | base64 -d | tar -xzf - -C "$authorities" || die "cannot unpack the Secret $AUTHORITIES"
 }
 
 make_authorities() {
@@ -117,7 +117,7 @@ fetch_client() {
   mkdir -p "$SANDSTORE_CERTS"
   chmod 700 "$clients"
   for file in "$SANDSTORE_CERTS"/{ca,key,cert}.pem; do
-    (umask 077 && printf '%s\n' "${data%%|*}" | base64 --decode >"$file.$$")
+    (umask 077 && printf '%s\n' "${data%%|*}" | base64 -d >"$file.$$")
     mv "$file.$$" "$file" # a client may be reading it
     data=${data#*|}
   done

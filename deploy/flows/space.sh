@@ -100,12 +100,14 @@ announce_headroom() {
         amount = all[i]; sub(/.*available./, "", amount)
         unit = amount; sub(/^[0-9.]*/, "", unit)
         power = unit == "" ? 0 : index("KMGTP", toupper(substr(unit, 1, 1)))
-        bytes = unit == "%" ? total * (amount % 100) / 100 : amount * (unit ~ /i/ ? 1024 : 1000) ^ power
+        bytes = unit == "%" ? total * (amount % 100) / 100 : amount + 0
+        for (; power > 0; power--) bytes *= unit ~ /i/ ? 1024 : 1000
         if (bytes > most) most = bytes
       }
       if (!total || !most) exit
+      gib = 1024 * 1024 * 1024
       printf "note: after this update, nodes on a file system of the kubelet stop writes at %.1f GiB free; %.1f GiB are free now\n",
-        (most + total / 100) / 2 ^ 30 + 1, free / 2 ^ 30
+        (most + total / 100) / gib + 1, free / gib
       print "      if that leaves too little, they stay writable and warn until you delete files; EVICTION=none switches it off"
     }'
 }
