@@ -91,7 +91,9 @@ class KubernetesTest {
                 "get", "pvc", "-l", "app=sandstore,component=node", "-o", "jsonpath=" + claims))
         .isEqualTo("Bound sandstore-local-ssd,".repeat(3));
     assertThat(here.make("k8s-smoke").succeeds().output()).contains("26 of 26 steps passed");
-    assertThat(here.make("k8s-status").succeeds().output()).contains("PRIMARY", "FOLLOWER");
+    assertThat(here.make("k8s-status").succeeds().output())
+        .contains("PRIMARY", "FOLLOWER")
+        .containsPattern("sandstore-2 .* commit: [0-9a-f]{8}");
     for (String pod : PODS) {
       String metrics = "/api/v1/namespaces/default/pods/" + pod + ":9080/proxy/metrics";
       assertThat(here.kubectl("get", "--raw", metrics))

@@ -185,8 +185,8 @@ class PlantedInFlowsTest {
         edit("rollout", "  elif [ -n \"$pod_uid\" ] && [ -z \"$pod_deleted\" ]; then", "  else"),
         edit(
             "rollout",
-            "    change delete pod \"$pod\" --ignore-not-found --wait=false",
-            "    change delete pod \"$pod\" --wait=false")),
+            "change delete pod \"$1\" --ignore-not-found --wait=false",
+            "change delete pod \"$1\" --wait=false")),
     ROLLBACK_KNOWS_OF_NO_CHANGE_BY_HAND(
         3,
         "aChangeMadeByHandIsNoDeadEnd",

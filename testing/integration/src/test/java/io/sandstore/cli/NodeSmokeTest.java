@@ -16,8 +16,20 @@ import org.junit.jupiter.params.provider.ValueSource;
 class NodeSmokeTest {
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "large", "read", "chain"})
-  void everyNodePassesInEachRoleAndNothingIsLeft(String profile, @TempDir Path directory)
+  @ValueSource(strings = {"raft", "large"})
+  void bothMetadataEngines(String profile, @TempDir Path directory) throws Exception {
+    everyNodePassesAndNothingIsLeft(profile, directory);
+  }
+
+  @ParameterizedTest
+  @Tag("long")
+  @Tag("etcd")
+  @ValueSource(strings = {"raft-r1", "read", "flash", "training", "chain", "relay", "kvcache"})
+  void otherProfiles(String profile, @TempDir Path directory) throws Exception {
+    everyNodePassesAndNothingIsLeft(profile, directory);
+  }
+
+  private static void everyNodePassesAndNothingIsLeft(String profile, Path directory)
       throws Exception {
     try (TestCluster cluster = new TestCluster(directory, Map.of("SANDSTORE_PROFILE", profile));
         SandstoreClient client = cluster.client()) {
