@@ -8,6 +8,7 @@
 source "$flows/lock.sh"
 : "${NAMESPACE:=default}"
 source "$flows/secrets.sh"
+source "$flows/namespace.sh"
 
 # Every call of kubectl names its context: nothing ever uses the current one.
 kube() { kubectl --context="$KUBE_CONTEXT" --namespace="$NAMESPACE" --request-timeout=15s "$@"; }
@@ -122,16 +123,6 @@ has_namespace() {
   [ "$NAMESPACE" != default ] || return 0
   ask there get namespace "$NAMESPACE" --ignore-not-found -o name
   [ -n "$there" ]
-}
-
-# provide_namespace LEVEL: of Pod Security. One that is there may have pods of others, and keeps its labels.
-provide_namespace() {
-  local there
-  if has_namespace; then return 0; fi
-  printf '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"%s","labels":{"pod-security.kubernetes.io/enforce":"%s"}}}\n' \
-    "$NAMESPACE" "$1" >"$scratch/namespace.json"
-  ask there apply -f "$scratch/namespace.json"
-  say "$there"
 }
 
 # Somebody must have said which node has the SSD.

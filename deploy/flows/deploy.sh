@@ -120,7 +120,7 @@ require_architecture
 require_storage_class
 refuse_disk_pressure
 [ -n "$unknown_settings" ] || learn_thresholds
-provide_namespace restricted
+provide_namespace
 lock k8s-deploy
 find_kept_size
 instance=$(date -u +%Y%m%d-%H%M%S)-$$

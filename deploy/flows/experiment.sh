@@ -1,10 +1,15 @@
 #!/usr/bin/env bash
 # experiment.sh OWNER PROFILE...: the start of 'make experiment WHERE=k8s'. Prints each profile's image, removes what
 # an earlier process of the same experiment left, and starts the pod through which commands run on the SSD's node.
+# experiment.sh --end OWNER: restores the namespace's Pod Security level after the pod was deleted.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/teardown.sh"
 : "${PULL_TIMEOUT:=120}"
+if [ "$1" = --end ]; then
+  restore_pod_security "$2"
+  exit 0
+fi
 owner=$1
 shift
 
@@ -22,7 +27,7 @@ for PROFILE; do
 done
 require_context
 require_ssd_node
-provide_namespace privileged
+provide_namespace
 lock experiment
 ask answer get pods -l "$EXPERIMENT=$owner" -o name
 if [ -n "$answer" ]; then
@@ -68,10 +73,12 @@ spec:
       startupProbe: {exec: {command: [/on-node, "true"]}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 30}
 YAML
 doing="starting a privileged pod on the SSD's node"
+lift_pod_security "$owner"
 deadline=$(($(now) + PULL_TIMEOUT))
-# A namespace gets its account a moment after it was made, and takes no pod before.
+# A new namespace takes no pod until it has its account, and admission reads the namespace's labels from a cache.
 until call apply -f "$scratch/pod.yaml"; do
-  [[ $refusal = *serviceaccount* && $(now) -lt $deadline ]] || die "the cluster rejected the privileged pod" "$refusal"
+  [[ $refusal != *PodSecurity* || -n $lifted_for ]] || refuse_pod_security
+  [[ $refusal =~ serviceaccount|PodSecurity && $(now) -lt $deadline ]] || die "the cluster rejected the privileged pod" "$refusal"
   sleep 1
 done
 until ask answer get pod $SUBSTRATE_POD -o 'jsonpath={.status.containerStatuses[*].started}' && [ "$answer" = true ]; do

@@ -44,11 +44,12 @@ remove_left_substrate() {
   local seen home
   [ -z "$SUBSTRATE_MOUNT" ] || return 0
   ask seen get pods -l $EXPERIMENT -o 'jsonpath={range .items[*]}home={.metadata.annotations.sandstore\.io/home}{end}'
-  [ -n "$seen" ] || return 0
+  [ -n "$seen" ] || { restore_pod_security && return 0; }
   doing="removing the substrate of an experiment" home=${seen#home=}
   [ -z "$home" ] || call exec $SUBSTRATE_POD -- /on-node sh -c "$(cat substrates/remove.sh)" sh "$home" ||
     die "cannot remove the substrate in $home on the node" "$refusal" "when it is no longer in use: make k8s-destroy"
   [ -z "$home" ] || say "$answer"
   change delete pods -l $EXPERIMENT --ignore-not-found --timeout="${DESTROY_TIMEOUT}s"
+  restore_pod_security
   before=$before$'\n'"pod/$SUBSTRATE_POD and its substrate"
 }

@@ -16,6 +16,7 @@ import java.util.Optional;
 final class KubernetesSite implements Site {
 
   private static final String POD = "sandstore-substrate";
+  private static final String FLOW = Checkout.resolve("deploy/flows/experiment.sh").toString();
   private static final Path PROVISIONERS_DEFAULT = Path.of("/opt/local-path-provisioner");
 
   private final String context = variable("KUBE_CONTEXT", "minikube-laptop");
@@ -58,8 +59,7 @@ final class KubernetesSite implements Site {
   public synchronized Map<String, String> open(List<String> profiles, String owner)
       throws IOException {
     this.owner = owner;
-    List<String> flow =
-        new ArrayList<>(List.of(Checkout.resolve("deploy/flows/experiment.sh").toString(), owner));
+    List<String> flow = new ArrayList<>(List.of(FLOW, owner));
     profiles.forEach(profile -> flow.add(Checkout.profileForFlows(profile)));
     mayHavePod = true;
     Shell.HERE
@@ -182,6 +182,7 @@ final class KubernetesSite implements Site {
       // The pod of a killed process is the only record of its substrate.
       if (leftoversRemoved || kubectl.run("get", "pods", selector, homes).isEmpty()) {
         kubectl.run("delete", "pods", selector);
+        Shell.HERE.run(FLOW, "--end", owner);
       }
       mayHavePod = false;
     } catch (IOException e) {
