@@ -18,6 +18,7 @@ import java.util.Optional;
  */
 final class Disk implements AutoCloseable {
 
+  private static final Path ATTACH = Checkout.resolve("substrates/attach.sh");
   private static final Path REMOVE = Checkout.resolve("substrates/remove.sh");
 
   private final Shell shell;
@@ -48,7 +49,7 @@ final class Disk implements AutoCloseable {
    * @param whole a device that is taken as it is, and whose content is lost; empty: an image
    * @param bytes of the image
    */
-  synchronized void make(Optional<Device> whole, long bytes) throws IOException {
+  synchronized void make(Mkfs mkfs, Optional<Device> whole, long bytes) throws IOException {
     if (gone) {
       throw new IOException("interrupted");
     }
@@ -64,9 +65,9 @@ final class Disk implements AutoCloseable {
       whole.get().erase(shell);
     } else {
       shell.run("fallocate", "-l", Long.toString(bytes), image.toString());
-      device = shell.run("losetup", "--direct-io=on", "--find", "--show", image.toString());
+      device = shell.script(Files.readString(ATTACH), image.toString());
     }
-    shell.run(substrate.mkfsOn(device));
+    mkfs.format(substrate, device);
     List<String> command = new ArrayList<>(List.of("mount", "-t", substrate.type()));
     if (!substrate.options().isEmpty()) {
       command.addAll(List.of("-o", substrate.options()));

@@ -142,6 +142,13 @@ final class KubernetesSite implements Site {
     return withoutDeadline.through("exec", POD, "--", "/on-node");
   }
 
+  /** Commands in the pod itself take the same lock as those that run on the node. */
+  @Override
+  public Mkfs mkfs() {
+    Shell pod = withoutDeadline.through("exec", POD, "--", "flock", "--close", "/on-node");
+    return new Mkfs(shell(), Optional.of(pod));
+  }
+
   @Override
   public Path directory() {
     return directory.orElseThrow();

@@ -33,6 +33,11 @@ record LocalSite(Path directory, int port) implements Site {
   }
 
   @Override
+  public Mkfs mkfs() {
+    return Mkfs.LOCAL;
+  }
+
+  @Override
   public Path home() {
     return directory.resolve("sandstore-experiment-turn");
   }

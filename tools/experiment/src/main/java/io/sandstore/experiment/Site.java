@@ -27,6 +27,9 @@ interface Site extends AutoCloseable {
   /** Of the machine that has the disk. */
   Shell shell();
 
+  /** Returns the means to create file systems on that machine. */
+  Mkfs mkfs();
+
   /** On that machine, on the disk that is asked about. */
   Path directory();
 

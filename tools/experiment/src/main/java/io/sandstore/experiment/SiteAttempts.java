@@ -57,10 +57,13 @@ record SiteAttempts(
         try {
           site.stopLeftovers(disk);
           String lacks = substrate.lacks(site.shell());
+          if (lacks.isEmpty()) {
+            lacks = site.mkfs().provide(substrate); // A restarted pod has lost its packages.
+          }
           if (!lacks.isEmpty()) {
             return Turn.without(round, pair, lacks, true);
           }
-          disk.make(device, plan.diskGibibytes() * GIBIBYTE);
+          disk.make(site.mkfs(), device, plan.diskGibibytes() * GIBIBYTE);
           return work.run(round);
         } catch (IOException | IllegalArgumentException e) {
           return Turn.without(round, pair, ErrorText.of(e), false);

@@ -134,7 +134,12 @@ record Substrate(
     return command;
   }
 
-  /** Why it cannot be had on a machine, and what to do about it; empty: it can. */
+  /** Returns the name or path of its mkfs. */
+  String program() {
+    return mkfsOn("").getFirst();
+  }
+
+  /** Returns why a machine cannot mount it, with the remedy; empty if it can. */
   String lacks(Shell shell) throws IOException {
     if (isPlain()) {
       return "";
@@ -144,12 +149,6 @@ record Substrate(
     }
     if (!shell.ask("id", "-u").equals("0")) {
       return "needs root, for a loop device: sudo make experiment ...";
-    }
-    String program = mkfsOn("").getFirst();
-    if (!shell.has(program)) {
-      return program
-          + " is missing"
-          + (debianPackage.isEmpty() ? "" : ": apt install " + debianPackage);
     }
     shell.ask("modprobe", type);
     boolean known =

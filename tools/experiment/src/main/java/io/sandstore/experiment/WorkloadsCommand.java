@@ -54,7 +54,7 @@ final class WorkloadsCommand implements Callable<Integer> {
     // Runs after the last round, after a failure and at Ctrl-C.
     Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(cluster, disk)));
     WorkloadCluster.stopLeftovers(disk);
-    disk.make(Optional.empty(), 0);
+    disk.make(Mkfs.LOCAL, Optional.empty(), 0);
     cluster.start();
     List<String> flags =
         List.of("--mount=" + cluster.mounted(), "--local=" + cluster.local(), "--rounds=1");
