@@ -124,7 +124,8 @@ refuse_provisioner() {
   [ "$STORAGE_CLASS" != "$OWN_CLASS" ] ||
     advice="k3s includes it; on minikube run: minikube addons enable storage-provisioner-rancher; or choose another STORAGE_CLASS"
   die "the storage provisioner $provisioner created no volume in $VOLUME_TIMEOUT s; nothing was deleted" \
-    "${events##*$'\n'}" "is it installed? $advice" "if it is only slow, raise VOLUME_TIMEOUT"
+    "${events##*$'\n'}" "is it installed? $advice" "if it is only slow, raise VOLUME_TIMEOUT" \
+    "if a taint keeps its pod Pending: $kube_words taint node <node> sandstore.io/storage:NoSchedule-"
 }
 
 refuse_old_image() {
