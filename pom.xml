@@ -45,6 +45,7 @@
 
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
+    <maven.compiler.failOnWarning>true</maven.compiler.failOnWarning>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <protobuf.version>4.36.2</protobuf.version>
@@ -62,10 +63,11 @@
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
     <test.compiler.c2>-XX:FreqInlineSize=60 -XX:InlineSmallCode=800 -XX:MaxInlineLevel=7 -XX:LoopOptsCount=5</test.compiler.c2>
     <test.pages/>
+    <test.unknownOptions/>
     <test.memory>-Xmx1g</test.memory>
     <!-- For modules that run for minutes: a small heap, metaspace or code cache causes full collections. -->
     <test.memory.presized>-Xms1g -XX:MetaspaceSize=256m -XX:ReservedCodeCacheSize=240m</test.memory.presized>
-    <argLine>${test.compiler} ${test.pages} ${test.memory} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
+    <argLine>${test.unknownOptions} ${test.compiler} ${test.pages} ${test.memory} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false -XX:+ExitOnOutOfMemoryError -Dlogback.configurationFile=${maven.multiModuleProjectDirectory}/testing/logback-test.xml</argLine>
   </properties>
 
   <dependencyManagement>
@@ -194,6 +196,15 @@
       </build>
     </profile>
     <profile>
+      <!-- A newer JDK may have new warnings and lack a tuning option. On JDK 25, both remain errors. -->
+      <id>newer-jdk</id>
+      <activation><jdk>[26,)</jdk></activation>
+      <properties>
+        <maven.compiler.failOnWarning>false</maven.compiler.failOnWarning>
+        <test.unknownOptions>-XX:+IgnoreUnrecognizedVMOptions</test.unknownOptions>
+      </properties>
+    </profile>
+    <profile>
       <!-- The compiler plugins of testing/lint.sh. -->
       <id>linters</id>
       <dependencies>
@@ -226,7 +237,6 @@
             <!-- The -J options count only under an older JDK, where Maven forks the compiler. -->
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:+UseSerialGC</arg>
-            <arg>-Werror</arg>
           </compilerArgs>
         </configuration>
         <executions>

@@ -18,7 +18,8 @@ disabled=(
 checks="-XepDisableWarningsInGeneratedCode -Xep:UnusedMethod:WARN -Xep:UnusedVariable:WARN$(printf ' -Xep:%s:OFF' "${disabled[@]}")"
 checks+=' -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:HandleTestAssertionLibraries=true'
 
-options=(-J-XX:+UseSerialGC -J-Xms1g -J-Xmx3g -J-XX:FreqInlineSize=60 -J-XX:InlineSmallCode=800 -J-XX:MaxInlineLevel=7)
+options=(-J-XX:+UseSerialGC -J-Xms1g -J-Xmx3g)
+options+=(-J-XX:+IgnoreUnrecognizedVMOptions -J-XX:FreqInlineSize=60 -J-XX:InlineSmallCode=800 -J-XX:MaxInlineLevel=7)
 [ ! -d /sys/kernel/mm/transparent_hugepage ] || options+=(-J-XX:+UseTransparentHugePages)
 options+=(-J--add-exports=jdk.compiler/com.sun.tools.javac.{api,file,main,model,parser,processing,tree,util}"=ALL-UNNAMED")
 options+=(-J--add-opens=jdk.compiler/com.sun.tools.javac.{code,comp}"=ALL-UNNAMED")

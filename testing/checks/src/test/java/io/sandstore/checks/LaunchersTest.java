@@ -10,8 +10,11 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the scripts in bin/ against programs that only print what they are given. */
 class LaunchersTest {
@@ -138,5 +141,64 @@ class LaunchersTest {
     assertThat(run("sandstore", "_JAVA_OPTIONS=-Xmx1g SANDSTORE_HEAP=2g", "node"))
         .contains("would override SANDSTORE_HEAP")
         .endsWith("exit 64");
+  }
+
+  private void realJava() throws IOException {
+    java("exec '%s/bin/java' \"$@\"".formatted(System.getProperty("java.home")));
+    script("tools/cli/target/lib/sandstore-cli-0.jar", "");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"})
+  void misspeltOptionOfTheUserIsRejected(String variable) throws Exception {
+    realJava();
+    for (String launcher : List.of("sandstore", "tool-java")) {
+      assertThat(run(launcher, variable + "=-XX:+Misspelt", "--version"))
+          .contains("Unrecognized VM option 'Misspelt'")
+          .endsWith("exit 1");
+    }
+    assertThat(run("tool-java", variable + "=-XX:+UseSerialGC", "--version")).endsWith("exit 0");
+  }
+
+  @Test
+  void reasonWhyTheJvmDoesNotStartGoesToStandardError() throws Exception {
+    realJava();
+    assertThat(run("sandstore", "_JAVA_OPTIONS=-Xmx1k", "cat /file >/dev/null"))
+        .contains("Too small maximum heap")
+        .endsWith("exit 1");
+  }
+
+  private String jdk(String home, String version) throws IOException {
+    script(home + "/bin/javac", "");
+    Files.writeString(checkout.resolve(home + "/release"), "JAVA_VERSION=\"" + version + "\"\n");
+    return checkout.resolve(home).toString();
+  }
+
+  /** Runs bin/find-jdk with the checkout as the root directory, and no programs on the PATH. */
+  private String findJdk(String javaHome) throws Exception {
+    String script =
+        Files.readString(Path.of("../../bin/find-jdk"))
+            .replaceAll("(?<=[ (])/(usr|opt|home|Library)/", checkout + "$0");
+    ProcessBuilder builder = new ProcessBuilder("sh", "-c", script).redirectErrorStream(true);
+    builder.environment().clear();
+    builder.environment().putAll(Map.of("PATH", "/none", "HOME", "/none", "JAVA_HOME", javaHome));
+    return new String(builder.start().getInputStream().readAllBytes(), UTF_8).strip();
+  }
+
+  @Test
+  void jdk25IsPreferredUnlessJavaHomeNamesANewerOne() throws Exception {
+    String brew = "opt/homebrew/opt/%s/libexec/openjdk.jdk/Contents/Home";
+    String old = jdk("usr/lib/jvm/java-21", "21.0.9");
+    assertThat(findJdk(old)).contains("no JDK 25", "brew install openjdk@25");
+
+    String newest = jdk("usr/lib/jvm/java-28", "28-ea");
+    String newer = jdk(brew.formatted("openjdk"), "27");
+    assertThat(findJdk("")).isEqualTo(newer);
+
+    String tested = jdk(brew.formatted("openjdk@25"), "25.0.3");
+    script("usr/libexec/java_home", "echo " + newer);
+    assertThat(findJdk("")).isEqualTo(tested);
+    assertThat(findJdk(old)).isEqualTo(tested);
+    assertThat(findJdk(newest)).isEqualTo(newest);
   }
 }

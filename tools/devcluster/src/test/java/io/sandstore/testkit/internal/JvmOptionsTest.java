@@ -2,6 +2,7 @@ package io.sandstore.testkit.internal;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.NodeMemory;
@@ -10,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -126,5 +128,36 @@ class JvmOptionsTest {
     assertThat(LocalCluster.command("-Xmx2g"))
         .containsSubsequence("-XX:+UseSerialGC", "-Xmx364m", "-Xmx2g", "-cp")
         .endsWith(JvmOptions.MAIN_CLASS, "node");
+  }
+
+  /** Returns the messages of a JVM that parses these options, and then its version if it can. */
+  private static String parse(List<String> options) throws IOException {
+    List<String> command = new ArrayList<>(options);
+    command.addFirst(JvmOptions.java());
+    command.add("-Xinternalversion");
+    ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+    builder.environment().keySet().removeIf(name -> name.matches(".*JAVA.*_OPTIONS"));
+    return new String(builder.start().getInputStream().readAllBytes(), UTF_8);
+  }
+
+  @Test
+  void jdk25KnowsEveryOptionAndWarnsOfNone() throws IOException {
+    assumeTrue(Runtime.version().feature() == 25, "the options are chosen for JDK 25");
+    List<String> options = JvmOptions.of(names().toArray(String[]::new));
+    options.add("-XX:-IgnoreUnrecognizedVMOptions");
+    assertThat(parse(options)).isEqualTo(parse(List.of()));
+    options.add("-XX:Misspelt=1");
+    assertThat(parse(options)).contains("Unrecognized VM option 'Misspelt=1'");
+  }
+
+  @Test
+  void optionThatTheJdkLacksStopsOnlyTheImage() throws IOException {
+    for (String name : List.of("jvm_common", "jvm_archive_writer", "jvm_image")) {
+      List<String> options = JvmOptions.of(name);
+      options.add("-XX:RemovedInANewerJdk=1");
+      assertThat(parse(options).contains("Unrecognized"))
+          .as(name)
+          .isEqualTo(name.equals("jvm_image"));
+    }
   }
 }
