@@ -14,6 +14,7 @@ import io.sandstore.testkit.internal.JvmOptions;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -28,6 +29,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -57,6 +59,9 @@ public final class LocalCluster {
   /** The setting that makes the nodes' HTTP ports serve HTTPS. */
   public static final String HTTP_CERT = "SANDSTORE_HTTP_CERT";
 
+  /** Enough for the JVM's reasons not to start, which end with two lines of boilerplate. */
+  private static final int LOG_LINES_SHOWN = 10;
+
   private static final String HTTPS = "https";
 
   /** Leaves room for a node's name: Java on macOS binds paths of about 100 bytes at most. */
@@ -73,6 +78,19 @@ public final class LocalCluster {
   private final boolean pages;
   private final boolean withEtcd;
   private final List<String> options;
+
+  /** A node's process, and the length of its log before it started. */
+  private record Launch(Process process, long logOffset) {
+
+    /** Returns false if the node was stopped or killed. The JDK learns of an exit with a delay. */
+    boolean hasFailed() throws InterruptedException {
+      return process.waitFor(Duration.ofSeconds(1))
+          && !List.of(0, 128 + 9, 128 + 15).contains(process.exitValue());
+    }
+  }
+
+  /** The latest start of each node through this object. */
+  private final Map<String, Launch> launches = new ConcurrentHashMap<>();
 
   /**
    * @param directory where data, logs and process ids go
@@ -298,7 +316,9 @@ public final class LocalCluster {
     }
     builder.redirectErrorStream(true);
     builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log(name).toFile()));
+    long logOffset = log(name).toFile().length();
     Process process = builder.start();
+    launches.put(name, new Launch(process, logOffset));
     processFile(name).write(process.toHandle());
   }
 
@@ -448,15 +468,38 @@ public final class LocalCluster {
     return new SandstoreClient(host(32), ClientConfig.of(seeds()));
   }
 
-  /** Nodes that do not run, because of a setting say, will not answer however long one waits. */
-  private void failIfNoneRuns() throws IOException {
-    if (isRunning()) {
-      return;
+  /** Throws if no node runs, or if fewer than needed do because one has failed by itself. */
+  private void failIfTooFewRun(int needed) throws IOException, InterruptedException {
+    List<String> down = new ArrayList<>();
+    for (String name : names()) {
+      if (process(name).isEmpty()) {
+        down.add(name);
+      }
     }
-    List<String> said = Files.readAllLines(log(NAMES.getFirst()));
-    throw new IOException(
-        "no node is running; last log line of %s: %s"
-            .formatted(NAMES.getFirst(), said.isEmpty() ? "none" : said.getLast()));
+    int running = names().size() - down.size();
+    for (String name : down) {
+      Launch launch = launches.get(name);
+      if (running < needed && launch != null && launch.hasFailed()) {
+        throw new IOException(describeExit(name, launch));
+      }
+    }
+    if (running == 0) {
+      List<String> said = Files.readAllLines(log(NAMES.getFirst()));
+      throw new IOException(
+          "no node is running; last log line of %s: %s"
+              .formatted(NAMES.getFirst(), said.isEmpty() ? "none" : said.getLast()));
+    }
+  }
+
+  private String describeExit(String name, Launch launch) throws IOException {
+    List<String> lines;
+    try (InputStream in = Files.newInputStream(log(name))) {
+      in.skipNBytes(launch.logOffset);
+      lines = new String(in.readAllBytes(), StandardCharsets.UTF_8).lines().toList();
+    }
+    List<String> last = lines.subList(Math.max(0, lines.size() - LOG_LINES_SHOWN), lines.size());
+    return "%s exited with status %d; %s ends with:\n%s"
+        .formatted(name, launch.process.exitValue(), log(name), String.join("\n", last));
   }
 
   /**
@@ -484,7 +527,7 @@ public final class LocalCluster {
                       + "in %s/*/log")
                   .formatted(limit.toSeconds(), ready, directory));
         }
-        failIfNoneRuns();
+        failIfTooFewRun(ready);
         Thread.sleep(Authority.isIn(certificates()) ? 100 : 50); // each look is a handshake
       }
     }

@@ -39,4 +39,15 @@ class LocalClusterTest {
     assertThat(other).as("of somebody else's etcd").exists();
     assertThat(block).doesNotExist();
   }
+
+  @Test
+  void nodeWhoseJvmDoesNotStartIsReportedWithTheMessageOfThatStart() throws Exception {
+    Files.writeString(file("sandstore-0/log"), "an earlier run\n");
+    LocalCluster cluster =
+        new LocalCluster(directory, 9470, Map.of()).withOptions("-XX:MaxInlineLevel=-1");
+    cluster.startAll();
+    assertThatThrownBy(() -> cluster.awaitPrimary(3, Duration.ofMinutes(1)))
+        .hasMessageContainingAll("exited with status 1", "Improperly specified VM option")
+        .hasMessageNotContaining("an earlier run");
+  }
 }
