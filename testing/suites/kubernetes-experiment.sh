@@ -5,4 +5,4 @@
 [ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster
 
 make k8s-build PROFILE=raft
-.ci/experiment measured swept slept disconnected resumed killed
+.ci/experiment measured swept slept disconnected resumed killed redeployed

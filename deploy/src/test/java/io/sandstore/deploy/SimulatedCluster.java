@@ -22,10 +22,6 @@ import java.util.stream.Stream;
 final class SimulatedCluster {
 
   static final String NAMESPACE = "default";
-
-  /** Its pods keep the status that a test gives them. */
-  static final String SYSTEM_NAMESPACE = "kube-system";
-
   private static final long STEP_MS = 250;
   private static final long START_MS = 1_500;
   private static final long JOIN_MS = 2_000;
@@ -310,9 +306,6 @@ final class SimulatedCluster {
 
   private void runPods() {
     for (Map<String, Object> pod : all("pod").toList()) {
-      if (text(".metadata.namespace", pod).equals(SYSTEM_NAMESPACE)) {
-        continue;
-      }
       Process process = process(pod);
       String name = text(".metadata.name", pod);
       if (now >= process.stopped) {
