@@ -8,6 +8,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -102,8 +103,10 @@ public final class Smoke {
     String failure = "";
     try {
       check.run();
-    } catch (IOException | AssertionError e) {
+    } catch (IOException e) {
       failure = ErrorText.of(e);
+    } catch (AssertionError e) {
+      failure = Escapes.text(String.valueOf(e.getMessage()));
     }
     Step step = new Step(name, (System.nanoTime() - begin) / 1e6, failure);
     steps.add(step);

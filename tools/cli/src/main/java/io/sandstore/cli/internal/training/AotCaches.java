@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.training;
 
 import io.sandstore.host.ClassLocation;
+import io.sandstore.host.Failures;
 import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
@@ -61,8 +62,8 @@ final class AotCaches {
       inBackground(() -> caches.create(rounds, withCommands))
           .get(TIME_LIMIT.toSeconds(), TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
-      System.err.println("cannot create the AOT caches: " + e);
       caches.printLogs();
+      System.err.println("the training cluster failed: " + Failures.describe(e));
       System.exit(1);
     }
   }
@@ -177,7 +178,10 @@ final class AotCaches {
 
   private void printLogs() throws IOException {
     for (Path log : List.of(log(SERVERS), log(COMMANDS))) {
-      List<String> lines = Files.exists(log) ? Files.readAllLines(log) : List.of();
+      String text = Files.exists(log) ? Files.readString(log) : "";
+      // Only the top of each stack trace, so that the messages are among the last lines.
+      List<String> lines =
+          text.replaceAll("((?:\tat .*\n){3})(?:\tat .*\n)++", "$1").lines().toList();
       lines.stream().skip(Math.max(0, lines.size() - LOG_LINES)).forEach(System.err::println);
     }
   }
