@@ -26,6 +26,7 @@ broken() { # POD REASON
 
 # Under the hold, a deleted pod comes back as what ran before the rollout.
 restore() { # POD
+  see_settled_set
   still_locked
   doing="returning $1 to the previous version"
   say "   $1: returning to the previous version"

@@ -198,9 +198,13 @@ require_running
 require_steady_unless_converting "$POD_TIMEOUT"
 see_settled_set
 if [ -n "$left_broken" ] && [ -z "$set_converts" ]; then
-  [ "$new $new_config" != "$set_image $set_config" ] ||
-    die "${left_broken# } is not Ready, and this is the same build and configuration" "update with a fix, or: make k8s-rollback"
-  restore_left_broken
+  if [ "$new $new_config" != "$set_image $set_config" ]; then
+    restore_left_broken
+  else
+    # After an interruption, the pod may still be starting.
+    # shellcheck disable=SC2046 # the names are words
+    await_steady 20 $(all_pods) || die "$missing, and this is the same build and configuration" "update with a fix, or: make k8s-rollback"
+  fi
 fi
 # After a rollback that was interrupted the StatefulSet is right, and pods are not.
 see_pods

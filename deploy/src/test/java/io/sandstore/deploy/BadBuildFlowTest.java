@@ -98,6 +98,15 @@ class BadBuildFlowTest {
     assertThat(here.images()).containsOnly(StandIns.image(1));
   }
 
+  @Test
+  void anUpdateThatContinuesWaitsForAPodThatIsStillStarting() throws Exception {
+    here.cluster.images.put(StandIns.image(2), Image.NEVER_READY);
+    update(2, "halted", "POD_TIMEOUT=20");
+    here.cluster.images.clear();
+    here.cluster.away("sandstore-2", 20_000);
+    update(2, "updated");
+  }
+
   @ParameterizedTest
   @EnumSource(names = {"CRASHES", "NEVER_READY", "UNPULLABLE"})
   void aFixNeedsNoRollback(Image fault) throws Exception {
