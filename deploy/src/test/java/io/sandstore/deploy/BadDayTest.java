@@ -191,6 +191,7 @@ class BadDayTest {
             "explain.sh", 2, // logs: that they cannot be had is said
             "config.sh", 1, // kustomize, which asks no cluster
             "space.sh", 1, // a kubelet that cannot be read counts as having the default thresholds
+            "status.sh", 1, // a commit that cannot be read is shown as unknown
             "deploy.sh", 1, // a table for people
             "logs.sh", 3); // repeated; what fails is said
     Pattern call =

@@ -76,6 +76,9 @@ public final class NodeCommand implements Callable<Integer> {
   private static final Logger log = LoggerFactory.getLogger(NodeCommand.class);
   private static final String CHECK_ADDRESS = "127.0.0.1:9070";
 
+  /** Per step of the check, which may run under emulation. */
+  private static final Duration CHECK_LIMIT = Duration.ofMinutes(2);
+
   @picocli.CommandLine.Option(
       names = "--variables",
       description = "print all settings with their defaults, and exit")
@@ -190,13 +193,13 @@ public final class NodeCommand implements Callable<Integer> {
             new Node(host, new FileDisk(data), config, services.discovery(), views(config))) {
       services.attach(node);
       node.start();
-      Deadline limit = host.clock().deadline(Duration.ofSeconds(30));
+      Deadline limit = host.clock().deadline(CHECK_LIMIT);
       while (!node.status().ofThis().getReady()) {
         if (limit.passed()) {
           throw new IOException(
               "profile "
                   + profile
-                  + ": node not ready after 30 s: "
+                  + ": the node did not become ready: "
                   + node.status().ofThis().getNotReadyList());
         }
         host.clock().sleep(Duration.ofMillis(20));
@@ -211,7 +214,8 @@ public final class NodeCommand implements Callable<Integer> {
   private static void tryFiles(String profile) throws IOException {
     byte[] written = "a line of text\n".repeat(20_000).getBytes(StandardCharsets.UTF_8);
     Host host = JvmHost.create(2, Telemetry.NONE, Optional.empty());
-    try (SandstoreClient client = new SandstoreClient(host, ClientConfig.of(CHECK_ADDRESS))) {
+    try (SandstoreClient client =
+        new SandstoreClient(host, ClientConfig.of(CHECK_ADDRESS).withTimeout(CHECK_LIMIT))) {
       try (SandFile file =
           client.open("/check", Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0600)) {
         file.write(ByteBuffer.wrap(written));

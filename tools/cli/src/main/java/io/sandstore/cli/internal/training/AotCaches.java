@@ -30,7 +30,7 @@ final class AotCaches {
   private static final String NO_PROFILES = "jvm_training_without_profiles";
 
   /** For the whole run, also under emulation. */
-  private static final Duration TIME_LIMIT = Duration.ofMinutes(10);
+  private static final Duration TIME_LIMIT = Duration.ofMinutes(30);
 
   private static final int LOG_LINES = 30;
 
@@ -179,9 +179,12 @@ final class AotCaches {
   private void printLogs() throws IOException {
     for (Path log : List.of(log(SERVERS), log(COMMANDS))) {
       String text = Files.exists(log) ? Files.readString(log) : "";
-      // Only the top of each stack trace, so that the messages are among the last lines.
+      // Without routine lines and deep stack frames, so that the cause is among the last lines.
       List<String> lines =
-          text.replaceAll("((?:\tat .*\n){3})(?:\tat .*\n)++", "$1").lines().toList();
+          text.replaceAll("((?:\tat .*\n){3})(?:\tat .*\n)++", "$1")
+              .lines()
+              .filter(line -> !line.contains(" INFO ") && !line.contains("[warning][aot]"))
+              .toList();
       lines.stream().skip(Math.max(0, lines.size() - LOG_LINES)).forEach(System.err::println);
     }
   }

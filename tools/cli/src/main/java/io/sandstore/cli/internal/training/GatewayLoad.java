@@ -17,7 +17,8 @@ import software.amazon.awssdk.identity.spi.AwsCredentialsIdentity;
 /** Sends the training cluster's gateway small, large and ranged requests. */
 final class GatewayLoad {
 
-  private static final int TIMEOUT_MS = 30_000;
+  private static final int TIMEOUT_MS = (int) TrainingCluster.PATIENCE.toMillis();
+  private static final int ATTEMPTS = 10;
   private static final byte[] NO_BODY = {};
 
   private final AwsV4HttpSigner signer = AwsV4HttpSigner.create();
@@ -50,11 +51,23 @@ final class GatewayLoad {
     send(SdkHttpMethod.GET, "?list-type=2", NO_BODY, Map.of());
     send(SdkHttpMethod.DELETE, "/large", NO_BODY, Map.of());
     for (String page : new String[] {"/readyz", "/metrics"}) {
-      finish(connect(URI.create("http://" + cluster.dashboard() + page)));
+      // A node is not ready during an election, which is no fault.
+      var _ = finish(connect(URI.create("http://" + cluster.dashboard() + page)));
     }
   }
 
   private void send(SdkHttpMethod method, String target, byte[] body, Map<String, String> headers)
+      throws IOException {
+    for (int i = 0; i < ATTEMPTS; i++) {
+      if (trySend(method, target, body, headers)) {
+        return;
+      }
+    }
+    throw new IOException("the gateway stays unavailable for " + method + " " + target);
+  }
+
+  private boolean trySend(
+      SdkHttpMethod method, String target, byte[] body, Map<String, String> headers)
       throws IOException {
     URI uri = URI.create("http://" + cluster.gateway() + "/" + TrainingCluster.BUCKET + target);
     SdkHttpRequest signed =
@@ -76,7 +89,7 @@ final class GatewayLoad {
       connection.setDoOutput(true);
       connection.getOutputStream().write(body);
     }
-    finish(connection);
+    return finish(connection);
   }
 
   private static HttpURLConnection connect(URI uri) throws IOException {
@@ -86,10 +99,15 @@ final class GatewayLoad {
     return connection;
   }
 
-  /** Reads the response, and throws if it is an error. */
-  private static void finish(HttpURLConnection connection) throws IOException {
+  /** Reads the response. Returns false for 503, and throws for another error. */
+  private static boolean finish(HttpURLConnection connection) throws IOException {
+    if (connection.getResponseCode() == HttpURLConnection.HTTP_UNAVAILABLE) {
+      connection.disconnect();
+      return false;
+    }
     try (InputStream response = connection.getInputStream()) {
       response.transferTo(OutputStream.nullOutputStream());
     }
+    return true;
   }
 }

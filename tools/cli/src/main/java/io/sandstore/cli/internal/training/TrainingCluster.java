@@ -42,6 +42,9 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
   static final String ACCESS_KEY = "training";
   static final String BUCKET = "training";
 
+  /** For one request. A failure fails the image's build, which may be emulated on a busy laptop. */
+  static final Duration PATIENCE = Duration.ofMinutes(5);
+
   private static final int NODES = 3;
 
   /** Chooses free ports, and creates the certificates, the gateway's key and the mount point. */
@@ -133,15 +136,16 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
     for (int i = 0; i < NODES; i++) {
       servers.add(start(commands, List.of("node", "--config", writeSettings(i).toString())));
     }
-    servers.add(start(commands, client("s3", "--listen", gateway(), "--keys", keys().toString())));
-    for (int port : ports) {
+    for (int port : ports.subList(0, 2 * NODES)) {
       awaitListener(port, servers);
     }
     Optional<Certificates> own = Optional.of(new Certificates(certificates("client")));
-    try (var client =
-        new SandstoreClient(JvmHost.create(4, Telemetry.NONE, own), ClientConfig.of(seeds()))) {
+    ClientConfig config = ClientConfig.of(seeds()).withTimeout(PATIENCE);
+    try (var client = new SandstoreClient(JvmHost.create(4, Telemetry.NONE, own), config)) {
       client.mkdir("/" + BUCKET, 0777);
     }
+    servers.add(start(commands, client("s3", "--listen", gateway(), "--keys", keys().toString())));
+    awaitListener(ports.getLast(), servers);
     MountPoint point = mountPoint();
     // The command fails without FUSE or a mount point, and the training continues without it.
     Thread mount = start(commands, client("mount", "--foreground", point.directory().toString()));
@@ -177,7 +181,7 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
         """;
     InputStream original = System.in;
     System.setIn(new ByteArrayInputStream(requests.getBytes(StandardCharsets.UTF_8)));
-    commands.accept(client("mcp", "--allow-write"));
+    commands.accept(client("mcp", "--allow-write", "--timeout=" + PATIENCE.toSeconds()));
     System.setIn(original);
   }
 
