@@ -161,7 +161,9 @@ class MediumBlockStoreTest extends BlockStoreContract {
     assertThatThrownBy(() -> put(1, content(1, 10))).hasMessageContaining("halted");
     store.close();
     assertThatThrownBy(store::force).hasMessageContaining("closed");
-    assertThat(halts).containsExactly("cannot sync the block medium: a bug");
+    assertThat(halts)
+        .containsExactly(
+            "cannot sync the block medium: internal error: java.lang.IllegalStateException: a bug");
   }
 
   @Test

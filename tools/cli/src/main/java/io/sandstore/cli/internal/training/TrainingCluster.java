@@ -124,6 +124,11 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
 
   /** Returns a command with the options that connect it to this cluster. */
   List<String> client(String... words) {
+    Stream<String> timeout = Stream.of("--timeout=" + PATIENCE.toSeconds());
+    return Stream.concat(connected(words).stream(), timeout).toList();
+  }
+
+  private List<String> connected(String... words) {
     return Stream.concat(
             Stream.of(words),
             Stream.of("--target", seeds(), "--certs", certificates("client").toString()))
@@ -144,7 +149,8 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
     try (var client = new SandstoreClient(JvmHost.create(4, Telemetry.NONE, own), config)) {
       client.mkdir("/" + BUCKET, 0777);
     }
-    servers.add(start(commands, client("s3", "--listen", gateway(), "--keys", keys().toString())));
+    servers.add(
+        start(commands, connected("s3", "--listen", gateway(), "--keys", keys().toString())));
     awaitListener(ports.getLast(), servers);
     MountPoint point = mountPoint();
     // The command fails without FUSE or a mount point, and the training continues without it.
@@ -181,7 +187,7 @@ public record TrainingCluster(Path directory, List<Integer> ports) {
         """;
     InputStream original = System.in;
     System.setIn(new ByteArrayInputStream(requests.getBytes(StandardCharsets.UTF_8)));
-    commands.accept(client("mcp", "--allow-write", "--timeout=" + PATIENCE.toSeconds()));
+    commands.accept(client("mcp", "--allow-write"));
     System.setIn(original);
   }
 
