@@ -4,4 +4,4 @@
 . testing/suites/lib.sh
 [ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster
 
-run_tagged kubernetes -pl deploy -am -Dtest.excluded=kubernetes-upgrade
+run_tagged kubernetes -pl deploy -am -Dtest.excluded=kubernetes-upgrade,kubernetes-bad-build

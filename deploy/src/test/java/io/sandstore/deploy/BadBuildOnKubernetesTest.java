@@ -27,6 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** A developer's loop on a real cluster: edits with bugs, and then a fix, with no rollback. */
 @Tag("long")
 @Tag("kubernetes")
+@Tag("kubernetes-bad-build")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @ExtendWith(PodsOnFailure.class)

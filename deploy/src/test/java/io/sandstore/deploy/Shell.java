@@ -171,6 +171,8 @@ record Shell(Path checkout, Map<String, String> environment) {
     String text = Files.readString(path);
     assertThat(text).contains(edit.from);
     Files.writeString(path, text.replace(edit.from, edit.to));
+    // The file system's clock is coarse, and make must see that this is newer than the jars.
+    Files.setLastModifiedTime(path, FileTime.from(Instant.now()));
   }
 
   /** Gives the edited file the text that it has in the project. */

@@ -44,7 +44,7 @@ class MakeVariablesTest {
   }
 
   private Result make(Map<String, String> environment, String... arguments) throws Exception {
-    ProcessBuilder builder = new ProcessBuilder("make", "-o", "build");
+    ProcessBuilder builder = new ProcessBuilder("make", "-o", "build", "-o", "jars");
     builder.command().addAll(List.of(arguments));
     builder.environment().keySet().retainAll(List.of("PATH"));
     builder.environment().putAll(environment);

@@ -95,7 +95,7 @@ final class NodeSmoke {
     }
     faultOfOthers.ifPresent(text -> System.out.printf("NOTE  %s fails: %s%n", other, text));
     if (canLead) {
-      checkAsPrimaryAndFollower(other, faultOfOthers.isEmpty());
+      checkAsPrimaryAndEntry(other, faultOfOthers.isEmpty());
     } else {
       System.out.printf("SKIP  %s as the primary: it does not vote%n", name);
     }
@@ -105,7 +105,7 @@ final class NodeSmoke {
   }
 
   /** One client serves both runs: a Service leads new connections only to the primary. */
-  private void checkAsPrimaryAndFollower(String other, boolean othersWork)
+  private void checkAsPrimaryAndEntry(String other, boolean othersWork)
       throws IOException, InterruptedException {
     movePrimary(name, name::equals);
     try (SandstoreClient direct = connect(name)) {
