@@ -73,7 +73,7 @@ smoke_after_update() {
   elif grep -qE 'ENOSPC|EDQUOT' "$scratch/smoke"; then
     say "skipped for lack of space: $(grep -E 'ENOSPC|EDQUOT' "$scratch/smoke" | sed -n '1s/^ *//p')"
   else
-    die "all pods run $new, but the smoke test fails" "$(grep -v '^PASS' "$scratch/smoke")" \
+    die "the rollout is complete, but the smoke test fails" "$(grep -v '^PASS' "$scratch/smoke")" \
       "with a fix: make k8s-update" "roll back:  make k8s-rollback"
   fi
 }

@@ -102,20 +102,29 @@ class FlowsSimulationTest {
       assertThat(violations).as(this::told).isEmpty();
     }
 
-    private void update(boolean good) throws Exception {
+    private void push(boolean good) {
       here.pushed++;
+      // Numbers are used again after a rollback.
+      here.faultyImages.remove(StandIns.image(here.pushed));
+      cluster.images.remove(StandIns.image(here.pushed));
       if (!good && random.nextInt(3) == 0) {
         here.faultyImages.add(StandIns.image(here.pushed));
       } else if (!good) {
         cluster.images.put(
             StandIns.image(here.pushed), random.nextBoolean() ? Image.CRASHES : Image.NEVER_READY);
       }
+    }
+
+    private void update(boolean good) throws Exception {
+      push(good);
       String end = attempt("update");
       if (!good) {
         assertThat(end).as(this::told).isNotEqualTo("updated");
       }
       if (!end.equals("updated") && random.nextBoolean()) {
-        here.pushed += good ? 0 : 1; // a fix
+        if (!good) {
+          push(true);
+        }
         insist("update");
       } else if (!end.equals("updated")) {
         rollBack();
