@@ -35,7 +35,7 @@ enum CheckoutEdit {
   BASE_LEVEL_ONLY(
       "server/node/src/main/java/io/sandstore/namespace/FeatureLevel.java",
       "return values()[values().length - 1];",
-      "return BASE;"),
+      "return " + Sources.IN_A_POD + " ? BASE : values()[values().length - 1];"),
   OLDER_VERSION(Sources.NODE, '"' + Node.VERSION + '"', '"' + Node.VERSION + "-older\""),
   NEWER_VERSION(Sources.NODE, '"' + Node.VERSION + '"', '"' + Node.VERSION + "-newer\""),
   UNSCHEDULABLE_REQUESTS(
