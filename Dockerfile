@@ -16,7 +16,7 @@ RUN --mount=target=/context mkdir /poms && cd /context && find . -name pom.xml -
 
 FROM --platform=$BUILDPLATFORM maven:3-eclipse-temurin-25 AS build
 WORKDIR /src
-ENV BUILD="mvn -B -ntp -q -Dmaven.test.skip=true -Dtoolchain.skip=true package"
+ENV BUILD="mvn -B -ntp -q -Dmaven.test.skip=true package"
 COPY --from=poms /poms ./
 COPY .mvn .mvn
 # One layer per group of modules, in dependency order: an update compiles only the layers from its change on.

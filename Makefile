@@ -308,4 +308,4 @@ jdk:
 	@bin/find-jdk > /dev/null
 
 tools:
-	@command -v mvn > /dev/null || { echo "Maven is missing: apt install maven, or brew install maven" >&2; exit 1; }
+	@command -v mvn > /dev/null || { echo "Maven 3.10 is missing: brew install maven, or get it from maven.apache.org" >&2; exit 1; }

@@ -7,7 +7,7 @@
   <description>A Model Context Protocol server for agents.</description>
 
   <properties>
-    <mcp.version>2.2.0</mcp.version>
+    <mcp.version>2.2.1</mcp.version>
   </properties>
 
   <dependencies>

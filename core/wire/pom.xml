@@ -14,7 +14,7 @@
       <plugin>
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
-        <version>3.10.1</version>
+        <version>5.1.14</version>
         <configuration><protoc>${protobuf.version}</protoc></configuration>
         <executions><execution><goals><goal>generate</goal></goals></execution></executions>
       </plugin>

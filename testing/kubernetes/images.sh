@@ -34,7 +34,7 @@ make_image() { # NAME KIND
     rm -f "$ctx/jdk/lib/src.zip"
     printf 'FROM kube-lab/debian\nCOPY jdk /opt/java/openjdk\nENV JAVA_HOME=/opt/java/openjdk PATH=/opt/java/openjdk/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n' >"$ctx/Dockerfile"
     if [ "$2" = maven ]; then
-      cp -aL /usr/share/maven "$ctx/maven"
+      cp -aL "$(mvn -B --version | sed -n 's/^Maven home: //p')" "$ctx/maven"
       printf 'COPY maven /usr/share/maven\nRUN ln -s /usr/share/maven/bin/mvn /usr/bin/mvn\n' >>"$ctx/Dockerfile"
     fi
     docker build -q -t "$1" "$ctx" >/dev/null ;;
