@@ -264,7 +264,8 @@
         <configuration>
           <java>
             <includes><include>src/*/java/**/*.java</include></includes>
-            <googleJavaFormat><version>1.37.0</version></googleJavaFormat>
+            <!-- The newest that Spotless can call. -->
+            <googleJavaFormat><version>1.36.1</version></googleJavaFormat>
           </java>
         </configuration>
       </plugin>
