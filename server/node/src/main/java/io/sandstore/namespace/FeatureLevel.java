@@ -66,7 +66,10 @@ public enum FeatureLevel {
   RELEASE_0_4("0.4"),
 
   /** All new commands, and all changes to how a command applies, of release 0.5.0. */
-  RELEASE_0_5("0.5");
+  RELEASE_0_5("0.5"),
+
+  /** All new commands, and all changes to how a command applies, of release 0.6.0. */
+  RELEASE_0_6("0.6");
 
   private final String since;
 

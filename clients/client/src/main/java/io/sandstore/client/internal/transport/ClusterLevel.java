@@ -26,6 +26,9 @@ public final class ClusterLevel {
   /** The level of everything that release 0.5.0 adds. */
   public static final int RELEASE_0_5 = 12;
 
+  /** The level of everything that release 0.6.0 adds. */
+  public static final int RELEASE_0_6 = 13;
+
   private static final Duration RECHECK = Duration.ofSeconds(10);
 
   private final Clock clock;

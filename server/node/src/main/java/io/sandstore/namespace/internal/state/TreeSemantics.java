@@ -32,7 +32,7 @@ public enum TreeSemantics {
           UNNAMED_COPIES;
       case RELEASE_0_3 -> COPIED_SNAPSHOTS;
       case RELEASE_0_4 -> COPY_ON_WRITE;
-      case RELEASE_0_5 -> RECORDED_OWNERS;
+      case RELEASE_0_5, RELEASE_0_6 -> RECORDED_OWNERS;
     };
   }
 
