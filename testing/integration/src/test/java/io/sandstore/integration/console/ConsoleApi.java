@@ -13,7 +13,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 
 /** Calls the routes of a console as its page does. A call is a route with its query string. */
-record ConsoleApi(ConsoleServer server) {
+public record ConsoleApi(ConsoleServer server) {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final HttpClient HTTP = HttpClient.newHttpClient();
 
@@ -36,7 +36,7 @@ record ConsoleApi(ConsoleServer server) {
     return JSON.readTree(response.body()).path("code").asText();
   }
 
-  HttpResponse<byte[]> send(String method, String call, byte[] body) throws Exception {
+  public HttpResponse<byte[]> send(String method, String call, byte[] body) throws Exception {
     HttpRequest request =
         HttpRequest.newBuilder(URI.create(server.origin() + "/api/" + call))
             .header("Authorization", "Bearer " + server.token())

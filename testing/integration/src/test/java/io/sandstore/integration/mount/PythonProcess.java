@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /** A process that runs Python statements one at a time, and keeps its variables between them. */
-final class PythonProcess implements AutoCloseable {
+public final class PythonProcess implements AutoCloseable {
   private static final String LOOP =
       """
       import errno, mmap, os, sqlite3, subprocess, sys
@@ -21,7 +21,7 @@ final class PythonProcess implements AutoCloseable {
               exec(line)
               print('ok')
           except OSError as e:
-              print(errno.errorcode[e.errno])
+              print(errno.errorcode.get(e.errno, repr(e)))
           except Exception as e:
               print(repr(e))
       """;
@@ -29,7 +29,7 @@ final class PythonProcess implements AutoCloseable {
   private final Process process;
 
   /** The statements find the two paths in {@code A} and {@code B}. */
-  PythonProcess(Path a, Path b) throws IOException {
+  public PythonProcess(Path a, Path b) throws IOException {
     process =
         new ProcessBuilder("python3", "-uc", LOOP, a.toString(), b.toString())
             .redirectError(ProcessBuilder.Redirect.INHERIT)
@@ -45,19 +45,22 @@ final class PythonProcess implements AutoCloseable {
   }
 
   /** Runs statements that must succeed. */
-  PythonProcess run(String... statements) throws IOException {
+  public PythonProcess run(String... statements) throws IOException {
     return expect("ok", statements);
   }
 
   /** Runs statements that must each end with an errno's name, or with an exception's text. */
   PythonProcess expect(String outcome, String... statements) throws IOException {
     for (String statement : statements) {
-      process.outputWriter().append(statement).append('\n').flush();
-      assertThat(process.inputReader().readLine())
-          .as(statement)
-          .containsPattern("\\b(" + outcome + ")\\b");
+      assertThat(outcome(statement)).as(statement).containsPattern("\\b(" + outcome + ")\\b");
     }
     return this;
+  }
+
+  /** Runs a statement, and returns "ok", an errno's name or an exception's text. */
+  public String outcome(String statement) throws IOException {
+    process.outputWriter().append(statement).append('\n').flush();
+    return process.inputReader().readLine();
   }
 
   @Override
