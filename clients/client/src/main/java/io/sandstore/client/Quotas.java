@@ -34,7 +34,7 @@ public final class Quotas {
    * A quota and its usage.
    *
    * @param directory the inode of its directory, or 0 for a user's quota
-   * @param path the path of that directory when the quota was set
+   * @param path of that directory; the former one if it was renamed and cannot be found
    * @param uid of a user's quota
    */
   public record Quota(

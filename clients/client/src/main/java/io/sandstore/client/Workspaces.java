@@ -127,20 +127,25 @@ public final class Workspaces {
   }
 
   /**
-   * Returns the path of a clone's source.
+   * Returns the current path of a clone's source, also after a rename.
    *
-   * @throws PosixException EINVAL if the directory is not a clone; ESTALE if the path now leads to
-   *     another directory
+   * @throws PosixException EINVAL if the directory is not a clone; ESTALE if the source was deleted
+   *     or cannot be found
    */
   public String source(String workspace) throws IOException {
     TreeRecord clone =
         cloneAt(workspace, false)
             .orElseThrow(() -> new PosixException(Errno.EINVAL, workspace + " is not a clone"));
-    if (client.stat(clone.getSourcePath()).inode() != clone.getSource()) {
+    String source = clone.getSourcePath();
+    if (Attempts.get(() -> client.stat(source), Errno.ENOENT, Errno.ENOTDIR)
+        .filter(found -> found.inode() == clone.getSource())
+        .isEmpty()) {
       throw new PosixException(
-          Errno.ESTALE, clone.getSourcePath() + " is no longer the directory that was cloned");
+          Errno.ESTALE,
+          "%s is no longer the directory that was cloned, which was deleted or moved out of reach: copy what you need from %s"
+              .formatted(source, workspace));
     }
-    return clone.getSourcePath();
+    return source;
   }
 
   private Optional<TreeRecord> cloneAt(String workspace, boolean sourceVersion) throws IOException {

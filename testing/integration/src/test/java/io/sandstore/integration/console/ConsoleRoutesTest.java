@@ -11,6 +11,8 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.Identity;
 import io.sandstore.integration.TestCluster;
+import io.sandstore.s3.internal.bucket.Buckets;
+import io.sandstore.s3.internal.store.ObjectStore;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Path;
@@ -175,20 +177,58 @@ class ConsoleRoutesTest {
   }
 
   @Test
-  void quotaLimitsUploadsAndIsNotChangedThroughAStalePath() throws Exception {
+  void quotaLimitsUploadsKeepsWhatIsNotGivenAndFollowsItsDirectory() throws Exception {
     store.client.mkdirs("/limited");
+    api.post("quotas/set?path=/limited&files=7");
     api.post("quotas/set?path=/limited&bytes=1KiB");
+    for (String invalid : List.of("", "&bytes=0", "&files=0")) {
+      assertThat(api.error("POST", "quotas/set?path=/limited" + invalid)).isEqualTo("EINVAL");
+    }
     assertThat(api.send("POST", "files/upload?path=/limited/a", new byte[2000]).statusCode())
         .isEqualTo(507);
     String inode = api.get("quotas/list?path=/").at("/0/directory").asText();
     store.client.rename("/limited", "/moved");
     store.client.mkdirs("/limited");
-    assertThat(api.error("POST", "quotas/set?path=/limited&directory=" + inode))
+    api.post("quotas/set?path=/limited&bytes=none&directory=" + inode);
+    JsonNode moved = api.get("quotas/list?path=/").get(0);
+    assertThat(moved.get("path").asText()).isEqualTo("/moved");
+    assertThat(moved.get("bytesMax").asLong()).isZero();
+    assertThat(moved.get("filesMax").asLong()).isEqualTo(7);
+    api.post("quotas/remove?path=/limited&directory=" + inode);
+    assertThat(api.error("POST", "quotas/set?path=/limited&files=1&directory=" + inode))
         .isEqualTo("ESTALE");
-    api.post("quotas/set?path=/moved&directory=" + inode);
     api.post("quotas/set?uid=4242&files=5");
     assertThat(api.get("quotas/list?path=/").findValuesAsText("uid")).containsExactly("4242");
-    api.post("quotas/set?uid=4242");
+    api.post("quotas/remove?uid=4242");
+  }
+
+  @Test
+  void cancelledUploadKeepsTheOldFileAndALateCancelSaysSo() throws Exception {
+    store.write("/race/file", "old");
+    String upload = "files/upload?path=/race/file&replace=true&upload=";
+    assertThat(api.post("files/cancel?upload=1").get("cancelled").asBoolean()).isTrue();
+    assertThat(api.error("POST", upload + 1)).isEqualTo("EINTR");
+    assertThat(store.read("/race/file")).isEqualTo("old");
+    api.post(upload + 2, "new");
+    assertThat(api.post("files/cancel?upload=2").get("cancelled").asBoolean()).isFalse();
+  }
+
+  @Test
+  void workspaceWithDotsGetsAUserFollowsItsSourceAndIsInNoBucket() throws Exception {
+    store.write("/release/main/code", "one");
+    String create = "workspaces/create?path=/release/main&to=/workspaces/";
+    assertThat(api.error("POST", create + "two+words")).isEqualTo("EINVAL");
+    assertThat(api.error("POST", create + "v1.2&bytes=0")).isEqualTo("EINVAL");
+    assertThat(api.post(create + "v1.2").get("name").asText()).isEqualTo("v1.2");
+    writeAs("workspace.v1.2", "/workspaces/v1.2/code");
+    assertThat(new Buckets(new ObjectStore(store.client, "/")).page("", "", 100, false))
+        .map(bucket -> bucket.name())
+        .contains("release")
+        .doesNotContain("workspaces");
+
+    store.client.rename("/release/main", "/release/stable");
+    api.post("workspaces/merge?" + idOf(api.get("workspaces/plan?path=/workspaces/v1.2")));
+    assertThat(store.read("/release/stable/code")).isEqualTo("workspace.v1.2");
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.sandstore.s3.internal.bucket;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -75,6 +76,7 @@ public record Buckets(ObjectStore store) {
           if (entry.stat().isDirectory()
               && Target.isBucketName(entry.name())
               && entry.name().startsWith(prefix)
+              && !WorkspaceHome.isAt(store.client(), store.path(entry.name()))
               && (!onlyAccessible || canEnter(entry.name()))) {
             buckets.add(entry);
           }

@@ -4,6 +4,7 @@ import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.DirectoryPaths;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.QuotaTable;
 import io.sandstore.namespace.internal.state.Usage;
@@ -157,22 +158,31 @@ public final class QuotaCommands {
       return List.of();
     }
     Inode inode = state.tree.find(op.getInode(), op.getLocation(), true, caller);
+    DirectoryPaths paths = new DirectoryPaths(state.tree, caller);
     return quotas.limits(inode.project(), Callers.ids(caller).uid()).stream()
         .limit(PAGE)
+        .map(quota -> op.hasLocation() ? withCurrentPath(quota, paths) : quota)
         .map(this::withUsage)
         .toList();
   }
 
   public Answer list(ListQuotas op, Access caller) {
     requireRoot(caller);
+    DirectoryPaths paths = new DirectoryPaths(state.tree, caller);
     List<QuotaUsage> page =
         quotas.records.live.tailMap(op.getAfter(), false).values().stream()
             .filter(QuotaTable::isLimited)
             .filter(quota -> quota.getDirectory() == 0 || hasDirectory(state, quota))
             .limit(PAGE)
-            .map(this::withUsage)
+            .map(quota -> withUsage(withCurrentPath(quota, paths)))
             .toList();
     return Answer.newBuilder().addAllQuotas(page).setMore(page.size() == PAGE).build();
+  }
+
+  private static QuotaRecord withCurrentPath(QuotaRecord quota, DirectoryPaths paths) {
+    return quota.getPath().isEmpty()
+        ? quota
+        : quota.toBuilder().setPath(paths.of(quota.getDirectory(), quota.getPath())).build();
   }
 
   private QuotaUsage withUsage(QuotaRecord quota) {

@@ -7,6 +7,7 @@ import io.sandstore.namespace.internal.effect.TreeVersion;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
+import io.sandstore.namespace.internal.state.DirectoryPaths;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Moment;
@@ -60,10 +61,12 @@ public final class TreeQueries {
 
   private static Answer describe(NamespaceState state, DescribeTree op, Access caller) {
     Inode directory = readable(state, op.getDirectory(), caller);
+    DirectoryPaths paths = new DirectoryPaths(state.tree, caller);
     Answer.Builder answer = Answer.newBuilder();
     Optional.ofNullable(state.copies.get(directory.id()))
         .map(record -> op.getWithoutSourceVersion() ? record : withSourceVersion(state, record))
         .map(record -> forClients(state, record))
+        .map(record -> record.setSourcePath(paths.of(record.getSource(), record.getSourcePath())))
         .ifPresent(answer::addTrees);
     if (op.getVersion()) {
       answer.setValue(TreeVersion.toReview(state, directory, caller));

@@ -95,7 +95,12 @@ final class SpaceHolders {
         exceeded.group(1) == null
             ? "; delete files or clones under this quota, or raise it; "
             : "; delete users' snapshots or clones under this quota, or raise it; ";
-    return fault.toBuilder().setMessage(fault.getMessage() + remedy + LISTING).build();
+    // A command sees only its own part of a large write, and the earlier parts as used.
+    String figures =
+        fault
+            .getMessage()
+            .replace(" bytes used, ", " bytes used, counting unfinished uploads; at least ");
+    return fault.toBuilder().setMessage(figures + remedy + LISTING).build();
   }
 
   private static PosixException advise(PosixException error, HeldSpace held, boolean deleting) {

@@ -37,10 +37,12 @@ export interface Queries {
 /** The result of each POST route. */
 export interface Changes {
   "files/download": { url: string };
+  "files/cancel": { cancelled: boolean };
   "files/mkdir": unknown;
   "files/rename": unknown;
   "files/delete": unknown;
   "quotas/set": unknown;
+  "quotas/remove": unknown;
   "buckets/create": unknown;
   "buckets/delete": unknown;
   "users/create": { warning: string };

@@ -19,6 +19,26 @@ export function absolute(typed) {
   return `/${typed.split("/").filter(Boolean).join("/")}`;
 }
 
+/** @param {string} path */
+export function parentOf(path) {
+  return path.slice(0, path.lastIndexOf("/")) || "/";
+}
+
+/**
+ * Reads a typed path as a shell in this directory would.
+ * @param {string} directory
+ * @param {string} typed
+ */
+export function resolve(directory, typed) {
+  return typed
+    .split("/")
+    .filter((name) => name !== "" && name !== ".")
+    .reduce(
+      (path, name) => (name === ".." ? parentOf(path) : join(path, name)),
+      typed.startsWith("/") ? "/" : directory,
+    );
+}
+
 /**
  * @param {string} path below the directory
  * @param {string} directory

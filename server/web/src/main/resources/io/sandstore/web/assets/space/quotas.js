@@ -2,23 +2,25 @@ import { post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
 import { bytes, count, visible } from "../lib/format.js";
-import { absolute } from "../lib/paths.js";
+import { resolve } from "../lib/paths.js";
+import { code } from "../lib/tags.js";
 import { action, dataTable, iconAction, meter, panel } from "../lib/widgets.js";
 
 /** @import { Field } from "../console/dialog.js" */
-/** @import { Quota } from "../console/types.js" */
+/** @import { Params, Quota } from "../console/types.js" */
 
 const NEARLY_FULL = 0.9;
 
 /** @param {{ path: string }} props */
 export function Quotas({ path }) {
+  const quotas = useQuery("quotas/list", { path });
   return panel(
     "Quotas",
     [
-      action("Limit a directory", () => create({ name: "path", title: "Directory", value: path })),
-      action("Limit a user", () => create({ name: "uid", title: "User ID", hint: "1000" })),
+      action("Limit a directory", () => limitDirectory(path, quotas.data ?? [])),
+      action("Limit a user", limitUser),
     ],
-    loaded(useQuery("quotas/list", { path }), (rows) =>
+    loaded(quotas, (rows) =>
       dataTable({
         rows,
         key: (quota) => `${quota.directory}:${quota.uid}`,
@@ -62,48 +64,49 @@ function rowActions(quota) {
 }
 
 /**
- * @param {Quota} [quota]
- * @returns {Field[]}
+ * Asks for the limits. One that is left empty stays as it is.
+ * @param {string} title
+ * @param {Quota | undefined} present
+ * @param {Field[]} fields ask for the target
+ * @param {(value: (field: string) => string) => Params} target
  */
-function limitFields(quota) {
-  const size = String(quota?.bytesMax || "");
-  const files = String(quota?.filesMax || "");
-  return [
-    {
-      name: "bytes",
-      title: "Size",
-      value: size,
-      hint: "10GiB; empty for no limit",
-      optional: true,
-    },
-    { name: "files", title: "Files", value: files, hint: "empty for no limit", optional: true },
-  ];
+function askForLimits(title, present, fields, target) {
+  const size = String(present?.bytesMax || "");
+  const files = String(present?.filesMax || "");
+  return ask({
+    title,
+    body: ["An empty field keeps its limit. To remove one, enter ", code("none"), "."],
+    verb: "Set",
+    fields: [
+      ...fields,
+      { name: "bytes", title: "Size", value: size, hint: "such as 10GiB", optional: true },
+      { name: "files", title: "Files", value: files, hint: "such as 100000", optional: true },
+    ],
+    run: (value) =>
+      post("quotas/set", { ...target(value), bytes: value("bytes"), files: value("files") }),
+  });
 }
 
-/** @param {Field} target asks for the path or the uid */
-function create(target) {
-  return ask({
-    title: "Set a quota",
-    verb: "Set",
-    fields: [target, ...limitFields()],
-    run: (value) =>
-      post("quotas/set", {
-        ...(target.name === "uid" ? { uid: value("uid") } : { path: absolute(value("path")) }),
-        bytes: value("bytes"),
-        files: value("files"),
-      }),
-  });
+/**
+ * @param {string} path
+ * @param {Quota[]} quotas
+ */
+function limitDirectory(path, quotas) {
+  const present = quotas.find((quota) => quota.path === path);
+  const field = { name: "path", title: "Directory", value: path };
+  return askForLimits("Set a quota", present, [field], (value) => ({
+    path: resolve(path, value("path")),
+  }));
+}
+
+function limitUser() {
+  const field = { name: "uid", title: "User ID", hint: "1000" };
+  return askForLimits("Set a quota", undefined, [field], (value) => ({ uid: value("uid") }));
 }
 
 /** @param {Quota} quota */
 function change(quota) {
-  return ask({
-    title: `Change the quota of ${subject(quota)}`,
-    verb: "Set",
-    fields: limitFields(quota),
-    run: (value) =>
-      post("quotas/set", { ...targetOf(quota), bytes: value("bytes"), files: value("files") }),
-  });
+  return askForLimits(`Change the quota of ${subject(quota)}`, quota, [], () => targetOf(quota));
 }
 
 /** @param {Quota} quota */
@@ -113,7 +116,7 @@ function remove(quota) {
     body: "No files are deleted.",
     verb: "Remove",
     destructive: true,
-    run: () => post("quotas/set", targetOf(quota)),
+    run: () => post("quotas/remove", targetOf(quota)),
   });
 }
 

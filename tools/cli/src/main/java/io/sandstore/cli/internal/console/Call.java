@@ -1,17 +1,20 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.text.Units;
 import java.io.InputStream;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.OptionalLong;
 
 /**
  * The arguments of a request to the console's API. Every accessor throws {@link
  * IllegalArgumentException} for a missing or invalid parameter.
  *
  * @param parameters from the query string
+ * @param length of the body in bytes, or -1 if it is not declared
  */
-record Call(Map<String, String> parameters, InputStream body) {
+record Call(Map<String, String> parameters, InputStream body, long length) {
   /** Returns "" for a parameter that is absent. */
   String optional(String name) {
     return parameters.getOrDefault(name, "");
@@ -33,6 +36,15 @@ record Call(Map<String, String> parameters, InputStream body) {
   long quantity(String name, Units units, long absent) {
     String value = optional(name);
     return value.isEmpty() ? absent : units.parse(name, value, 0, Long.MAX_VALUE);
+  }
+
+  /** Parses the parameters "bytes" and "files". */
+  QuotaLimits limits() {
+    return new QuotaLimits(limit("bytes", Units.BYTES), limit("files", Units.COUNT));
+  }
+
+  private OptionalLong limit(String name, Units units) {
+    return QuotaLimits.parse(units, name, optional(name).isEmpty() ? null : text(name));
   }
 
   String path() {

@@ -110,7 +110,7 @@ final class ConsoleHandler extends Handler.Abstract {
     Map<String, String> parameters = new HashMap<>();
     String query = Objects.requireNonNullElse(request.getHttpURI().getQuery(), "");
     UrlEncoded.decodeTo(query, parameters::put, UTF_8);
-    return new Call(parameters, Request.asInputStream(request));
+    return new Call(parameters, Request.asInputStream(request), request.getLength());
   }
 
   private static String header(Request request, String name) {

@@ -59,7 +59,7 @@ public final class ConsoleServer implements Closeable {
     routes.get("cluster", _ -> Map.of("name", options.cluster()));
     routes.get("status", _ -> StatusJson.overview(client.status()));
     new FileRoutes(client).addTo(routes);
-    new ContentRoutes(client, tickets).addTo(routes);
+    new ContentRoutes(client, tickets, new UploadRaces()).addTo(routes);
     new SpaceRoutes(client).addTo(routes);
     new BucketRoutes(client, options.buckets()).addTo(routes);
     new AccountRoutes(client, new AccountBook(client), options.keys()).addTo(routes);

@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Uploads, downloads and previews the contents of files. */
-record ContentRoutes(SandstoreClient client, Tickets tickets) {
+record ContentRoutes(SandstoreClient client, Tickets tickets, UploadRaces races) {
   static final int PREVIEW_BYTES_MAX = 16 << 20;
   static final int PAGE_MEMBERS = 100;
 
@@ -38,6 +38,7 @@ record ContentRoutes(SandstoreClient client, Tickets tickets) {
     routes.get("files/shard", this::listShard);
     routes.post("files/download", this::download);
     routes.change("files/upload", this::upload);
+    routes.post("files/cancel", call -> Map.of("cancelled", races.cancel(call.text("upload"))));
   }
 
   private Reply read(Call call) {
@@ -118,10 +119,17 @@ record ContentRoutes(SandstoreClient client, Tickets tickets) {
     }
     upload.write(
         file -> {
+          if (call.length() > CHUNK_BYTES) {
+            file.truncate(call.length()); // A quota rejects the whole size, before any transfer.
+          }
           byte[] chunk = new byte[CHUNK_BYTES];
           int count;
           while ((count = call.body().readNBytes(chunk, 0, chunk.length)) > 0) {
             file.write(ByteBuffer.wrap(chunk, 0, count));
+          }
+          file.fsync();
+          if (!call.optional("upload").isEmpty() && !races.commit(call.text("upload"))) {
+            throw new PosixException(Errno.EINTR, "the upload of " + path + " was cancelled");
           }
           if (call.flag("replace")) { // The old file may have appeared during the upload.
             upload.replacing(ClusterFiles.find(client, path, false).orElse(null));

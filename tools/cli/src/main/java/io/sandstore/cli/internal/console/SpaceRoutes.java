@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -48,6 +50,7 @@ record SpaceRoutes(SandstoreClient client) {
     routes.get("space/usage", this::usage);
     routes.get("quotas/list", this::quotas);
     routes.change("quotas/set", this::setQuota);
+    routes.change("quotas/remove", call -> apply(call, QuotaLimits.UNLIMITED));
   }
 
   private Capacity capacity() throws IOException {
@@ -76,25 +79,40 @@ record SpaceRoutes(SandstoreClient client) {
     return visible.stream().map(Limit::of).toList();
   }
 
-  /** Sets the quota of a uid or a path. Without limits, removes it. */
   private void setQuota(Call call) throws IOException {
-    long bytes = call.quantity("bytes", Units.BYTES, Quotas.UNLIMITED);
-    long files = call.quantity("files", Units.COUNT, Quotas.UNLIMITED);
+    QuotaLimits limits = call.limits();
+    if (!limits.areGiven()) {
+      throw new IllegalArgumentException("give a size, a number of files, or both");
+    }
+    apply(call, limits);
+  }
+
+  private void apply(Call call, QuotaLimits limits) throws IOException {
     if (call.optional("uid").isEmpty()) {
-      requireSameDirectory(call);
-      new Quotas(client).setForDirectory(call.path(), bytes, files);
+      limits.applyToDirectory(client, directory(call));
     } else {
-      int uid = (int) Units.COUNT.parse("uid", call.text("uid"), 0, 0xFFFF_FFFEL);
-      new Quotas(client).setForUser(uid, bytes, files);
+      limits.applyToUser(client, (int) Units.COUNT.parse("uid", call.text("uid"), 0, 0xFFFF_FFFEL));
     }
   }
 
-  /** A quota is listed under the path that its directory had when the quota was set. */
-  private void requireSameDirectory(Call call) throws IOException {
+  /** Follows the directory of a listed quota, which may have moved since the page was loaded. */
+  private String directory(Call call) throws IOException {
     long listed = call.quantity("directory", Units.COUNT, 0);
-    if (listed != 0 && client.stat(call.path()).inode() != listed) {
-      throw new PosixException(
-          Errno.ESTALE, "the directory of this quota was moved: set the quota at its new path");
+    if (listed == 0) {
+      return call.path();
     }
+    for (Quotas.Quota quota : new Quotas(client).list()) {
+      if (quota.directory() == listed && isAt(quota.path(), listed)) {
+        return quota.path();
+      }
+    }
+    throw new PosixException(
+        Errno.ESTALE,
+        "the quota of %s was removed, or its directory was deleted or moved out of reach"
+            .formatted(call.path()));
+  }
+
+  private boolean isAt(String path, long inode) throws IOException {
+    return ClusterFiles.find(client, path, true).filter(stat -> stat.inode() == inode).isPresent();
   }
 }

@@ -4,20 +4,17 @@ import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.file.Patches;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
-import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Limits;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.function.Predicate;
 
 /**
@@ -57,15 +54,9 @@ record WorkspaceRoutes(SandstoreClient client) {
   /** Returns the name for {@code sandstore workspace}, if the workspace has its own user. */
   private Map<String, String> create(Call call) throws IOException {
     Optional<String> user = Optional.of(call.optional("user")).filter(name -> !name.isEmpty());
-    var limits = new Limits(limit(call, "bytes", Units.BYTES), limit(call, "files", Units.COUNT));
-    Optional<Workspace> agents = lifecycle().create(call.path(), call.path("to"), user, limits);
+    Optional<Workspace> agents =
+        lifecycle().create(call.path(), call.path("to"), user, call.limits());
     return Map.of("name", agents.map(Workspace::name).orElse(""));
-  }
-
-  private static OptionalLong limit(Call call, String name, Units units) {
-    return call.optional(name).isEmpty()
-        ? OptionalLong.empty()
-        : OptionalLong.of(call.quantity(name, units, 0));
   }
 
   private WorkspaceList list(Call call) throws IOException {

@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -52,18 +51,17 @@ public final class QuotaCommands {
     }
 
     public long bytesOr(long absent) {
-      return parse(Units.BYTES, "--max-bytes", bytes, absent);
+      return parse().bytes().orElse(absent);
     }
 
     public long filesOr(long absent) {
-      return parse(Units.COUNT, "--max-files", files, absent);
+      return parse().files().orElse(absent);
     }
 
-    private static long parse(Units units, String option, @Nullable String text, long absent) {
-      if (text == null) {
-        return absent;
-      }
-      return text.equals("none") ? Quotas.UNLIMITED : units.parse(option, text, 1, 1L << 60);
+    public QuotaLimits parse() {
+      return new QuotaLimits(
+          QuotaLimits.parse(Units.BYTES, "--max-bytes", bytes),
+          QuotaLimits.parse(Units.COUNT, "--max-files", files));
     }
   }
 
@@ -77,28 +75,14 @@ public final class QuotaCommands {
         description = "a user's name or uid, instead of a directory")
     @Nullable String user;
 
-    void apply(SandstoreClient client, LimitOptions limits) throws IOException {
-      Quotas quotas = new Quotas(client);
+    void apply(SandstoreClient client, QuotaLimits limits) throws IOException {
       if (directory != null && user == null) {
-        String path = absolute(directory);
-        long inode = client.stat(path).inode();
-        Quota now = find(quotas.at(path), quota -> quota.directory() == inode);
-        quotas.setForDirectory(
-            path, limits.bytesOr(now.bytesMax()), limits.filesOr(now.filesMax()));
+        limits.applyToDirectory(client, absolute(directory));
       } else if (user != null && directory == null) {
-        int uid = UserIds.parse(client, user).uid();
-        Quota now = find(quotas.list(), quota -> quota.isOfUser() && quota.uid() == uid);
-        quotas.setForUser(uid, limits.bytesOr(now.bytesMax()), limits.filesOr(now.filesMax()));
+        limits.applyToUser(client, UserIds.parse(client, user).uid());
       } else {
         throw new IllegalArgumentException("give either a directory or --user");
       }
-    }
-
-    private static Quota find(List<Quota> all, Predicate<Quota> wanted) {
-      return all.stream()
-          .filter(wanted)
-          .findFirst()
-          .orElse(new Quota(0, "", 0, Quotas.UNLIMITED, Quotas.UNLIMITED, 0, 0));
     }
   }
 
@@ -111,7 +95,7 @@ public final class QuotaCommands {
       if (!limits.isGiven()) {
         throw new IllegalArgumentException("give --max-bytes, --max-files or both");
       }
-      apply(client, limits);
+      apply(client, limits.parse());
     }
   }
 
@@ -119,10 +103,7 @@ public final class QuotaCommands {
   static final class Remove extends Change {
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      LimitOptions none = new LimitOptions();
-      none.bytes = "none";
-      none.files = "none";
-      apply(client, none);
+      apply(client, QuotaLimits.UNLIMITED);
     }
   }
 

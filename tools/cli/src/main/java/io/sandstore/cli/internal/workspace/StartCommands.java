@@ -3,13 +3,13 @@ package io.sandstore.cli.internal.workspace;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.file.QuotaCommands;
+import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.VisibleText;
 import io.sandstore.cli.internal.serve.ChildCommand;
 import io.sandstore.cli.internal.serve.EmbeddedMount;
 import io.sandstore.cli.internal.serve.MountJournals;
-import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Limits;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
@@ -18,7 +18,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -68,7 +67,7 @@ final class StartCommands {
       String chosen =
           WorkspaceNames.require(
               name.or(() -> existing).orElseGet(() -> WorkspaceNames.generate(path)));
-      Limits given = new Limits(given(limits.bytesOr(-1)), given(limits.filesOr(-1)));
+      QuotaLimits given = limits.parse();
       AgentAccess.Issuer issuer = new AgentAccess.Issuer(client, target.where, guest);
       Optional<String> source = existing.isEmpty() ? Optional.of(path) : Optional.empty();
       Workspace workspace = new WorkspaceLifecycle(client).open(chosen, source, given);
@@ -78,10 +77,6 @@ final class StartCommands {
           VisibleText.name(workspace.source()),
           workspace.created().truncatedTo(ChronoUnit.SECONDS));
       return issuer.issue(workspace);
-    }
-
-    private static OptionalLong given(long limit) {
-      return limit < 0 ? OptionalLong.empty() : OptionalLong.of(limit);
     }
   }
 

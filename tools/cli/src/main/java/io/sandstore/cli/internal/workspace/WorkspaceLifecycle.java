@@ -3,6 +3,7 @@ package io.sandstore.cli.internal.workspace;
 import io.sandstore.cli.internal.admin.Grants;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.RequestPipeline;
+import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
@@ -11,6 +12,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
@@ -20,7 +22,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 
 /**
  * Creates, lists, merges and discards workspaces, for the commands and the console. Thread-safe.
@@ -39,11 +40,6 @@ public final class WorkspaceLifecycle {
 
   /** The directory of a grant that is not in force yet. A user without grants is not confined. */
   private static final long NO_DIRECTORY = Long.MAX_VALUE;
-
-  /** Totals that include the cloned files, or {@link Quotas#UNLIMITED}. Empty means the default. */
-  public record Limits(OptionalLong bytes, OptionalLong files) {
-    public static final Limits DEFAULT = new Limits(OptionalLong.empty(), OptionalLong.empty());
-  }
 
   /**
    * An agent's workspace.
@@ -81,23 +77,26 @@ public final class WorkspaceLifecycle {
    * @throws PosixException EEXIST if the path exists
    */
   public Optional<Workspace> create(
-      String source, String path, Optional<String> user, Limits limits) throws IOException {
+      String source, String path, Optional<String> user, QuotaLimits limits) throws IOException {
     if (ClusterFiles.find(client, path, false).isPresent()) {
       throw new PosixException(Errno.EEXIST, path + " already exists: choose another name");
     }
-    Optional<String> name = WorkspaceNames.nameAt(path);
+    Optional<String> name =
+        ClusterFiles.parent(path).equals(WorkspaceNames.HOME)
+            ? Optional.of(WorkspaceNames.require(ClusterFiles.name(path)))
+            : Optional.empty();
     if (user.isEmpty() && name.isPresent() && isAdmin(name.get())) {
       return Optional.of(open(name.get(), Optional.of(source), limits));
     }
     Optional<Account> owner = user.isEmpty() ? Optional.empty() : Optional.of(writer(user.get()));
     if (name.isPresent()) {
       client.mkdirs(WorkspaceNames.HOME);
+      WorkspaceHome.mark(client);
     }
     clones.create(source, path, owner.map(WorkspaceLifecycle::ids));
     try {
-      if (!limits.equals(Limits.DEFAULT)) {
-        quotas.setForDirectory(
-            path, limits.bytes.orElse(Quotas.UNLIMITED), limits.files.orElse(Quotas.UNLIMITED));
+      if (limits.areGiven()) {
+        limits.applyToDirectory(client, path);
       }
       if (owner.isPresent()) {
         Grants.add(client, owner.get(), path);
@@ -133,10 +132,11 @@ public final class WorkspaceLifecycle {
    * Returns an agent's workspace, after creating whatever it lacks. For admins.
    *
    * @param source empty if the workspace must exist (ENOENT)
-   * @param limits those that are given also replace the limits of an existing workspace
+   * @param limits totals that include the cloned files. Those that are given also replace the
+   *     limits of an existing workspace
    * @throws PosixException EEXIST if the name is taken by a clone of another source or owner
    */
-  Workspace open(String name, Optional<String> source, Limits limits) throws IOException {
+  Workspace open(String name, Optional<String> source, QuotaLimits limits) throws IOException {
     String path = WorkspaceNames.path(name);
     Optional<Account> account = account(name);
     Optional<FileStat> top = ClusterFiles.find(client, path, false);
@@ -157,13 +157,13 @@ public final class WorkspaceLifecycle {
     if (hasOnlyGrant(agent, NO_DIRECTORY)) {
       quotas.setForUser(
           owner,
-          limits.bytes.orElse(origin.bytes() + SPARE_BYTES),
-          limits.files.orElse(origin.files() + SPARE_FILES));
+          limits.bytes().orElse(origin.bytes() + SPARE_BYTES),
+          limits.files().orElse(origin.files() + SPARE_FILES));
       confine(name, agent.getUser().toBuilder(), top.get().inode());
     } else if (!hasOnlyGrant(agent, top.get().inode())) {
       throw foreign(path);
-    } else if (!limits.equals(Limits.DEFAULT)) {
-      changeLimits(owner, limits);
+    } else if (limits.areGiven()) {
+      limits.applyToUser(client, owner);
     }
     return new Workspace(name, origin.source(), origin.created(), owner);
   }
@@ -197,6 +197,7 @@ public final class WorkspaceLifecycle {
     Account account = account(name).orElseThrow(() -> missing(name));
     try {
       client.mkdirs(WorkspaceNames.HOME);
+      WorkspaceHome.mark(client);
       clones.create(source, WorkspaceNames.path(name), Optional.of(ids(account)));
     } catch (PosixException e) {
       // A concurrent call may have created it.
@@ -224,15 +225,6 @@ public final class WorkspaceLifecycle {
         .map(Account.Grant::getDirectory)
         .toList()
         .equals(List.of(directory));
-  }
-
-  private void changeLimits(int uid, Limits limits) throws IOException {
-    Optional<Quotas.Quota> now =
-        quotas.list().stream().filter(quota -> quota.isOfUser() && quota.uid() == uid).findFirst();
-    quotas.setForUser(
-        uid,
-        limits.bytes.orElse(now.map(Quotas.Quota::bytesMax).orElse(Quotas.UNLIMITED)),
-        limits.files.orElse(now.map(Quotas.Quota::filesMax).orElse(Quotas.UNLIMITED)));
   }
 
   private Optional<Account> account(String name) throws IOException {

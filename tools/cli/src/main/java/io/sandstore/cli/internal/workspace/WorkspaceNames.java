@@ -2,21 +2,22 @@ package io.sandstore.cli.internal.workspace;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.client.internal.WorkspaceHome;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Pattern;
 
-/** Derives a workspace's path and user from its name, which is also valid in a git branch. */
+/** Derives a workspace's path and user from its name. */
 public final class WorkspaceNames {
 
   /** The directory of the agents' workspaces. */
-  public static final String HOME = "/workspaces";
+  public static final String HOME = WorkspaceHome.PATH;
 
   static final int LENGTH_MAX = 48;
 
   private static final String USER_PREFIX = "workspace.";
-  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9]([\\w-]*[A-Za-z0-9])?");
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9]([\\w.-]*[A-Za-z0-9])?");
   private static final int RANDOM_DIGITS = 8;
 
   private WorkspaceNames() {}
@@ -28,7 +29,7 @@ public final class WorkspaceNames {
   static String require(String name) {
     if (!isName(name)) {
       throw new IllegalArgumentException(
-          "invalid workspace name '%s': use up to %d letters, digits, '-' and '_', with a letter or digit at each end"
+          "invalid workspace name '%s': use up to %d letters, digits, '.', '-' and '_', with a letter or digit at each end"
               .formatted(name, LENGTH_MAX));
     }
     return name;
