@@ -23,7 +23,10 @@ public final class NewFile {
     this.exactMode = exactMode;
   }
 
-  /** Returns a file with mode 644 and a copy of the bytes. It replaces any file at its path. */
+  /**
+   * Returns a file with the {@link DefaultMode} and a copy of the bytes. It replaces any file at
+   * its path.
+   */
   public static NewFile of(String path, byte[] bytes) {
     return of(path, ByteBuffer.wrap(bytes));
   }
@@ -44,7 +47,7 @@ public final class NewFile {
             .setPublish(
                 Publish.newBuilder()
                     .setTo(location)
-                    .setMode(0644)
+                    .setMode(DefaultMode.FILE)
                     .setData(ByteString.copyFrom(bytes.duplicate()))),
         false);
   }

@@ -483,13 +483,21 @@ public final class SandstoreClient implements Closeable {
         host.clock(), cluster, metadata, openFiles.keeper(), location(directory), large);
   }
 
-  /** Creates a directory with the given permission bits. */
+  /** Creates a directory with the given permission bits, or the {@link DefaultMode}. */
   public void mkdir(String path, int mode) throws IOException {
     root().mkdir(path, mode);
   }
 
-  /** Creates a directory and its missing ancestors. An existing directory is not an error. */
+  /**
+   * Creates a directory and its missing ancestors with the {@link DefaultMode}. An existing
+   * directory is not an error.
+   */
   public void mkdirs(String path) throws IOException {
+    mkdirs(path, DefaultMode.DIRECTORY);
+  }
+
+  /** Like {@link #mkdirs(String)}, with a mode for every directory that it creates. */
+  public void mkdirs(String path, int mode) throws IOException {
     StringBuilder prefix = new StringBuilder();
     @Nullable PosixException exists = null; // Set if the last name exists, with any type.
     for (String name : path.split("/", -1)) {
@@ -497,7 +505,7 @@ public final class SandstoreClient implements Closeable {
         prefix.append('/').append(name);
         try {
           exists = null;
-          mkdir(prefix.toString(), 0755);
+          mkdir(prefix.toString(), mode);
         } catch (PosixException e) {
           if (e.errno() != Errno.EEXIST) {
             throw e;

@@ -3,6 +3,7 @@ package io.sandstore.mcp;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
@@ -162,7 +163,7 @@ final class WriteTools {
     if (found.isEmpty()) {
       createDirectories(Cluster.parent(path));
       try {
-        cluster.client().mkdir(path, 0755);
+        cluster.client().mkdir(path, DefaultMode.DIRECTORY);
       } catch (PosixException e) {
         if (e.errno() != Errno.EEXIST || !cluster.client().lstat(path).isDirectory()) {
           throw e;

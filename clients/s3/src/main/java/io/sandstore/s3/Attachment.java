@@ -40,7 +40,7 @@ public record Attachment(String bucket, Origin origin, Optional<Duration> ttl) {
     Map<String, OriginCache> caches = new HashMap<>();
     for (Attachment each : attachments) {
       OriginDirectory directory = new OriginDirectory(each.origin.remote, store, each.bucket);
-      directory.prepare(mode, each.ttl);
+      directory.prepare(mode & 0777, each.ttl); // Exactly, so that it stays root's.
       caches.put(each.bucket, new OriginCache(directory));
     }
     return new AttachedBuckets(caches);

@@ -1,6 +1,7 @@
 package io.sandstore.s3;
 
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Failures;
@@ -96,7 +97,7 @@ public final class Gateway implements Closeable {
       Options options,
       Optional<ServerCertificate> certificate)
       throws IOException {
-    return start(client, keys, options, certificate, 0755);
+    return start(client, keys, options, certificate, DefaultMode.PRIVATE_DIRECTORY);
   }
 
   /**
@@ -148,7 +149,7 @@ public final class Gateway implements Closeable {
     ClusterTracker.Operation<SandstoreClient, Backend> start =
         connected -> {
           connected.parts().cluster().shareConcurrentReads();
-          connected.mkdirs(options.root());
+          connected.mkdirs(options.root(), DefaultMode.CONTAINER);
           ObjectStore store = new ObjectStore(connected, options.root());
           Buckets.markRoot(store);
           KeyRing ring = keys.with(Optional.of(new AccountBook(connected)));

@@ -8,6 +8,7 @@ import io.sandstore.cli.internal.admin.NodeCommand;
 import io.sandstore.cli.internal.admin.PrepareCommand;
 import io.sandstore.cli.internal.admin.ProfileCommand;
 import io.sandstore.cli.internal.admin.RecoverCommand;
+import io.sandstore.cli.internal.admin.ShareCommand;
 import io.sandstore.cli.internal.admin.StatusCommand;
 import io.sandstore.cli.internal.bench.BenchCommand;
 import io.sandstore.cli.internal.bench.MachineCommand;
@@ -321,6 +322,11 @@ final class Commands {
                   "sandstore user revoke ann"),
               new Entry("group", "Add, list and revoke groups.", "sandstore group add lab"),
               new Entry(
+                  "share",
+                  "Let users or a group read or write a directory.",
+                  "sandstore share /photos ann bob",
+                  "sandstore share /team --group lab --write"),
+              new Entry(
                   "token",
                   "Add, list and revoke access tokens.",
                   "sandstore token add ann --days 7"),
@@ -431,6 +437,7 @@ final class Commands {
       case "certs" -> new CertsCommand();
       case "user" -> new AccountCommands.Users();
       case "group" -> new AccountCommands.Groups();
+      case "share" -> new ShareCommand();
       case "token" -> new AccountCommands.Tokens();
       case "key" -> new AccountCommands.Keys();
       case "finalize" -> new FinalizeUpgradeCommand();

@@ -3,6 +3,7 @@ package io.sandstore.client.nio;
 import static io.sandstore.client.nio.NioErrors.translate;
 import static io.sandstore.client.nio.SandPath.cast;
 
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
@@ -217,7 +218,7 @@ public class ProviderOperations extends FileSystemProvider {
       FileAttribute<?>... attributes)
       throws IOException {
     checkOptions(options);
-    int mode = mode(attributes, 0644);
+    int mode = mode(attributes, DefaultMode.FILE);
     boolean append = options.contains(StandardOpenOption.APPEND);
     boolean write = append || options.contains(StandardOpenOption.WRITE);
     boolean read = options.contains(StandardOpenOption.READ) || !write;
@@ -371,7 +372,7 @@ public class ProviderOperations extends FileSystemProvider {
   @Override
   public void createDirectory(Path path, FileAttribute<?>... attributes) throws IOException {
     SandPath sand = cast(path);
-    int mode = mode(attributes, 0755);
+    int mode = mode(attributes, DefaultMode.DIRECTORY);
     sand.run(() -> sand.client().mkdir(sand.inCluster(), mode));
   }
 

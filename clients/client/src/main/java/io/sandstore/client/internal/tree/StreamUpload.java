@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.transport.ClusterLevel;
@@ -38,7 +39,7 @@ final class StreamUpload {
       outages.runOnFile(path, () -> atomic.write(this::writeTo));
     } else if (outages.get(
         () -> context.client().parts().level().includes(ClusterLevel.RELEASE_0_5))) {
-      int mode = old != null && old.isFile() ? AtomicFile.PRIVATE : 0644;
+      int mode = old != null && old.isFile() ? AtomicFile.PRIVATE : DefaultMode.FILE;
       PartialUpload partial = outages.get(() -> PartialUpload.create(context, path, mode, ""));
       outages.runOnFile(path, () -> partial.complete(this::writeTo, atomic, false));
     } else {

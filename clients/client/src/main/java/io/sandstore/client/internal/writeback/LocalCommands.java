@@ -4,6 +4,7 @@ import io.sandstore.client.internal.cache.CacheView;
 import io.sandstore.client.internal.cache.CachedInode;
 import io.sandstore.client.internal.cache.CachedNames;
 import io.sandstore.client.internal.cache.CachedQueries;
+import io.sandstore.tree.internal.NewModes;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Command;
@@ -34,6 +35,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
   private static final int SET_IDS = 06000;
   private static final int SET_GID = 02000;
   private static final int STICKY = 01000;
+  private static final int CREATED = 01777 | NewModes.BY_DIRECTORY;
   private static final int OWNER_ALL = 0700;
   private static final int NANOS_MAX = 999_999;
   private static final int TARGET_BYTES_MAX = 4095;
@@ -66,14 +68,14 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
         step.setCreate(op.toBuilder().setExclusive(true));
         yield (op.getNoCreate() || (op.getMode() & SET_IDS) != 0)
             ? null
-            : create(step, op.getLocation(), FileType.REGULAR, op.getMode() & 01777);
+            : create(step, op.getLocation(), FileType.REGULAR, op.getMode() & CREATED);
       }
       case MKDIR ->
           create(
               step.setMkdir(command.getMkdir()),
               command.getMkdir().getLocation(),
               FileType.DIRECTORY,
-              command.getMkdir().getMode() & 01777);
+              command.getMkdir().getMode() & CREATED);
       case SYMLINK -> {
         Symlink op = command.getSymlink();
         int bytes = op.getTargetBytes().size();
@@ -105,7 +107,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
 
   private @Nullable LocalChange create(Step.Builder step, Location name, FileType type, int mode) {
     CachedInode parent = parent(name);
-    if (parent == null || !isFree(name)) {
+    if (parent == null || !isFree(name) || (mode & NewModes.BY_DIRECTORY) != 0) {
       return null;
     }
     boolean isDirectory = type == FileType.DIRECTORY;

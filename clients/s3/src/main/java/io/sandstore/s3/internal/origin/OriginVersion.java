@@ -107,7 +107,20 @@ public record OriginVersion(SdkHttpResponse response) {
   StoredObject uncached(String cache, long size) {
     FileStat file =
         new FileStat(
-            0, FileStat.Type.FILE, ObjectStore.FILE_MODE, 0, 0, size, 1, 0, 0, 0, 0, 0, 0, 0);
+            0,
+            FileStat.Type.FILE,
+            ObjectStore.FILE_MODE & 0777,
+            0,
+            0,
+            size,
+            1,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
     return new StoredObject(cache + "/", file, attributes(Map.of(), Optional.of(cache)));
   }
 

@@ -10,6 +10,7 @@ import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.tree.internal.NewModes;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Change;
 import io.sandstore.wire.Create;
@@ -42,13 +43,14 @@ public final class Names {
   public static final int LINKS_MAX = 65_000;
 
   /** mkdir(2) takes no set-id bits. */
-  private static final int MKDIR_MASK = 01777;
+  private static final int MKDIR_MASK = 01777 | NewModes.BY_DIRECTORY;
 
   private final NamespaceState namespace;
   private final Tree tree;
   private final Contents contents;
   private final ObjectRules objects;
   private final PrefixRules prefixes;
+  private final DefaultModes defaults;
 
   public Names(NamespaceState namespace, Contents contents) {
     this.namespace = namespace;
@@ -56,6 +58,7 @@ public final class Names {
     this.contents = contents;
     this.objects = new ObjectRules(namespace);
     this.prefixes = new PrefixRules(namespace);
+    this.defaults = new DefaultModes(namespace);
   }
 
   private long nowMs() {
@@ -152,7 +155,9 @@ public final class Names {
     Outcome made =
         make(
             place,
-            op.getImplicit() ? prefixes.inherit(created, place.directory()) : created,
+            defaults.inherits(mode, op.getImplicit(), place.directory())
+                ? prefixes.inherit(created, place.directory())
+                : created,
             op.getForParts()
                 && op.getQuotaOf() != 0
                 && namespace.level.includes(FeatureLevel.RELEASE_0_4));
@@ -194,7 +199,12 @@ public final class Names {
   }
 
   private Inode draft(Tree.Place place, Inode.Draft draft) {
-    return tree.draft(place.directory(), draft, nowMs(), namespace.caller);
+    return draft(place.directory(), draft);
+  }
+
+  private Inode draft(Inode directory, Inode.Draft draft) {
+    Inode created = tree.draft(directory, draft, nowMs(), namespace.caller);
+    return defaults.apply(draft.mode(), created, directory);
   }
 
   private Outcome make(Tree.Place place, Inode inode, boolean forParts) {
@@ -225,7 +235,7 @@ public final class Names {
       throw new Refused(Errno.ENOTDIR, Reason.NOT_DIRECTORY);
     }
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
-    Inode inode = tree.draft(directory, draft, nowMs(), namespace.caller).withLinks(0, nowMs());
+    Inode inode = draft(directory, draft).withLinks(0, nowMs());
     if (!op.getResumeKey().isEmpty() && namespace.level.includes(FeatureLevel.RELEASE_0_5)) {
       return new PartialUploads(namespace).add(inode, op);
     }
@@ -361,8 +371,7 @@ public final class Names {
 
   private Inode publishedNew(Publish op, Tree.Place place) {
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
-    Inode made = tree.draft(place.directory(), draft, nowMs(), namespace.caller);
-    return made.withLinks(0, nowMs());
+    return draft(place, draft).withLinks(0, nowMs());
   }
 
   private Inode publishedOpen(Publish op) {

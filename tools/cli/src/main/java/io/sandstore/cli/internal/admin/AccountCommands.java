@@ -5,6 +5,7 @@ import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.S3Command;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Sharing;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Account;
@@ -17,8 +18,10 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -73,8 +76,7 @@ public final class AccountCommands {
 
   @Command(
       name = "add",
-      description =
-          "Add a user. With --replace, overwrite the role, groups and trees of an existing user.")
+      description = "Add a user. With --replace, change what the options name, and keep the rest.")
   static final class AddUser extends FileCommand {
     @Parameters(
         paramLabel = "NAME",
@@ -85,7 +87,7 @@ public final class AccountCommands {
         names = "--role",
         paramLabel = "ROLE",
         description = "reader, user, operator or admin (default: user)")
-    String role = "user";
+    Optional<String> role = Optional.empty();
 
     @Option(
         names = "--uid",
@@ -106,33 +108,68 @@ public final class AccountCommands {
     @Option(
         names = "--tree",
         paramLabel = "DIR=ROLE",
-        description = "restrict the user to these directories, as reader or user; repeatable")
+        description =
+            "restrict the user to these directories, as reader or user, and share those that only admins can enter; repeatable")
     Map<String, String> trees = new LinkedHashMap<>();
+
+    @Option(names = "--no-groups", description = "with --replace: remove it from its groups")
+    boolean noGroups;
+
+    @Option(names = "--no-trees", description = "with --replace: lift its restriction to trees")
+    boolean noTrees;
 
     @Option(
         names = "--replace",
-        description = "update an existing user; keeps its uid, gid, tokens and keys")
+        description = "update an existing user; --group and --tree each replace their whole list")
     boolean replace;
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
       AccountBook book = new AccountBook(client);
-      if (!replace && book.find(KindCase.USER, name).isPresent()) {
+      Optional<Account> former = book.find(KindCase.USER, name);
+      if (!replace && former.isPresent()) {
         throw new IllegalArgumentException(
-            "user "
-                + name
-                + " already exists; use --replace to overwrite its role, groups and trees");
+            "user " + name + " already exists; use --replace to change it");
+      }
+      if ((noGroups && !groups.isEmpty()) || (noTrees && !trees.isEmpty())) {
+        throw new IllegalArgumentException(
+            "--no-groups excludes --group, and --no-trees excludes --tree");
       }
       Account.User.Builder user =
-          Account.User.newBuilder().setRole(role).setUid(uid).setGid(gid).addAllGroups(groups);
+          former.map(found -> found.getUser().toBuilder()).orElseGet(Account.User::newBuilder);
+      user.setRole(role.orElse(former.isPresent() ? user.getRole() : "user"));
+      user.setUid(uid).setGid(gid);
+      if (noGroups || !groups.isEmpty()) {
+        List<String> shares = user.getGroupsList().stream().filter(Sharing::isShareGroup).toList();
+        user.clearGroups()
+            .addAllGroups(Stream.concat(groups.stream(), shares.stream()).distinct().toList());
+      }
+      List<Account.Grant> grants = grants(book);
+      if (noTrees || !grants.isEmpty()) {
+        new Sharing(client).replaceGrants(user, grants);
+      } else if (user.getRole().equals("reader")) {
+        user.getTreesBuilderList().forEach(grant -> grant.setWrites(false));
+      } else if (!user.getRole().equals("user") && user.getTreesCount() > 0) {
+        throw new IllegalArgumentException(
+            "%s is confined to trees, which the role %s cannot be: add --no-trees"
+                .formatted(name, user.getRole()));
+      }
+      book.addUser(name, user);
+      for (Account.Grant grant : grants) {
+        Grants.admit(client, name, grant.getPath(), grant.getWrites());
+      }
+      book.find(KindCase.USER, name).ifPresent(AccountCommands::show);
+    }
+
+    private List<Account.Grant> grants(AccountBook book) throws IOException {
+      List<Account.Grant> grants = new ArrayList<>();
       for (Map.Entry<String, String> tree : trees.entrySet()) {
         if (!List.of("reader", "user").contains(tree.getValue())) {
           throw new IllegalArgumentException("--tree must be DIR=reader or DIR=user, not " + tree);
         }
-        user.addTrees(book.tree(absolute(tree.getKey()), tree.getValue().equals("user")));
+        grants.add(book.tree(absolute(tree.getKey()), tree.getValue().equals("user")));
       }
-      book.addUser(name, user);
-      book.find(KindCase.USER, name).ifPresent(AccountCommands::show);
+      return grants;
     }
   }
 

@@ -1,9 +1,12 @@
 package io.sandstore.cli.internal.admin;
 
 import io.sandstore.cli.internal.connection.RequestPipeline;
+import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Sharing;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -57,6 +60,24 @@ public final class Grants {
           .filter(grant -> !ended.contains(grant.getDirectory()))
           .forEach(changed::addTrees);
       book.addUser(account.getName(), changed.addTrees(book.tree(directory, true)));
+    }
+    admit(client, account.getName(), directory, true);
+  }
+
+  /** Lets a user reach a directory that it was granted, or warns that it cannot. */
+  static void admit(SandstoreClient client, String user, String directory, boolean writes)
+      throws IOException {
+    try {
+      if (!new Sharing(client).admit(directory, user, writes)) {
+        Output.warn(
+            "%s is private to another user; to let %s in, run 'sandstore share'"
+                .formatted(directory, user));
+      }
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EEXIST) {
+        throw e;
+      }
+      Output.warn("%s cannot enter %s yet: %s".formatted(user, directory, e.getMessage()));
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.connection;
 
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -52,6 +53,6 @@ public final class ClusterFiles {
   }
 
   public static SandFile openOrCreate(SandstoreClient client, String path) throws IOException {
-    return client.open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644);
+    return client.open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), DefaultMode.FILE);
   }
 }

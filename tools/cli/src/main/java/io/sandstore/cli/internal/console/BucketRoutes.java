@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.bucket.Buckets;
@@ -25,7 +26,8 @@ record BucketRoutes(SandstoreClient client, String root) {
   void addTo(Routes routes) {
     routes.get("buckets/list", this::list);
     routes.change(
-        "buckets/create", call -> client.mkdir(ClusterFiles.join(root, name(call)), 0755));
+        "buckets/create",
+        call -> client.mkdir(ClusterFiles.join(root, name(call)), DefaultMode.PRIVATE_DIRECTORY));
     routes.change("buckets/delete", this::delete);
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
@@ -22,7 +23,7 @@ record FileRoutes(SandstoreClient client) {
     routes.get("files/stat", call -> FileInfo.of(call.path(), client.stat(call.path())));
     routes.get("files/list", this::list);
     routes.get("files/search", this::search);
-    routes.change("files/mkdir", call -> client.mkdir(call.path(), 0755));
+    routes.change("files/mkdir", call -> client.mkdir(call.path(), DefaultMode.DIRECTORY));
     routes.change("files/rename", call -> client.rename(call.path(), call.path("to"), true));
     routes.change("files/delete", this::delete);
   }

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.connection.OriginOptions;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.s3.Attachment;
 import io.sandstore.text.Units;
 import java.time.Duration;
@@ -17,8 +18,7 @@ public final class BucketOptions {
       names = "--bucket-mode",
       paramLabel = "MODE",
       description =
-          "octal mode of new buckets; with 700, only the owner and admins can access them "
-              + "(default: 755)")
+          "octal mode of new buckets; with 755, every user can read them (default: private)")
   Optional<String> bucketMode = Optional.empty();
 
   @Option(
@@ -65,7 +65,10 @@ public final class BucketOptions {
   }
 
   int mode() {
-    String octal = bucketMode.orElse("755");
+    if (bucketMode.isEmpty()) {
+      return DefaultMode.PRIVATE_DIRECTORY;
+    }
+    String octal = bucketMode.get();
     if (!octal.matches("0?7[0-7]{2}")) {
       throw new IllegalArgumentException(
           "--bucket-mode is '" + octal + "': expected an octal mode from 700 to 777");

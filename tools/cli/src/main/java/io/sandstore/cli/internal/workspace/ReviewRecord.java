@@ -2,6 +2,7 @@ package io.sandstore.cli.internal.workspace;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.AtomicFile;
@@ -61,7 +62,7 @@ final class ReviewRecord {
     delete(); // A replacement would keep the old file's owner.
     AtomicFile record = new AtomicFile(client, file).mode(AtomicFile.PRIVATE);
     if (!Attempts.run(() -> record.write(text), Errno.ENOENT)) {
-      client.mkdirs(WorkspaceNames.HOME);
+      client.mkdirs(WorkspaceNames.HOME, DefaultMode.CONTAINER);
       Attempts.run(() -> client.mkdir(DIRECTORY, 0700), Errno.EEXIST);
       record.write(text);
     }
