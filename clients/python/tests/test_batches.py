@@ -111,6 +111,15 @@ def test_put_many_and_get_batch_split_what_exceeds_a_request(client, bucket):
     assert client.get_batch(bucket, keys) == [bytes(objects[key]) for key in keys]
 
 
+def test_put_many_stores_the_rest_and_names_each_rejected_object(cluster, home, agent_keys):
+    user, good = cluster.client(**agent_keys), [f"{home}/{i}" for i in range(4)]
+    bad = [f"{home}/{'x' * 2000}", ""]
+    with pytest.raises((SandstoreError, ValueError), match="cannot store 2 paths") as caught:
+        user.put_many("agents", dict.fromkeys([bad[0], *good[:2], bad[1], *good[2:]], b""))
+    assert sorted(caught.value.failures) == sorted(bad)
+    assert list(user.keys("agents", f"{home}/")) == good
+
+
 @pytest.mark.parametrize(("count", "size"), [(1025, 0), (1, (4 << 20) + 1), (1, 8 << 20)])
 def test_write_beyond_a_limit_is_rejected(client, bucket, count, size):
     objects = [(str(i), bytes(size)) for i in range(count)]

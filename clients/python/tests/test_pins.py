@@ -77,6 +77,22 @@ def test_state_fits_a_new_snapshot_only_if_it_has_the_same_files(
     changed.load_state_dict(state)
 
 
+@pytest.mark.parametrize("sample", [str, Item, lambda key: {"image": key}])
+def test_unpinned_job_resumes_only_while_its_own_files_are_unchanged(client, bucket, train, sample):
+    def loader():
+        dataset = BatchDataset(client, bucket, map(sample, list(FILES)[::2]))
+        return streaming_loader(dataset + dataset, 4, block_size=2)
+
+    state = json.loads(json.dumps(loader().state_dict()))
+    client.put_batch(bucket, {"train/01": FILES["train/01"], "train/02": b"no sample"})
+    loader().load_state_dict(state)
+    client.put(bucket, "train/23", b"32")
+    with pytest.raises(DatasetChanged, match=f"{train}/.* replaced"):
+        loader().load_state_dict(state)
+    del state["data"]["contents"]  # As release 0.5.0 saves it.
+    loader().load_state_dict(state)
+
+
 def test_racing_ranks_share_one_snapshot_that_any_can_release(cluster, client, bucket, train):
     def rank(number):
         own = cluster.client()

@@ -1,6 +1,8 @@
 import io
 import os
 import random
+import subprocess
+import sys
 from contextlib import suppress
 
 import pytest
@@ -83,3 +85,45 @@ def test_streams_continue_on_another_gateway(cluster, client, bucket):
         cluster.kill_plain()
         cluster.start_plain()
     assert client.get(bucket, "copy") == data
+
+
+_PROLOGUE = """
+import gc, io, multiprocessing, os, signal, sys
+from sandstore import Client
+from sandstore._open_files import Upload
+from sandstore._streams import ObjectWriter
+
+def start():
+    file = io.TextIOWrapper(Upload(ObjectWriter(Client()._transport, sys.argv[1]), "the file"))
+    file.write("new")
+    return file
+"""
+
+# How a program ends a file; whether that creates it, replaces it, and reports an error if it does not.
+_ENDINGS = {
+    "f = start()\ntry: 1 / 0\nexcept ZeroDivisionError: f.close()": (True, False, True),
+    "start()": (True, False, True),
+    "with start(): sys.exit()": (True, True, True),
+    "with start(): sys.exit(3)": (False, False, True),
+    "f = start()": (False, False, True),
+    "f = [start()]; f.append(f); del f; gc.collect()": (False, False, True),
+    "signal.signal(15, lambda *_: sys.exit(0))\nwith start(): signal.raise_signal(15)": (False, False, True),
+    "def child():\n global f; f = start()\n"
+    "p = multiprocessing.get_context('fork').Process(target=child)\n"
+    "p.start(); p.join(); sys.exit(p.exitcode)": (False, False, True),
+    "try:\n with start(): 1 / 0\nexcept ZeroDivisionError: pass": (False, False, False),
+    "f = start()\ntry:\n try: 1 / 0\n finally:\n  try: f.close()\n  except OSError: sys.exit(1)\n"
+    "except ZeroDivisionError: pass": (False, False, False),
+}
+
+
+@pytest.mark.parametrize("program", _ENDINGS, ids=range(len(_ENDINGS)))
+def test_file_is_stored_or_the_program_gets_an_error(cluster, client, bucket, program):
+    creates, replaces, fails = _ENDINGS[program]
+    client.put(bucket, "old", b"old")
+    for key, stored in [("new", creates), ("old", replaces)]:
+        command = [sys.executable, "-c", _PROLOGUE + program, f"/{bucket}/{key}"]
+        result = subprocess.run(command, env=cluster.variables(), capture_output=True, timeout=60)
+        assert (result.returncode != 0) == (fails and not stored), result.stderr
+        assert (next(client.iter_batch(bucket, [key])) == b"new") == stored
+    assert ("new" in client.keys(bucket)) == creates

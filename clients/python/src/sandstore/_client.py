@@ -4,7 +4,7 @@ import io
 import json
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from datetime import timedelta
 from numbers import Real
 from typing import Any, NamedTuple, TypeVar
@@ -13,6 +13,7 @@ from . import _batch_reads, _contexts, _pages, _tar
 from ._batch_reads import Item as Item  # Items pickled by 0.3.0 name this module.
 from ._batch_reads import PinnedRange
 from ._errors import SandstoreError
+from ._failures import Failures, is_general
 from ._pins import Listed, Pin
 from ._secrets import Secret
 from ._signing import Credentials
@@ -182,21 +183,28 @@ class Client:
         self._transport.call(Request("PUT", "/v1/ml/batch" + bucket_path(bucket), _tar.pack(batch)))
 
     def put_many(self, bucket: str, objects: _Objects) -> None:
-        """Stores any number of objects of any size, in successive batches."""
-        for group in _groups(_pairs(objects), _WRITE_OBJECTS, _WRITE_BYTES, lambda pair: len(pair[1])):
-            self._put_group(bucket, list(dict(group).items()))
+        """Stores any number of objects of any size, in successive batches.
 
-    def _put_group(self, bucket: str, group: list[tuple[str, bytes]]) -> None:
+        A rejected object does not stop the others. The error at the end names each one.
+        """
+        with Failures("store") as failures:
+            pairs = _pairs(objects, failures.of)
+            for group in _groups(pairs, _WRITE_OBJECTS, _WRITE_BYTES, lambda pair: len(pair[1])):
+                self._put_group(bucket, list(dict(group).items()), failures)
+
+    def _put_group(self, bucket: str, group: list[tuple[str, bytes]], failures: Failures) -> None:
         if len(group) == 1:
-            self.put(bucket, *group[0])
+            with failures.of(group[0][0]):
+                self.put(bucket, *group[0])
             return
         try:
             self.put_batch(bucket, group)
-        except SandstoreError as e:
-            if e.code != "EntityTooLarge":  # Long keys exceed the limit on metadata.
+        except SandstoreError as e:  # One object is rejected, or long keys exceed the limit on metadata.
+            if is_general(e) or e.code == "NoSuchBucket":
+                failures.by_path[group[0][0]] = e
                 raise
-            self._put_group(bucket, group[: len(group) // 2])
-            self._put_group(bucket, group[len(group) // 2 :])
+            self._put_group(bucket, group[: len(group) // 2], failures)
+            self._put_group(bucket, group[len(group) // 2 :], failures)
 
     def members(self, bucket: str, shard: str) -> list[Member]:
         """Lists the regular files in an uncompressed tar object, sorted by name."""
@@ -290,9 +298,12 @@ def _bytes(data: bytes) -> bytes:
         raise TypeError(f"an object's data must be bytes or an array, not {type(data).__name__}") from e
 
 
-def _pairs(objects: _Objects) -> Iterator[tuple[str, bytes]]:
+def _pairs(
+    objects: _Objects, guard: Callable[[str], AbstractContextManager[object]] = nullcontext
+) -> Iterator[tuple[str, bytes]]:
     for key, data in objects.items() if isinstance(objects, Mapping) else objects:
-        yield valid_key(key), _bytes(data)
+        with guard(key):
+            yield valid_key(key), _bytes(data)
 
 
 def _groups(

@@ -2,10 +2,12 @@
 
 import io
 import os
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import datetime
 from functools import partial
+from glob import has_magic
 from importlib import import_module
 from shutil import copyfileobj
 from typing import Any, ClassVar
@@ -15,6 +17,7 @@ import fsspec
 
 from ._client import Client
 from ._errors import NotFound, PreconditionFailed, SandstoreError, error_for
+from ._failures import Failures
 from ._frameworks import caller
 from ._listing import Child, children
 from ._open_files import Download, Upload
@@ -209,25 +212,66 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
         else:
             self.rmdir(path)
 
-    def rm(self, path: str | list[str], recursive: bool = False, maxdepth: int | None = None) -> None:
-        tops = self.expand_path(path)
-        if not recursive:
-            with ThreadPoolExecutor(_DELETING_THREADS) as threads:
-                list(threads.map(self.rm_file, tops))
-            return
-        found = [each for top in tops for each in self._tree(top, maxdepth)]
+    def expand_path(
+        self, path: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any
+    ) -> list[str]:
+        """A path that exists is never a pattern. A missing one stays, so that its use fails."""
+        if maxdepth is not None and maxdepth < 1:
+            raise ValueError(f"maxdepth must be at least 1, not {maxdepth}")
+        found = set()
+        for each in self._paths(path):
+            tops, depth = [each], maxdepth
+            if has_magic(each) and not self._type(each):
+                tops, depth = self.glob(each, maxdepth=maxdepth), maxdepth and maxdepth - 1
+            found.update(tops)
+            if recursive and depth != 0:
+                found.update(*(self.find(top, depth, withdirs=True) for top in tops))
         if not found:
             raise error_for("NoSuchKey", f"{path} does not exist")
-        self._delete_all(found)
+        return sorted(found)
 
-    def _delete_all(self, entries: list[_Info]) -> None:
+    def _paths(self, path: Any) -> list[str]:
+        return list(map(self._strip_protocol, [path] if isinstance(path, str | os.PathLike) else path))
+
+    def _without_ranges(self, path: Any) -> Any:
+        """Escapes the brackets in patterns. They are common in names, and a mistake would delete others."""
+        if not isinstance(path, str | os.PathLike):
+            return list(map(self._without_ranges, path))
+        name = os.fspath(path)
+        return name if "[" not in name or self._type(name) else name.replace("[", "[[]")
+
+    def _victims(self, path: Any) -> list[str]:
+        """Returns the paths that `rm` or `mv` names. A missing one stays, so that its use fails."""
+        found = set()
+        for each in self._paths(path):
+            try:
+                found.update(self.expand_path(self._without_ranges(each)))
+            except NotFound:
+                found.add(each)
+        return sorted(found)
+
+    def rm(self, path: str | list[str], recursive: bool = False, maxdepth: int | None = None) -> None:
+        with Failures("delete") as failures:
+            tops = self._victims(path)
+            if not recursive:
+                _in_parallel(self.rm_file, tops, failures)
+                return
+            found = []
+            for top in tops:
+                with failures.of(top):
+                    found += self._tree(top, maxdepth) or [self.info(top)]
+            self._delete_all(found, failures)
+
+    def _delete_all(self, entries: list[_Info], failures: Failures) -> None:
         """Deletes exactly these. A directory that has other files keeps them."""
-        found = {(each["type"], each["name"]): each for each in entries}
-        with ThreadPoolExecutor(_DELETING_THREADS) as threads:
-            list(threads.map(self._delete, [each for each in found.values() if each["type"] == "file"]))
-        for place in sorted(found, reverse=True):
-            if place[0] == "directory":
-                self._delete(found[place])
+        files = {each["name"]: each for each in entries if each["type"] == "file"}
+        directories = {each["name"]: each for each in entries if each["type"] == "directory"}
+        _in_parallel(lambda name: self._delete(files[name]), list(files), failures)
+        failed = list(failures.by_path)
+        for name in sorted(directories, reverse=True):
+            if not any(each.startswith(name + "/") for each in failed):
+                with failures.of(name):
+                    self._delete(directories[name])
 
     def _delete(self, found: _Info) -> None:
         bucket, key = split(found["name"])
@@ -235,6 +279,48 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
             self._client().delete(bucket, key if found["type"] == "file" else key + "/")
         else:
             self._client()._transport.call(Request("DELETE", bucket_path(bucket)))
+
+    def copy(
+        self,
+        path1: Any,
+        path2: Any,
+        recursive: bool = False,
+        maxdepth: int | None = None,
+        on_error: str | None = None,
+        **_: Any,
+    ) -> None:
+        with Failures("copy") as failures:
+            self._copy(path1, path2, recursive, maxdepth, failures)
+            if on_error == "ignore":
+                failures.forget(FileNotFoundError)
+
+    def _copy(
+        self, path1: Any, path2: Any, recursive: bool, maxdepth: int | None, failures: Failures
+    ) -> None:
+        super(FileSystem, self._tolerant("cp_file", failures)).copy(path1, path2, recursive, maxdepth)
+
+    def get(self, *arguments: Any, **options: Any) -> None:
+        with Failures("download") as failures:
+            super(FileSystem, self._tolerant("get_file", failures)).get(*arguments, **options)
+
+    def put(self, *arguments: Any, **options: Any) -> None:
+        with Failures("upload") as failures:
+            super(FileSystem, self._tolerant("put_file", failures)).put(*arguments, **options)
+
+    def pipe(self, *arguments: Any, **options: Any) -> None:
+        with Failures("write") as failures:
+            super(FileSystem, self._tolerant("pipe_file", failures)).pipe(*arguments, **options)
+
+    def _tolerant(self, method: str, failures: Failures) -> "FileSystem":
+        """Returns a twin whose method for one file records its errors, so that fsspec's loop continues."""
+
+        def attempt(path: str, *arguments: Any, **options: Any) -> None:
+            with failures.of(self._strip_protocol(path)):
+                getattr(self, method)(path, *arguments, **options)
+
+        twin = object.__new__(type(self))
+        twin.__dict__ = {**vars(self), method: attempt}
+        return twin
 
     def cp_file(self, path1: str, path2: str, **_: Any) -> None:
         """Copies within the cluster."""
@@ -255,19 +341,20 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
             return
         if maxdepth is not None:
             raise ValueError("mv does not support maxdepth: use copy and then rm")
-        sources = self.expand_path(path1)
-        for target in self._strip_protocol(path2 if isinstance(path2, list) else [path2]):
+        sources = self._victims(path1)
+        for target in self._paths(path2):
             if any((target + "/").startswith(source + "/") for source in sources):
                 raise ValueError(f"cannot move {target} or a directory above it into itself")
         # After the copy, a pattern could also match the copies, and files that were not copied.
         if recursive:
             moved = [each for source in sources for each in self._tree(source, None)]
         else:
-            moved = [each for each in map(self.info, sources) if each["type"] == "file"]
-            if not moved:
+            moved = [each for each in map(self._find, sources) if each and each["type"] == "file"]
+            if all(map(self.isdir, sources)):
                 raise ValueError(f"cannot move the directory {path1} without recursive=True")
-        self.copy(path1, path2, recursive=recursive, on_error="raise")
-        self._delete_all(moved)
+        with Failures("move") as failures:
+            self._copy(self._without_ranges(path1), path2, recursive, None, failures)
+            self._delete_all([each for each in moved if each["name"] not in failures.by_path], failures)
 
     def cat_file(self, path: str, start: int | None = None, end: int | None = None, **_: Any) -> bytes:
         if start is None and end is None:
@@ -285,6 +372,7 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
         self, lpath: str, rpath: str, callback: Any = None, mode: str = "overwrite", **_: Any
     ) -> None:
         if os.path.isdir(lpath):
+            os.scandir(lpath).close()  # fsspec takes a directory that it cannot list for an empty one.
             self.makedirs(rpath, exist_ok=True)
             return
         with open(lpath, "rb") as source, self.open(rpath, "xb" if mode == "create" else "wb") as target:
@@ -361,6 +449,15 @@ def _describe(bucket: str, child: Child) -> _Info:
         "modified": child.modified,
         **({"ETag": child.etag} if is_file else {}),  # `checksum` and `ukey` must change with the contents.
     }
+
+
+def _in_parallel(action: Callable[[str], None], paths: list[str], failures: Failures) -> None:
+    def attempt(path: str) -> None:
+        with failures.of(path):
+            action(path)
+
+    with ThreadPoolExecutor(_DELETING_THREADS) as threads:
+        list(threads.map(attempt, paths))
 
 
 def _raise_unless_absent(error: OSError) -> None:

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from ._batch_reads import Item, LocatedItem
 from ._client import Client
 from ._errors import DatasetChanged
+from ._etags import current_etags
 from ._frameworks import worker
 from ._pins import portable_etag
 
@@ -23,10 +24,12 @@ class Identity(NamedTuple):
 
     Attributes:
         location: ``BUCKET/PREFIX``, for messages. A copy elsewhere can have the same fingerprint.
+        contents: A digest of the ETags that the fingerprint does not cover, or empty if there are none.
     """
 
     fingerprint: str
     location: str
+    contents: str = ""
 
 
 def identify(dataset: Any) -> Identity:
@@ -36,17 +39,17 @@ def identify(dataset: Any) -> Identity:
         own: Identity = dataset._identity()
     elif "Subset" in kinds:
         inner = identify(dataset.dataset)
-        own = Identity(_digest([inner.fingerprint], map(str, map(int, dataset.indices))), inner.location)
+        own = inner._replace(fingerprint=_digest([inner.fingerprint], map(str, map(int, dataset.indices))))
     elif "ConcatDataset" in kinds:
         own = of_parts("concat", dataset.datasets)
     else:
         own = Identity("", "")
     length = len(dataset) if hasattr(dataset, "__len__") else None
-    return Identity(_digest([own.fingerprint, str(length)]), own.location)
+    return own._replace(fingerprint=_digest([own.fingerprint, str(length)]))
 
 
 def of_samples(client: Client, bucket: str, samples: Iterable[Any]) -> Identity:
-    """Identifies keys, `Item`s and dicts of them: by name, and by contents if `Client.pin` listed them."""
+    """Identifies keys, `Item`s and dicts of them: by name, and by the ETags of their files."""
     place = _Place(client, bucket)
 
     def describe(sample: Any) -> str:
@@ -64,7 +67,7 @@ def of_samples(client: Client, bucket: str, samples: Iterable[Any]) -> Identity:
             return str(sample)
         return ""  # A subclass gives it a meaning. Its repr may differ between processes.
 
-    return Identity(_digest(map(describe, samples)), place.location())
+    return Identity(_digest(map(describe, samples)), place.location(), place.contents())
 
 
 def of_objects(client: Client, bucket: str, layout: str, objects: Iterable[tuple[str, str]]) -> Identity:
@@ -81,7 +84,9 @@ def of_parts(layout: str, datasets: Sequence[Any]) -> Identity:
     """Identifies a combination. The layout has every argument that changes the order, such as weights."""
     parts = list(map(identify, datasets))
     locations = list(dict.fromkeys(part.location for part in parts if part.location))
-    return Identity(_digest([layout], (part.fingerprint for part in parts)), ", ".join(locations[:3]))
+    contents = _digest(part.contents for part in parts) if any(part.contents for part in parts) else ""
+    fingerprint = _digest([layout], (part.fingerprint for part in parts))
+    return Identity(fingerprint, ", ".join(locations[:3]), contents)
 
 
 def compare_across_ranks(order: Mapping[str, Any], world_size: int) -> None:
@@ -106,7 +111,7 @@ def compare_across_ranks(order: Mapping[str, Any], world_size: int) -> None:
     compared = _compared.setdefault(kind, {})
     if any(each is data if data else each == size for each in compared.values()):
         return
-    own = f"{size} samples" + (f" (fingerprint {data.fingerprint})" if data else "")
+    own = f"{size} samples" + (f" (fingerprint {data.fingerprint}{data.contents})" if data else "")
     directory = location.partition(", ")[0]
     store, record = dist.distributed_c10d._get_default_store(), json.dumps([dist.get_rank(), directory, own])
     for slot in filterfalse(compared.__contains__, count()):
@@ -126,18 +131,32 @@ class _Place:
     """Describes objects, and finds the directory that contains them all."""
 
     def __init__(self, client: Client, bucket: str) -> None:
-        self._client = client if isinstance(client, Client) and client._pins else None
+        self._client = client if isinstance(client, Client) else None
+        self._unversioned: dict[str, set[str]] = {}
         self._bucket = bucket
         self._directory: str | None = None
 
     def describe(self, key: str, etag: str = "", bucket: str | None = None) -> str:
         version = portable_etag(etag)
-        if self._client and (pin := self._client._pin_of(bucket or self._bucket, key)):
+        if self._client and self._client._pins and (pin := self._client._pin_of(bucket or self._bucket, key)):
             key, version = pin.origin + key[len(pin.prefix) :], version or pin.version
+        if not version:
+            self._unversioned.setdefault(bucket or self._bucket, set()).add(key)
         if self._directory is None or not key.startswith(self._directory):
             common = key if self._directory is None else os.path.commonprefix([key, self._directory])
             self._directory = common[: common.rfind("/") + 1]
         return key + "\0" + version
+
+    def contents(self) -> str:
+        """Returns a digest of the current ETags of the objects that were described without one."""
+        if not self._client or not self._unversioned:
+            return ""
+        transport = self._client._transport
+        return _digest(
+            f"{key}\0{portable_etag(etag)}"
+            for bucket in sorted(self._unversioned, key=lambda each: (each != self._bucket, each))
+            for key, etag in current_etags(transport, bucket, sorted(self._unversioned[bucket]))
+        )
 
     def location(self) -> str:
         return f"{self._bucket}/{self._directory or ''}"

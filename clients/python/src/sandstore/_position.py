@@ -74,6 +74,12 @@ def check_state(state: Mapping[str, Any], order: dict[str, Any]) -> None:
             f"in {data.location!r} ({data.fingerprint}); restore those files, or start a new epoch without "
             "the loader's state. Client.pin keeps a dataset unchanged between runs"
         )
+    if saved and data and saved.get("contents") not in (None, "", data.contents) and data.contents:
+        raise DatasetChanged(
+            f"DatasetChanged: cannot resume: files in {data.location!r} were replaced or deleted after the "
+            "state was saved; restore them, or start a new epoch without the loader's state. Client.pin "
+            "keeps a dataset unchanged between runs"
+        )
     if state["order"] != _arguments(order):
         raise ValueError(
             f"cannot resume: the state was saved with {state['order']}, but this run has {_arguments(order)}"

@@ -23,7 +23,7 @@ from ._checkpoints import Checkpoint, Checkpoints
 from ._errors import NotFound, error_for
 from ._ranks import Ranks
 from ._sharing import successor
-from ._state_dicts import Path, fingerprint, is_sharded, is_weight, items_of, leaves, locate
+from ._state_dicts import Path, fingerprint, is_sharded, is_weight, items_of, leaves, locate, random_states
 from ._structure import StructureWriter
 
 _VERSION = 1
@@ -196,22 +196,53 @@ class RankStateReader:
             if values and if_resized == "error":
                 raise ValueError(
                     f"cannot load per-rank state ({shortened(values)}): {resized}; "
-                    'omit it, or pass if_resized="keep" or "first"'
+                    'omit it, or pass if_resized="own", "keep" or "first"'
                 )
             copied = weights | values if if_resized == "first" else weights
             if copied and rank == 0:
                 _log.warning("%s: using the first rank's values of %s", resized, shortened(copied))
-            if if_resized == "keep":
+            if if_resized == "own" and values and rank == 0:
+                names = shortened(values)
+                _log.warning("%s: each rank gets its own %s, and added ranks keep theirs", resized, names)
+            if if_resized == "first":
+                rank = 0
+            elif if_resized == "own" and rank < manifest.ranks:
+                entries -= weights
+            else:
+                if if_resized == "own":
+                    self._require_values(entries - weights, resized)
                 self._kept = entries - weights
-                places = {path: locate(self._state, path) for path in values}
-                self.values = copy.deepcopy({path: at[0][at[1]] for path, at in places.items() if at})
-            if if_resized != "first":
+                self._keep(values)
                 return
-            rank = 0
         if entries:
             body = checkpoints.client.get(checkpoints.bucket, _key(checkpoint, rank))
             own = torch.load(io.BytesIO(body), map_location="cpu", weights_only=False)
             self.values = {path: value for path, value in own.items() if path in entries}
+
+    def _require_values(self, entries: set[Path], resized: str) -> None:
+        def is_placeholder(path: Path) -> bool:
+            place = locate(self._state, path)
+            value = place and place[0][place[1]]
+            return value is None or (isinstance(value, dict | list) and not value)
+
+        if missing := set(filter(is_placeholder, entries)):
+            raise ValueError(
+                f"cannot load {shortened(missing)} on rank {self._ranks.rank}: {resized}; give it an initial "
+                'value in the state, or pass if_resized="first"'
+            )
+
+    def _keep(self, paths: Iterable[Path]) -> None:
+        places = {path: locate(self._state, path) for path in paths}
+        self.values = copy.deepcopy({path: at[0][at[1]] for path, at in places.items() if at})
+
+    def keep_generators(self) -> None:
+        """Leaves added ranks the random states that differ from the first rank's, whose checkpoint this is.
+
+        All ranks must call it together.
+        """
+        own = {path: fingerprint(value) for path, value in random_states(self._state)}
+        first = self._ranks.on_first(lambda: own)
+        self._keep(path for path in own if own[path] != first.get(path))
 
     def _requested(self, paths: list[Path]) -> set[Path]:
         return {path for path in paths if self._is_requested(path)}

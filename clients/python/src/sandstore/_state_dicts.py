@@ -14,6 +14,9 @@ import torch
 Path = tuple[str | int, ...]
 """Dict keys as strings, and list indexes, as in PyTorch's distributed checkpoint."""
 
+_GPU_GENERATOR_BYTES = 16
+_PYTHON_GENERATOR_WORDS = 625
+
 
 class Mismatch(ValueError):
     """A state does not fit the checkpoint."""
@@ -91,6 +94,26 @@ def leaves(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
             yield from leaves(child, (*path, index))
     else:
         yield path, value
+
+
+def random_states(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+    """Yields the states of the random generators of PyTorch, NumPy and Python."""
+    if _is_random_state(value):
+        yield path, value
+    elif is_container(value):
+        for key, child in items_of(value).items():
+            yield from random_states(child, (*path, key if isinstance(value, list) else str(key)))
+
+
+def _is_random_state(value: Any) -> bool:
+    match value:
+        case torch.Tensor() if value.dtype == torch.uint8 and not is_sharded(value):
+            return value.shape in (torch.get_rng_state().shape, (_GPU_GENERATOR_BYTES,))
+        case {"bit_generator": str(), "state": _} | (str("MT19937"), _, _, _, _):
+            return True
+        case (int(), tuple(words), _):
+            return len(words) == _PYTHON_GENERATOR_WORDS
+    return False
 
 
 def _is_nested(value: Any) -> bool:

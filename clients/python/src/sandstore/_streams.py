@@ -46,6 +46,12 @@ class ObjectWriter(io.RawIOBase):
     def tell(self) -> int:
         return self._position
 
+    def forbid_replacing(self) -> bool:
+        """Requires that the key is free. Returns False if the writer already has a condition."""
+        unconditional = not self._conditions
+        self._conditions = self._conditions or {"if-none-match": "*"}
+        return unconditional
+
     def write(self, data: Any) -> int:
         if self.closed:
             raise ValueError("write to a closed file")

@@ -43,6 +43,8 @@ class Structure:
     """False for a checkpoint of 0.4.0 or earlier, whose keys are all strings."""
     is_per_rank: bool = False
     """Whether `Node.is_own` is known."""
+    ranks: int = 0
+    """The number of ranks that have saved it, or 0 if that is unknown."""
 
 
 def empty_like(container: Any) -> Any:
@@ -134,7 +136,7 @@ def read_structure(metadata: Any, ranks: Ranks, keys: Iterable[Hashable]) -> Str
             f"this package reads version {_VERSION}; upgrade it",
         )
     records = pickle.loads(document["ranks"])
-    structure = Structure(is_per_rank=len(records) == ranks.size)
+    structure = Structure(is_per_rank=len(records) == ranks.size, ranks=len(records))
     first = ranks.rank if structure.is_per_rank else 0
     seen = set()
     for rank in [first, *range(len(records))]:

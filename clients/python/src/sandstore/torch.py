@@ -117,7 +117,7 @@ def load(
     state: dict[str, Any],
     step: int | None = None,
     *,
-    if_resized: Literal["error", "keep", "first"] = "first",
+    if_resized: Literal["own", "error", "keep", "first"] = "own",
     subset: bool = False,
 ) -> int | None:
     """Loads a step, by default the latest, into a state dict in place.
@@ -131,7 +131,8 @@ def load(
 
     Args:
         if_resized: Applies to values that differed between ranks, if the number of ranks has changed:
-            raise `ValueError`, keep the values that the state has, or load the first rank's with a warning.
+            load each rank's own, while an added rank keeps those that its state has; raise `ValueError`;
+            keep the values that the state has on all ranks; or load the first rank's.
             Floating-point tensors, such as batch norm's statistics, always get the first rank's.
         subset: Adds nothing to the dicts and lists in `state` that are not empty, and gives no warning.
 
@@ -139,8 +140,8 @@ def load(
         ValueError: The checkpoint lacks a top-level key, a tensor or an object of the state, or a tensor
             has another shape.
     """
-    if if_resized not in ("error", "keep", "first"):
-        raise ValueError(f'if_resized must be "error", "keep" or "first", not {if_resized!r}')
+    if if_resized not in ("own", "error", "keep", "first"):
+        raise ValueError(f'if_resized must be "own", "error", "keep" or "first", not {if_resized!r}')
     ranks = Ranks()
     _background.finish(ranks.on_any)
     with with_cause():
@@ -168,6 +169,8 @@ def _load(
     structure = ranks.on_all(lambda: read_structure(reader.metadata, ranks, state))
     rank_state = RankStateReader(ranks, manifest, values, subset)
     rank_state.read(checkpoints, checkpoint, if_resized)
+    if structure.ranks == 1 and ranks.size > 1 and if_resized != "first":
+        rank_state.keep_generators()
     restore = Restore(ranks, reader.metadata, structure, rank_state, subset)
     restore.plan(state, values)
     dcp.load(restore.items, storage_reader=reader, no_dist=not ranks.distributed)

@@ -6,6 +6,7 @@ import threading
 import weakref
 from collections import deque
 from contextlib import contextmanager
+from types import SimpleNamespace
 from unittest import mock
 
 import numpy
@@ -18,7 +19,7 @@ from test_compatibility import RELEASES, export
 from torch.distributed.tensor import DTensor, Shard, init_device_mesh
 from torchdata.stateful_dataloader import StatefulDataLoader
 
-from sandstore import Checkpoints, PreconditionFailed, SandstoreError, _state_dicts, _streams
+from sandstore import Checkpoints, PreconditionFailed, SandstoreError, _rank_state, _state_dicts, _streams
 from sandstore._rank_state import RankStateWriter
 from sandstore.torch import async_save, load, save
 
@@ -227,10 +228,57 @@ def test_each_rank_gets_its_own_state_and_another_number_of_ranks_can_choose(run
     cursor = {"epoch": 1, "offsets": {0: 5}}
     assert_equal(state, {**state_of(5), "model": first["model"], "cursor": cursor})
 
-    state = {**state_of(5), "cursor": {}}
-    load(run, state)
-    assert_equal(state, first)
+    for options in ({}, {"if_resized": "first"}):
+        state = {**state_of(5), "cursor": {}}
+        load(run, state, **options)
+        assert_equal(state, first)
+    assert "each rank gets its own app.python" in caplog.text
     assert "first rank's values of app.python" in caplog.text
+
+
+def generators_of(seed):
+    numpy_states = [
+        numpy.random.default_rng(seed).bit_generator.state,
+        numpy.random.RandomState(seed).get_state(),
+    ]
+    return {
+        "rng": torch.Generator().manual_seed(seed).get_state(),
+        "app": {"python": random.Random(seed).getstate(), "numpy": numpy_states},
+    }
+
+
+def load_into_more_ranks(rank, run):
+    shared = torch.Generator().manual_seed(9).get_state()
+    state = {**generators_of(10 + rank), "step": rank, "shared": shared}
+    load(run, state)
+    assert state.pop("step") == 7
+    assert torch.equal(state.pop("shared"), generators_of(0)["rng"])
+    assert _state_dicts.fingerprint(state) == _state_dicts.fingerprint(generators_of(11 if rank else 0))
+
+
+def test_added_rank_keeps_its_generators_after_a_checkpoint_of_one_rank(run, on_two_ranks):
+    save(run, 1, {**generators_of(0), "step": 7, "shared": generators_of(0)["rng"]})
+    on_two_ranks(load_into_more_ranks, run)
+
+
+def save_generators(rank, run):
+    save(run, 1, generators_of(rank))
+
+
+def test_ranks_of_a_larger_job_have_distinct_generators(run, on_two_ranks):
+    on_two_ranks(save_generators, run)
+    manifest = _rank_state.read_manifest(run, run.latest())
+
+    def read(rank, state):
+        ranks = SimpleNamespace(rank=rank, size=3, on_all=lambda action: action())
+        reader = _rank_state.RankStateReader(ranks, manifest, state, False)
+        reader.read(run, run.latest(), "own")
+        return reader.values["rng",]
+
+    for rank, seed in enumerate([0, 1, 12]):
+        assert torch.equal(read(rank, generators_of(10 + rank)), generators_of(seed)["rng"])
+    with pytest.raises(ValueError, match=r"rng on rank 2.*initial value"):
+        read(2, {"rng": None})
 
 
 def test_manifest_of_version_1_is_read_and_an_unknown_one_is_rejected(run):

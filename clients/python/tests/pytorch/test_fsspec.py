@@ -1,6 +1,5 @@
 """fsspec's own tests for implementations, and what they omit."""
 
-import gc
 import gzip
 import io
 import pickle
@@ -14,6 +13,8 @@ from test_checkpoint_leftovers import uploads
 
 from cluster import ROOT, free_port
 from sandstore import AlreadyExists, NotFound, PreconditionFailed, QuotaExceeded, Unavailable, _streams
+from sandstore._errors import error_for
+from sandstore._transport import Transport
 from sandstore.fsspec import FileSystem
 
 PART = 5 << 20
@@ -89,7 +90,6 @@ def write(file, size):
     file.write("x" * size if isinstance(file, io.TextIOBase) else b"x" * size)
 
 
-@pytest.mark.filterwarnings("ignore:.*was not stored")
 @pytest.mark.parametrize("size", [3, 2 * PART + 1])
 @pytest.mark.parametrize("opener", OPENERS)
 def test_interrupted_write_keeps_the_old_object_and_a_complete_one_replaces_it(fs, s3, bucket, opener, size):
@@ -110,12 +110,69 @@ def test_interrupted_write_keeps_the_old_object_and_a_complete_one_replaces_it(f
 
 
 @pytest.mark.parametrize("opener", ["binary", "text", "gzip"])
-def test_file_that_is_never_closed_is_not_stored(fs, bucket, opener):
-    fs.pipe(f"{bucket}/file", b"good")
+def test_file_that_is_never_closed_is_stored_unless_it_would_replace_one(fs, bucket, opener):
+    path = f"{bucket}/file"
+    write(OPENERS[opener](fs, path), 3)
+    stored = fs.cat(path)
+    assert (gzip.decompress(stored) if opener == "gzip" else stored) == b"xxx"
     with pytest.warns(UserWarning, match="never closed"):
-        write(OPENERS[opener](fs, f"{bucket}/file"), 3)
-        gc.collect()
-    assert fs.cat(f"{bucket}/file") == b"good"
+        write(OPENERS[opener](fs, path), 5)
+    assert fs.cat(path) == stored
+    fs.pipe(path, b"Without this, the tests would exit with an error.")
+
+
+@pytest.mark.parametrize("opener", OPENERS)
+def test_exit_with_status_0_in_a_with_block_stores_the_file(fs, bucket, opener):
+    url = f"sandstore://{bucket}/file"
+    fs.pipe(url, b"")
+    with pytest.raises(SystemExit), OPENERS[opener](fs, url) as file:
+        write(file, 3)
+        sys.exit(0)
+    assert (gzip.decompress(fs.cat(url)) if "gzip" in opener else fs.cat(url)) == b"xxx"
+
+
+def test_recursive_operations_finish_the_rest_and_name_each_failure(fs, bucket, tmp_path, monkeypatch):
+    names = ["a", "b", "c", "d"]
+    for name in names:
+        (tmp_path / "in" / name).parent.mkdir(exist_ok=True)
+        (tmp_path / "in" / name).write_text(name)
+    fs.put(f"{tmp_path}/in", f"{bucket}/all", recursive=True)
+    attempt = Transport.attempt
+
+    def reject(self, request):
+        if request.path.endswith(("/a", "/c")):
+            raise error_for("AccessDenied", "not yours")
+        return attempt(self, request)
+
+    monkeypatch.setattr(Transport, "attempt", reject)
+    for source, operation in [
+        (f"{tmp_path}/in", lambda path: fs.put(path, f"{bucket}/put", recursive=True)),
+        (f"{bucket}/all", lambda path: fs.get(path, f"{tmp_path}/out", recursive=True)),
+        (f"{bucket}/all", lambda path: fs.copy(path, f"{bucket}/copy", recursive=True)),
+        (f"{bucket}/all", lambda path: fs.mv(path, f"{bucket}/moved", recursive=True)),
+        (f"{bucket}/all", lambda path: fs.rm(f"{path}/*")),
+    ]:
+        with pytest.raises(PermissionError, match=f"{source}/c: AccessDenied") as caught:
+            operation(source)
+        assert list(caught.value.failures) == [f"{source}/a", f"{source}/c"]
+    assert sorted(each.name for each in (tmp_path / "out").iterdir()) == ["b", "d"]
+    assert fs.find(bucket) == [
+        f"{bucket}/{key}"
+        for key in ["all/a", "all/c", "copy/b", "copy/d", "moved/b", "moved/d", "put/b", "put/d"]
+    ]
+
+
+def test_brackets_in_a_name_never_delete_or_move_other_files(fs, bucket):
+    fs.pipe({f"{bucket}/s/page": b"", f"{bucket}/[slug]/page": b"slug"})
+    fs.mv(f"{bucket}/[slug]/*", f"{bucket}/[id]/")
+    assert fs.cat(f"{bucket}/[id]/page") == b"slug"
+    fs.rm(f"{bucket}/[id]", recursive=True)
+    for path in (f"{bucket}/[sx]", f"{bucket}/[sx]/*"):
+        with pytest.raises(NotFound):
+            fs.rm(path, recursive=True)
+        with pytest.raises(NotFound):
+            fs.mv(path, f"{bucket}/elsewhere", recursive=True)
+    assert fs.find(bucket) == [f"{bucket}/s/page"]
 
 
 @pytest.mark.parametrize("size", [3, PART + 1])
