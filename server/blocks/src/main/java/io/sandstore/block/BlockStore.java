@@ -175,6 +175,13 @@ public interface BlockStore extends BlockSink {
   boolean verify(long id) throws IOException;
 
   /**
+   * Decodes all of an intact block if it is encoded, which {@link #verify} does not.
+   *
+   * @throws IOException if the codec fails, or returns other bytes than the original
+   */
+  default void requireDecodable(long id) throws IOException {}
+
+  /**
    * Like {@link #verify}, but bypasses the page cache. A block that fails also fails {@link
    * #verify} until it is replaced, even if the cache has intact bytes.
    */

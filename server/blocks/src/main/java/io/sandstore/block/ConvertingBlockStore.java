@@ -89,6 +89,14 @@ public final class ConvertingBlockStore implements BlockStore {
   }
 
   @Override
+  public void requireDecodable(long id) throws IOException {
+    if (!mover.isDone() && !segments.has(id)) {
+      files.requireDecodable(id);
+    }
+    segments.requireDecodable(id);
+  }
+
+  @Override
   public boolean has(long id) {
     return segments.has(id) || (!mover.isDone() && files.has(id)) || segments.has(id);
   }

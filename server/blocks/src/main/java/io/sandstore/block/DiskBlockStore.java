@@ -186,6 +186,18 @@ abstract class DiskBlockStore extends CommonBlockStore {
   }
 
   @Override
+  public final void requireDecodable(long id) throws IOException {
+    StoredBlock stored = isStaged(id) ? null : open(id).orElse(null);
+    if (stored != null) {
+      try (StoredBlock block = decoded(stored)) {
+        if (stored.encoded()) {
+          block.read(host, 0, block.length()).close();
+        }
+      }
+    }
+  }
+
+  @Override
   final boolean isWhole(long id) throws IOException {
     return isWhole(id, Optional.empty(), failedScrub.contains(id));
   }

@@ -436,6 +436,9 @@ public final class ReplicatedBlocks implements BlockPlane {
     if (!intact && mayStillArrive) {
       throw new PosixException(Errno.EAGAIN, "this node cannot verify block " + block + " yet");
     }
+    if (intact) {
+      store.requireDecodable(block); // A codec's fault is no corruption, and starts no repair.
+    }
     return intact;
   }
 

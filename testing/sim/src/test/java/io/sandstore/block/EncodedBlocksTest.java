@@ -170,6 +170,8 @@ class EncodedBlocksTest {
         .isNotInstanceOf(CorruptBlockException.class)
         .hasMessageContaining("restore the jar");
     assertThat(store.scrub(1)).isTrue();
+    assertThatThrownBy(() -> store.requireDecodable(1)).hasMessageContaining("restore the jar");
+    inMedium(bytes -> bytes).requireDecodable(1);
   }
 
   @Test

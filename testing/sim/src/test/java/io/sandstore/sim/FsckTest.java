@@ -22,6 +22,7 @@ import io.sandstore.host.Subject;
 import io.sandstore.node.Inspection;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.sim.component.FaultyCodec;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
@@ -32,6 +33,8 @@ import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.UserGrant;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,6 +44,7 @@ import java.util.concurrent.CompletableFuture;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -133,6 +137,28 @@ class FsckTest {
               .extracting(Finding::code, Finding::nodes)
               .containsExactly(tuple("corrupt-replicas", List.of(LAST)));
           sleep(2);
+          assertThat(check("/", true).findings()).isEmpty();
+        });
+  }
+
+  @Test
+  void blocksThatTheCodecCannotDecodeAreReportedAndNotGivenUp(@TempDir Path directory)
+      throws Exception {
+    String profile = "log = raft\nblocks = files\ncodec = faulty\ncodec.fault = new-jar";
+    run(
+        Map.of("SANDSTORE_PROFILE", Files.writeString(directory.resolve("a.conf"), profile) + ""),
+        () -> {
+          write("/d/file", LARGE);
+          sleep(2);
+          FaultyCodec.JAR_REPLACED.set(true);
+          try {
+            assertThat(check("/", true).findings())
+                .extracting(Finding::code, Finding::path)
+                .contains(tuple("unavailable", "/d/file"), tuple("unverified-replicas", ""));
+            sleep(10);
+          } finally {
+            FaultyCodec.JAR_REPLACED.set(false);
+          }
           assertThat(check("/", true).findings()).isEmpty();
         });
   }

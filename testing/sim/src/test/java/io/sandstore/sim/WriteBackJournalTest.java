@@ -7,6 +7,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.writeback.JournalFile;
+import io.sandstore.client.internal.writeback.JournalStore;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -195,20 +196,47 @@ class WriteBackJournalTest extends WriteBackFixture {
         });
   }
 
-  @Test
-  void rejectedDataStaysInTheJournalUntilTheLocalDiskHasRoomToRescueIt() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"full", "full and killed", "no inodes", "no inodes and killed"})
+  void conflictOnAFullLocalDiskBlocksNothingAndIsRescuedWhenThereIsSpace(String state)
+      throws Exception {
     run(
         () -> {
-          save();
+          mount.mkdir("doomed", 0755);
+          sync();
+          mount.create("doomed/draft", 0644, LARGE);
+          mount.create("taken", 0644, "mine");
+          mount.create("unrelated", 0644, "kept");
           disk.capacityBytes = disk.used();
-          overtake(() -> other.rmdir("/d"));
-          assertThat(pending()).isEqualTo(5);
+          boolean hasInodes = state.startsWith("full");
+          disk.capacityFiles = hasInodes ? Long.MAX_VALUE : 1;
+          overtake(
+              () -> {
+                other.rmdir("/d/doomed");
+                overwrite("/d/taken", "theirs");
+              });
+          assertFails(() -> mount.mkdir("reports", 0755), Errno.EIO);
+          sleep(70);
+          mount.create("later", 0644, "written through");
+          assertThat(text("/d/later")).isEqualTo("written through");
+          assertThat(pending()).isPositive();
+          if (state.endsWith("killed")) {
+            cluster.end("mount");
+            disk.loseUnforced();
+            mountAgain("rebooted");
+            sleep(3);
+          }
 
           disk.capacityBytes = Long.MAX_VALUE;
-          assertFails(this::sync, Errno.EIO);
+          disk.capacityFiles = Long.MAX_VALUE;
+          sleep(3);
           disk.loseUnforced();
-          assertThat(rescued("files/d/notes/draft")).isEqualTo(LARGE + "end");
-          assertThat(rescued("changes.txt")).contains("mkdir /d/notes");
+          assertThat(rescued("files/d/doomed/draft")).isEqualTo(LARGE);
+          assertThat(hasInodes ? text("/d/unrelated") : rescued("files/d/unrelated"))
+              .isEqualTo("kept");
+          assertThat(hasInodes ? text(conflictOf("taken")) : rescued("files/d/taken"))
+              .isEqualTo("mine");
+          assertThat(disk.exists(JournalStore.UNDECIDED)).isFalse();
         });
   }
 

@@ -47,10 +47,19 @@ public final class FileDisk implements Disk {
   /** Empty where syncfs is used. */
   private final Optional<UnsyncedFiles> unsynced;
 
+  private Set<OpenOption> access = Set.of(StandardOpenOption.READ, StandardOpenOption.WRITE);
+
   public FileDisk(Path root) throws IOException {
     this(
         root,
         Native.hasSyncfs() ? Optional.empty() : Optional.of(new UnsyncedFiles(Native::fsync)));
+  }
+
+  /** Returns a disk that opens existing files only for reading, as a read-only volume requires. */
+  public static Disk readOnly(Path root) throws IOException {
+    FileDisk disk = new FileDisk(root);
+    disk.access = Set.of(StandardOpenOption.READ);
+    return disk;
   }
 
   FileDisk(Path root, Optional<UnsyncedFiles> unsynced) throws IOException {
@@ -147,8 +156,7 @@ public final class FileDisk implements Disk {
     Path file = root.resolve(path);
     try {
       if (!create) {
-        return DiskCalls.read(
-            () -> FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE));
+        return DiskCalls.read(() -> FileChannel.open(file, access));
       }
       makeDirectory(path);
       FileChannel channel = DiskCalls.write(() -> PrivateFiles.open(file));

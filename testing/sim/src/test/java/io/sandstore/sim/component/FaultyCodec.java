@@ -7,11 +7,15 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 
 /** Deflate, after the chunk's length. */
 public record FaultyCodec(String fault) implements BlockCodec {
+
+  /** While set, the fault {@code new-jar} fails to decode what it has written. */
+  public static final AtomicBoolean JAR_REPLACED = new AtomicBoolean();
 
   public static final class Provider extends FaultProvider implements BlockCodec.Provider {
     @Override
@@ -39,6 +43,9 @@ public record FaultyCodec(String fault) implements BlockCodec {
 
   @Override
   public byte[] decode(byte[] encoded, int length) throws IOException {
+    if (fault.equals("new-jar") && JAR_REPLACED.get()) {
+      throw new IOException("unknown format");
+    }
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(encoded));
     in.skipNBytes(fault.equals("format-by-option") ? 1 : 0);
     int stored = in.readInt();

@@ -180,11 +180,11 @@ final class ReplicaCheck {
                 new Finding(
                     Severity.INCOMPLETE,
                     "unverified-replicas",
-                    "replicas that the node cannot read, or has yet to store: " + count,
+                    "replicas that the node cannot read or decode, or has yet to store: " + count,
                     "",
                     0,
                     List.of(node),
-                    "run fsck again; if they remain, see 'sandstore status' and check the disk")));
+                    "run fsck again; if they remain, see the node's log, and check its disk and codec")));
     if (underReplicated > 0) {
       all.add(
           new Finding(

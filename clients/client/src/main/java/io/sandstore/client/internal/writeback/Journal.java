@@ -53,6 +53,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   /** A change that is pending at two checks is fsynced. Most are committed before that. */
   private static final Duration SYNC_CHECK = Duration.ofMillis(400);
 
+  private static final Duration RESCUE_RETRY = Duration.ofSeconds(2);
+
   /** The most changes that one warning lists. */
   private static final int LISTED_MAX = 20;
 
@@ -122,6 +124,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private boolean syncing;
 
   @GuardedBy("this")
+  private boolean retrying;
+
+  @GuardedBy("this")
   private boolean stopped;
 
   // Used by the only sender, or while there is none.
@@ -181,6 +186,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     if (replaying && header.getRow() == 0) {
       unresolved =
           new Failure(new IOException("replaying a journal needs feature level 12"), false);
+    } else if (replaying && store.isUndecided()) {
+      String reason = "an earlier process met a conflict while the journal's disk was full";
+      unresolved = new Failure(new PosixException(Errno.EINVAL, reason), false);
     }
   }
 
@@ -363,7 +371,10 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   /** Stops committing. Pending changes stay on the disk for a successor. */
   void stop() {
-    if (!isEmpty()) {
+    if (store.hasPostponed()) {
+      var _ = finishRescues();
+    }
+    if (!isEmpty() || store.hasPostponed()) {
       var _ = store.force();
     }
     synchronized (this) {
@@ -481,24 +492,30 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private void resolve(Failure failure) throws IOException {
     List<JournalEntry> pending = pending();
     boolean resendable = header.getRow() != 0;
+    if (failure.ofFirst) {
+      resolveConflict(pending, failure, resendable);
+    } else if (failure.errno() == Errno.ENOSPC) {
+      Waits.sleep(host.clock(), RETRY);
+    } else if (resendable && sender.isTemporary(failure.cause)) {
+      delay(failure.cause);
+    } else {
+      rescue(pending, failure);
+    }
+    unresolved = null;
+  }
+
+  private void resolveConflict(List<JournalEntry> pending, Failure failure, boolean resendable)
+      throws IOException {
     try {
-      if (failure.ofFirst
-          && resendable
-          && Conflicts.lostItsName(pending.getFirst(), failure.errno())) {
+      if (resendable && Conflicts.lostItsName(pending.getFirst(), failure.errno())) {
         store.recordRename(pending.getFirst());
         replace(Conflicts.renameFirst(pending, header));
-      } else if (failure.ofFirst) {
-        rescue(Conflicts.firstWithDependents(pending), failure);
-      } else if (failure.errno() == Errno.ENOSPC) {
-        Waits.sleep(host.clock(), RETRY);
-      } else if (resendable && sender.isTemporary(failure.cause)) {
-        delay(failure.cause);
       } else {
-        rescue(pending, failure);
+        rescue(Conflicts.firstWithDependents(pending), failure);
       }
-      unresolved = null;
     } catch (IOException localDisk) {
-      delay(localDisk);
+      // If a later change were committed, a successor would take the rejected one for committed.
+      rescue(pending, new Failure(localDisk, false));
     }
   }
 
@@ -515,6 +532,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   }
 
   private void rescue(List<JournalEntry> changes, Failure failure) throws IOException {
+    boolean all = changes.size() == pending().size();
     StringBuilder reason = new StringBuilder(Failures.describe(failure.cause));
     reason.append(
         failure.ofFirst ? "" : "; the cluster may already have the oldest of these changes");
@@ -533,7 +551,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
           path -> reason.append("; this client's version is ").append(path), () -> local.add(file));
     }
     reason.append(
-        store.rescue(Conflicts.id(header, changes.getFirst()), local, changes, reason.toString()));
+        store.rescue(
+            Conflicts.id(header, changes.getFirst()), local, changes, reason.toString(), all));
     Set<Long> numbers =
         changes.stream().map(change -> change.getStep().getNumber()).collect(Collectors.toSet());
     synchronized (this) {
@@ -545,13 +564,46 @@ public final class Journal extends CommitQueue<Journal.Entry> {
         .flatMap(change -> Conflicts.locksRelyingOn(change).stream())
         .distinct()
         .forEach(breakLocks::accept);
-    store.recordRescue(changes); // After the report, which a successor would not repeat.
+    store.recordRescue(changes, all); // After the report, which a successor would not repeat.
     synchronized (this) {
       if (!stopped) {
         queue.removeIf(entry -> numbers.contains(entry.number()));
         publishProgress();
       }
+      if (!retrying && store.hasPostponed()) {
+        retrying = true;
+        host.threads().start("rescue changes", this::rescueWhenThereIsSpace);
+      }
     }
+  }
+
+  private void rescueWhenThereIsSpace() {
+    try {
+      var _ = store.force();
+      do {
+        host.clock().sleep(RESCUE_RETRY);
+      } while (!finishRescues());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Returns true if no postponed rescue is left for this process. */
+  private boolean finishRescues() {
+    if (!isStopped()) {
+      store.retryRescues();
+    }
+    synchronized (this) {
+      retrying = !stopped && store.hasPostponed();
+      if (!stopped && queue.isEmpty()) {
+        store.settle(record.settled(), true);
+      }
+      return !retrying;
+    }
+  }
+
+  private synchronized boolean isStopped() {
+    return stopped;
   }
 
   private synchronized List<JournalEntry> pending() {

@@ -2,6 +2,7 @@ package io.sandstore.cli.internal.serve;
 
 import io.sandstore.client.internal.writeback.JournalContents;
 import io.sandstore.client.internal.writeback.JournalFile;
+import io.sandstore.client.internal.writeback.JournalStore;
 import io.sandstore.client.internal.writeback.RescueDirectory;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
@@ -94,8 +95,15 @@ final class JournalDirectory implements Closeable {
    * Reads through the parent, since {@link #disk} would recreate a directory that was just deleted.
    */
   JournalContents contents() throws IOException {
-    Disk parent = new FileDisk(path.resolveSibling(""));
+    Disk parent = FileDisk.readOnly(path.resolveSibling(""));
     return new JournalFile(parent, path.getFileName() + "/" + JournalFile.NAME).read();
+  }
+
+  /**
+   * Returns true if the pending changes wait for space in {@link #rescued}, not for the cluster.
+   */
+  boolean awaitsRescue() {
+    return Files.exists(path.resolve(JournalStore.UNDECIDED));
   }
 
   Path rescued() {
@@ -139,6 +147,7 @@ final class JournalDirectory implements Closeable {
       return;
     }
     Files.deleteIfExists(path.resolve(JournalFile.NAME));
+    Files.deleteIfExists(path.resolve(JournalStore.UNDECIDED));
     if (!Files.exists(rescued())) {
       for (String name : List.of(MOUNT_POINT, SUPERVISOR, LOCK)) {
         Files.deleteIfExists(path.resolve(name));

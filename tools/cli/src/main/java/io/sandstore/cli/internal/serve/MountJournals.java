@@ -94,7 +94,10 @@ public final class MountJournals {
         if (paths.size() > PATHS_SHOWN) {
           lines.add("  and %d more files".formatted(paths.size() - PATHS_SHOWN));
         }
-        lines.add("  They are committed once that directory is mounted and the cluster responds.");
+        lines.add(
+            journal.awaitsRescue()
+                ? "  Free space on that disk: the mount, or else the next one, then rescues their data."
+                : "  They are committed once that directory is mounted and the cluster responds.");
       }
     } catch (IOException e) {
       lines.add(subject + "cannot read " + journal.path + ": " + ErrorText.of(e));
@@ -111,6 +114,10 @@ public final class MountJournals {
     for (JournalDirectory journal : of(mountPoint).reversed()) {
       try (journal) {
         if (!journal.tryLock()) {
+          return Optional.of(journal);
+        }
+      } catch (FileSystemException readOnly) {
+        if (!journal.contents().pending().isEmpty()) {
           return Optional.of(journal);
         }
       }
@@ -183,8 +190,8 @@ public final class MountJournals {
       WriteBack.enable(client, WriteBack.Storage.of(Optional.of(journal.disk())), Output::warn)
           .close();
     } catch (PosixException e) {
-      if (!journal.contents().pending().isEmpty()) { // Otherwise it repeats a warning.
-        throw e;
+      if (!journal.contents().pending().isEmpty() && !journal.awaitsRescue()) {
+        throw e; // Otherwise it repeats a warning.
       }
     }
   }
