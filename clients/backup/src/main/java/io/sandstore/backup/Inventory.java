@@ -6,12 +6,10 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.ClusterLevel;
-import io.sandstore.wire.Answer;
+import io.sandstore.client.internal.tree.SubtreeCopies;
 import io.sandstore.wire.BackupInventory;
 import io.sandstore.wire.BackupOmission;
-import io.sandstore.wire.ListSnapshots;
 import io.sandstore.wire.ListedCopy;
-import io.sandstore.wire.Query;
 import io.sandstore.wire.ScheduleRecord;
 import io.sandstore.wire.SnapshotPurpose;
 import java.io.IOException;
@@ -65,15 +63,7 @@ final class Inventory {
       inventory.setCopiesUnknown(parts.level().includes(ClusterLevel.RELEASE_0_3));
       return;
     }
-    var op = ListSnapshots.newBuilder().setDirectory(location(top)).setSubtreeAfter(0);
-    Answer page;
-    do {
-      page = parts.metadata().query(Query.newBuilder().setListSnapshots(op));
-      for (ListedCopy copy : page.getCopiesList()) {
-        add(copy);
-        op.setSubtreeAfter(copy.getRoot());
-      }
-    } while (page.getMore());
+    SubtreeCopies.forEach(parts.metadata(), location(top), this::add);
     omissions.values().forEach(omission -> inventory.addOmissions(omission));
   }
 

@@ -49,8 +49,22 @@ public interface MergePlan {
    *     top
    * @param files the number of changed paths
    * @param reason why they land or not
+   * @param paths the files, with what landing does to each in the source. A new directory with more
+   *     than 100,000 entries has none.
    */
-  record Ignored(String path, long files, boolean lands, String reason) {}
+  record Ignored(
+      String path, long files, boolean lands, String reason, Map<String, TreeDiff.Kind> paths) {
+    public Ignored(String path, long files, boolean lands, String reason) {
+      this(path, files, lands, reason, Map.of());
+    }
+
+    /** Returns the files that the merge deletes in the source. */
+    public List<String> deleted() {
+      return paths.keySet().stream()
+          .filter(file -> lands && paths.get(file) == TreeDiff.Kind.REMOVED)
+          .toList();
+    }
+  }
 
   /**
    * A branch that brings the workspace's commits into a repository of the source.

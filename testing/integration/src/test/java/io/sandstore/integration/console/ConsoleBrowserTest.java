@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.Workspaces;
 import io.sandstore.integration.Browser;
 import io.sandstore.integration.TestCluster;
@@ -137,14 +138,60 @@ class ConsoleBrowserTest {
   }
 
   @Test
-  void uploadThatFailsEarlyShowsTheReason() throws Exception {
-    store.client.mkdirs("/vanishing");
-    Path large = Files.write(directory.resolve("large.bin"), new byte[64 << 20]);
-    page.visit("files?path=/vanishing");
-    store.client.rmdir("/vanishing");
-    page.upload(large);
-    page.awaitText("Cannot upload large.bin");
-    assertThat(page.text()).doesNotContain("interrupted");
+  void uploadAboveAQuotaShowsItsSizeDoesNotStopTheOthersAndIsRetried() throws Exception {
+    store.client.mkdirs("/tight");
+    new Quotas(store.client).setForDirectory("/tight", 20 << 20, 0);
+    Path large = Files.write(directory.resolve("large.bin"), new byte[40 << 20]);
+    page.visit("files?path=/tight");
+    page.upload(large, Files.writeString(directory.resolve("small.txt"), "small"));
+    page.awaitText("Uploaded 1 of 2.");
+    assertThat(page.text())
+        .containsSubsequence("/tight/large.bin: ", ": 0 of 20971520", "41943040 more needed");
+    assertThat(store.names("/tight")).containsExactly("small.txt");
+    page.screenshot("upload-failed");
+
+    new Quotas(store.client).setForDirectory("/tight", 0, 0);
+    page.clickInToast("Retry");
+    page.awaitText("40 MiB");
+  }
+
+  @Test
+  void uploadThatIsCancelledAtAFullBarReplacesNothing() throws Exception {
+    store.write("/cancelled/draft.txt", "old");
+    page.visit("files?path=/cancelled");
+    page.upload(Files.writeString(directory.resolve("draft.txt"), "newer"));
+    page.awaitText("Replace /cancelled/draft.txt?");
+    signalNodes("STOP");
+    try {
+      page.answer("Replace");
+      page.awaitTrue("document.querySelector('progress')?.value === 1");
+      page.clickInToast("Cancel");
+      page.awaitText("/cancelled/draft.txt: cancelled");
+    } finally {
+      signalNodes("CONT");
+    }
+    page.clickInToast("Retry");
+    page.answer("Cancel");
+    page.awaitText("the existing file was kept");
+    assertThat(store.read("/cancelled/draft.txt")).isEqualTo("old");
+  }
+
+  private static void signalNodes(String signal) throws Exception {
+    for (String node : store.cluster.nodes.names()) {
+      store.cluster.signal(node, signal);
+    }
+  }
+
+  @Test
+  void failedPageIsRetriedAndAQuestionEndsWithItsPage() throws Exception {
+    page.visit("files?path=/later");
+    store.write("/later/file", "one");
+    page.click("Retry");
+    page.click("Delete file");
+    page.awaitText("Delete /later/file?");
+    browser.evaluate("history.back()");
+    page.awaitTrue("!document.querySelector('dialog')");
+    assertThat(store.names("/later")).containsExactly("file");
   }
 
   @Test
@@ -170,7 +217,7 @@ class ConsoleBrowserTest {
     TestCluster.await(() -> Files.readString(downloads.resolve("notes.txt")).equals("the second"));
 
     page.click("Rename notes.txt");
-    page.fill("New path", "/inbox/final.txt");
+    page.fill("New name", "final.txt");
     page.answer("Rename");
     page.click("Delete final.txt");
     page.awaitText("Cluster: " + ConsoleCluster.NAME);
@@ -295,8 +342,22 @@ class ConsoleBrowserTest {
     page.answer("Set");
     page.awaitText("4.0 MiB of 10 MiB");
     page.screenshot("space");
+
+    page.click("Limit a directory");
+    page.fill("Size", "0");
+    page.submit("Set");
+    page.awaitTrue("document.querySelector('dialog [role=alert]')");
+    page.fill("Size", "");
+    page.fill("Files", "50");
+    page.screenshot("quota");
+    page.answer("Set");
+    page.awaitText(" of 50");
+    assertThat(page.text()).contains("4.0 MiB of 10 MiB");
+
+    store.client.rename("/project", "/project-2");
     page.click("Remove the quota of /project");
     page.answer("Remove");
+    page.visit("space?path=/project-2");
     page.awaitText("No quotas.");
   }
 
@@ -342,6 +403,9 @@ class ConsoleBrowserTest {
     store.client.unlink("/thesis/results.csv");
     store.write("/thesis/draft.tex", "second");
 
+    page.visit("history");
+    page.click("/thesis");
+    page.awaitText("monday");
     page.visit("history?path=/thesis/draft.tex");
     page.awaitText("3 B");
     page.click("thesis");
@@ -369,7 +433,7 @@ class ConsoleBrowserTest {
     store.write("/repo/agent/RESULTS.md", "# Results\n\nThe loss no longer diverges.\n");
     store.client.unlink("/repo/agent/TODO");
 
-    page.visit("workspaces?path=/repo");
+    page.visit("workspaces?path=/repo/main");
     page.click("/repo/agent");
     page.awaitText("+RATE = 3e-4");
     page.awaitText("-Tune the learning rate.");
@@ -410,10 +474,12 @@ class ConsoleBrowserTest {
     page.awaitText("before merging: 2.");
     page.click("Reopen");
     page.awaitText("before merging: 3.");
-    page.click("Take the workspace's");
-    page.awaitText("before merging: 2.");
-    page.click("Keep the source's");
+    browser.evaluate(
+        "[0, 4].forEach(i => document.querySelectorAll('.difference .toolbar button')[i].click())");
     page.awaitText("before merging: 1.");
+    for (int reload = 0; reload < 8; reload++) { // As another tab does.
+      new ConsoleApi(store.server).get("workspaces/plan?path=/both/agent");
+    }
     page.click("Edit");
     page.awaitText("still has conflict markers");
     page.screenshot("conflict");
@@ -421,10 +487,15 @@ class ConsoleBrowserTest {
     assertThat(browser.evaluate(editor + ".value").asText()).startsWith("rem caf<0xE9>\n<<<<<<< ");
     browser.evaluate("(%1$s.focus(), %1$s.setSelectionRange(14, 1000))".formatted(editor));
     browser.press("set BY=both" + Browser.ENTER);
+    page.click("/both/main");
+    page.awaitText("Leave this page?");
+    page.answer("Cancel");
+    page.awaitTrue("location.hash.startsWith('#/review')");
     page.click("Use this text");
     page.awaitText("edited here");
     page.awaitText("+set BY=both");
 
+    loseNextResponseOf("workspaces/merge");
     page.click("Merge");
     page.answer("Merge");
     page.awaitText("The state before the merge is in /both/main/.snapshots/");
@@ -441,11 +512,25 @@ class ConsoleBrowserTest {
     assertThat(store.read("/both/main/a.txt")).isEqualTo("main\n");
   }
 
+  private static void loseNextResponseOf(String route) throws Exception {
+    browser.evaluate(
+        """
+        (send => void (window.fetch = async (url, options) => {
+          const response = await send(url, options);
+          if (!url.includes('%s')) return response;
+          window.fetch = send;
+          throw new TypeError('lost');
+        }))(fetch.bind(window))\
+        """
+            .formatted(route));
+  }
+
   @Test
   void reviewShowsInvisibleTextModesAndIgnoredFilesAndRunsNoMarkup() throws Exception {
     store.write("/subtle/main/.git/HEAD", "ref: refs/heads/main\n");
     store.write("/subtle/main/.gitignore", "build/\n");
     store.write("/subtle/main/auth.py", "admin = False\n");
+    store.write("/subtle/main/build/old.bin", "old");
     new Workspaces(store.client).create("/subtle/main", "/subtle/agent", Optional.empty());
     store.write("/subtle/agent/auth.py", "ad" + Character.toString(0x200b) + "min = False\n");
     store.write("/subtle/agent/<img src=x>.sh", "echo '<b>hello</b>'\n");
@@ -453,6 +538,7 @@ class ConsoleBrowserTest {
     store.client.symlink("/etc/passwd", "/subtle/agent/link");
     store.write("/subtle/agent/Cargo.lock", "version = 4\n");
     store.write("/subtle/agent/build/out", "built\n");
+    store.client.unlink("/subtle/agent/build/old.bin");
 
     page.visit("review?path=/subtle/agent");
     page.awaitText("+ad<U+200B>min = False");
@@ -467,7 +553,10 @@ class ConsoleBrowserTest {
             "will be dropped");
     page.screenshot("subtle");
     page.click("Land ignored files");
-    page.awaitText("will land");
+    page.awaitText("build/old.bin");
+    assertThat(page.text()).containsSubsequence("will land", "build/old.bin", "build/out");
+    browser.evaluate("scrollTo(0, document.body.scrollHeight)");
+    page.screenshot("ignored");
     page.click("Merge");
     page.answer("Merge");
     assertThat(store.read("/subtle/main/build/out")).isEqualTo("built\n");

@@ -5,6 +5,8 @@ import io.sandstore.integration.TestCluster;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Operates the console in a browser as a user does: by the texts and labels that it shows. */
 record ConsolePage(Browser browser) {
@@ -51,10 +53,20 @@ record ConsolePage(Browser browser) {
     browser.type(field, text);
   }
 
-  void upload(Path file) throws Exception {
+  void choose(String label, String option) throws Exception {
+    browser.click("//dialog//label[starts-with(., '%s')]//option[.='%s']".formatted(label, option));
+  }
+
+  void upload(Path... files) throws Exception {
     browser.keepFileChooserClosed();
     click("Upload");
-    browser.type("(//input[@type='file'])[last()]", file.toString());
+    String paths = Stream.of(files).map(Path::toString).collect(Collectors.joining("\n"));
+    browser.type("(//input[@type='file'])[last()]", paths);
+  }
+
+  /** Clicks a link or button of a message. */
+  void clickInToast(String name) throws Exception {
+    browser.click("//div[@class='toasts']" + control(name));
   }
 
   String text() throws Exception {

@@ -458,12 +458,22 @@ class ConsoleRoutesTest {
   @Test
   void consoleHasOnlyTheRightsOfItsClient() throws Exception {
     store.write("/rights/closed/secret", "secret");
+    store.client.mkdirs("/rights/open/deep");
+    store.client.setattr("/rights", AttributeChange.NONE.withMode(0755));
+    api.post("snapshots/create?path=/rights/open/deep&name=one");
+    api.post("workspaces/create?path=/rights/open&to=/rights/copy");
     store.client.setattr("/rights/closed", AttributeChange.NONE.withMode(0700));
     try (ConsoleServer server = ConsoleCluster.serve(store.client.as(Identity.of(1000, 1000)))) {
       ConsoleApi user = new ConsoleApi(server);
       assertThat(user.error("POST", "files/download?path=/rights/closed/secret"))
           .isEqualTo("EACCES");
       assertThat(user.error("POST", "files/upload?path=/rights/new")).isEqualTo("EACCES");
+      for (ConsoleApi caller : List.of(api, user)) {
+        assertThat(caller.get("snapshots/below?path=/rights").findValuesAsText("path"))
+            .containsExactly("/rights/open/deep");
+        assertThat(caller.get("workspaces/list?path=/rights/open").findValuesAsText("path"))
+            .containsExactly("/rights/copy");
+      }
       JsonNode found = user.get("files/search?path=/rights&text=secret");
       assertThat(found.findValuesAsText("path")).isEmpty();
       assertThat(found.at("/scan/unreadable").asInt()).isEqualTo(1);

@@ -4,6 +4,7 @@ import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.merge.PathOutcome.Action;
 import io.sandstore.client.internal.merge.PathOutcome.Conflict;
 import io.sandstore.client.internal.merge.PathOutcome.KeepTheirs;
@@ -12,6 +13,7 @@ import io.sandstore.client.internal.merge.PathOutcome.TakeOurs;
 import io.sandstore.client.internal.merge.PathOutcome.Write;
 import io.sandstore.wire.CloneChange;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -80,6 +82,9 @@ final class MergeResult {
   /** The names of the single files that a line counts. */
   private final Map<Line, List<String>> names = new HashMap<>();
 
+  /** The files of each line. */
+  private final Map<Line, Map<String, TreeDiff.Kind>> kinds = new HashMap<>();
+
   MergeResult(
       ChangeListing listing, MergeScope scope, List<PathOutcome> merged, boolean landIgnored) {
     this.listing = listing;
@@ -107,7 +112,13 @@ final class MergeResult {
     List<MergePlan.Ignored> found = new ArrayList<>();
     lines.forEach(
         (line, files) ->
-            found.add(new MergePlan.Ignored(line.path, files, line.verdict.lands, reason(line))));
+            found.add(
+                new MergePlan.Ignored(
+                    line.path,
+                    files,
+                    line.verdict.lands,
+                    reason(line),
+                    Collections.unmodifiableMap(kinds.getOrDefault(line, Map.of())))));
     return found;
   }
 
@@ -178,6 +189,7 @@ final class MergeResult {
     long files = 0;
     long replaced = 0;
     boolean changed = false;
+    Map<String, TreeDiff.Kind> found = new HashMap<>();
     for (CloneChange change : paths) {
       if (verdict == Verdict.DISPLACED) {
         set(change, change.hasTheirs() ? new Remove() : new KeepTheirs());
@@ -188,6 +200,7 @@ final class MergeResult {
       if (MergeScope.gitDirectory(change.getPath()).isEmpty()) {
         counted.add(change.getPath());
       }
+      kind(change, verdict).ifPresent(kind -> found.put(change.getPath(), kind));
       if (change.getOursChanged() || verdict == Verdict.DISPLACED) {
         changed = true;
         files += isDirectory(change.hasOurs() ? change.getOurs() : change.getBase()) ? 0 : 1;
@@ -197,6 +210,7 @@ final class MergeResult {
       boolean loose = paths.size() == 1 && files == 1 && !listing.unlisted().contains(top);
       Line line = new Line(loose ? PathParts.parent(top) : top, verdict);
       lines.merge(line, files, Long::sum);
+      kinds.computeIfAbsent(line, _ -> new TreeMap<>()).putAll(found);
       if (replaced > 0) {
         replacements.merge(line, replaced, Long::sum);
       }
@@ -204,6 +218,18 @@ final class MergeResult {
         names.computeIfAbsent(line, _ -> new ArrayList<>()).add(PathParts.name(top));
       }
     }
+  }
+
+  /** Returns empty for a directory, and for a file that landing leaves as it is. */
+  private static Optional<TreeDiff.Kind> kind(CloneChange change, Verdict verdict) {
+    boolean displaced = verdict == Verdict.DISPLACED;
+    boolean arrives = !displaced && change.hasOurs() && !isDirectory(change.getOurs());
+    boolean exists = change.hasTheirs() && !isDirectory(change.getTheirs());
+    if (!(displaced || change.getLanding()) || !(arrives || exists)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        !arrives ? TreeDiff.Kind.REMOVED : exists ? TreeDiff.Kind.CHANGED : TreeDiff.Kind.ADDED);
   }
 
   private Verdict judge(String top, boolean landIgnored) {

@@ -5,19 +5,22 @@ import { loaded, useQuery } from "../console/load.js";
 import { code, div, strong } from "../lib/tags.js";
 import { action, dataTable, facts, iconAction, panel } from "../lib/widgets.js";
 
-/** @import { Changes } from "../console/types.js" */
+/** @import { Changes, User } from "../console/types.js" */
 /** @typedef {Changes["keys/create"]} NewKey */
 
-/** @param {{ users: string[] }} props */
+/** @param {{ users: User[] }} props */
 export function Keys({ users }) {
   const [created, setCreated] = useState(/** @type {NewKey | undefined} */ (undefined));
 
+  const [only] = users.length === 1 ? users : [];
+  const value = only?.role === "admin" ? undefined : only?.name;
+  const choices = users.map((user) => user.name);
   const create = () =>
     ask({
       title: "New access key",
       body: "The key has the permissions of its user at every S3 gateway.",
       verb: "Create",
-      fields: [{ name: "user", title: "User", choices: users }],
+      fields: [{ name: "user", title: "User", choices, value }],
       run: async (value) => setCreated(await post("keys/create", { user: value("user") })),
     });
 

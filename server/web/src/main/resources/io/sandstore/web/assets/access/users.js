@@ -12,6 +12,8 @@ import { Keys } from "./keys.js";
 
 /** @import { User } from "../console/types.js" */
 
+const ROLES = ["user", "reader", "operator", "admin"];
+
 export function UsersPage() {
   const users = useQuery("users/list");
   return div(
@@ -20,7 +22,7 @@ export function UsersPage() {
       ? notice("plain", "Only an admin can see users and keys.")
       : loaded(users, (rows) => [
           panel("Users", action("New user", create), userTable(rows)),
-          h(Keys, { users: rows.map((user) => user.name) }),
+          h(Keys, { users: rows }),
         ]),
   );
 }
@@ -58,7 +60,7 @@ function create() {
     verb: "Create",
     fields: [
       { name: "name", title: "Name" },
-      { name: "role", title: "Role", choices: ["user", "reader", "operator", "admin"] },
+      { name: "role", title: "Role", value: "user", choices: ROLES },
       { name: "tree", title: "Confine to a directory", hint: "optional", optional: true },
     ],
     run: async (value) => {

@@ -5,6 +5,10 @@ import { authorization } from "./session.js";
 /** @import { Changes, Params, Queries } from "./types.js" */
 
 const UNREACHABLE = "The console does not respond. Is 'sandstore ui' still running?";
+const UNCONFIRMED = {
+  code: "UNCONFIRMED",
+  message: "The console did not respond, so the change may or may not have been made.",
+};
 
 class ApiError extends Error {
   /** @param {{ code: string, message: string }} reply an errno, or the name of a guard */
@@ -74,14 +78,15 @@ async function send(method, route, params, signal, body) {
   const headers = { Authorization: authorization() };
   const url = `/api/${route}?${queryString(params)}`;
   const response = await fetch(url, { method, headers, signal, body }).catch((cause) => {
-    throw new Error(UNREACHABLE, { cause });
+    throw method === "GET" ? new Error(UNREACHABLE, { cause }) : new ApiError(UNCONFIRMED);
   });
   if (!response.ok) throw new ApiError(await response.json());
   return response;
 }
 
 /**
- * Uses XMLHttpRequest, because fetch reports no progress of an upload.
+ * Uses XMLHttpRequest, because fetch reports no progress of an upload. The server decides whether
+ * the signal came in time: then this fails with EINTR, and otherwise the upload completes.
  * @param {Params} params
  * @param {File} file
  * @param {(fraction: number) => void} onProgress
@@ -90,17 +95,24 @@ async function send(method, route, params, signal, body) {
  */
 export function upload(params, file, onProgress, signal) {
   return new Promise((resolve, reject) => {
+    const id = crypto.randomUUID();
     const request = new XMLHttpRequest();
-    request.open("POST", `/api/files/upload?${queryString(params)}`);
+    const cancel = async () => {
+      const outcome = await post("files/cancel", { upload: id }).catch(() => undefined);
+      if (outcome?.cancelled) reject(new ApiError({ code: "EINTR", message: "cancelled" }));
+      if (outcome?.cancelled !== false) request.abort();
+    };
+    request.open("POST", `/api/files/upload?${queryString({ ...params, upload: id })}`);
     request.setRequestHeader("Authorization", authorization());
     request.responseType = "json";
     request.upload.onprogress = ({ loaded, total }) => onProgress(loaded / (total || 1));
     request.onloadend = () => {
+      signal.removeEventListener("abort", cancel);
       if (request.status === 200) resolve();
       else if (request.response) reject(new ApiError(request.response));
-      else reject(new Error("the transfer was interrupted"));
+      else reject(new ApiError(UNCONFIRMED));
     };
-    signal.addEventListener("abort", () => request.abort());
+    signal.addEventListener("abort", cancel);
     request.send(file);
   });
 }

@@ -16,7 +16,7 @@ import { cluster } from "./session.js";
  * @property {string} title
  * @property {string} [value]
  * @property {string} [hint]
- * @property {string[]} [choices]
+ * @property {string[]} [choices] without a value, none is selected
  * @property {boolean} [optional]
  */
 
@@ -56,6 +56,13 @@ function Dialog({ question, onClose }) {
   const [error, setError] = useState("");
   useLayoutEffect(() => element.current?.showModal(), []);
 
+  // A question belongs to its page.
+  const cancel = () => busy || element.current?.close();
+  useLayoutEffect(() => {
+    addEventListener("hashchange", cancel);
+    return () => removeEventListener("hashchange", cancel);
+  });
+
   /** @param {FormData} values */
   async function submit(values) {
     setBusy(true);
@@ -70,7 +77,6 @@ function Dialog({ question, onClose }) {
     if (run) refresh();
   }
 
-  const cancel = () => busy || element.current?.close();
   return dialog(
     {
       ref: element,
@@ -104,8 +110,9 @@ function Dialog({ question, onClose }) {
 function field({ name, title, value, hint, choices, optional }) {
   const control = choices
     ? select(
-        { name },
-        choices.map((choice) => option(choice)),
+        { name, required: !optional },
+        !value && option({ value: "" }, hint ?? "Choose…"),
+        choices.map((choice) => option({ selected: choice === value }, choice)),
       )
     : input({
         name,

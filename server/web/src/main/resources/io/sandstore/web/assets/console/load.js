@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { errorText } from "../lib/format.js";
 import { p } from "../lib/tags.js";
-import { notice } from "../lib/widgets.js";
+import { action, notice } from "../lib/widgets.js";
 import { get, queryString } from "./api.js";
 
 /** @import { Child } from "../lib/types.js" */
@@ -63,7 +63,7 @@ export function useQuery(route, params = {}) {
  * @returns {Child}
  */
 export function loaded({ data, error }, show) {
-  if (error) return notice("critical", errorText(error));
+  if (error) return notice("critical", errorText(error), action("Retry", refresh));
   return data === undefined
     ? p({ class: "empty pending", role: "status" }, "Loading…")
     : show(data);

@@ -3,7 +3,7 @@
 import { h, render } from "preact";
 import { errorText } from "../lib/format.js";
 import { div, h1, p } from "../lib/tags.js";
-import { brand } from "../lib/widgets.js";
+import { action, brand } from "../lib/widgets.js";
 import { get } from "./api.js";
 import { installShortcuts } from "./keyboard.js";
 import { isSignInLink, startSession } from "./session.js";
@@ -17,7 +17,8 @@ async function signIn() {
     startSession((await get("cluster")).name);
     render(h(Shell, {}), root);
   } catch (failure) {
-    render(div({ class: "card login" }, brand(), h1("Not signed in"), p(errorText(failure))), root);
+    const reason = [h1("Not signed in"), p(errorText(failure)), action("Retry", signIn)];
+    render(div({ class: "card login" }, brand(), reason), root);
   }
 }
 

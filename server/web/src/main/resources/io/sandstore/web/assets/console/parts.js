@@ -2,7 +2,7 @@
 
 import { count, visible } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
-import { absolute, nameOf } from "../lib/paths.js";
+import { absolute, nameOf, parentOf, resolve } from "../lib/paths.js";
 import { a, div, h1, header, nav, span } from "../lib/tags.js";
 import { iconAction, notice } from "../lib/widgets.js";
 import { ask } from "./dialog.js";
@@ -10,7 +10,7 @@ import { go, href } from "./router.js";
 
 /** @import { Child } from "../lib/types.js" */
 /** @import { PageName } from "./router.js" */
-/** @import { FileInfo, Page, Scan } from "./types.js" */
+/** @import { FileInfo, Found, Page, Scan } from "./types.js" */
 
 /** @type {[PageName, string][]} */
 const FILE_TABS = [
@@ -44,7 +44,7 @@ export function pathHeader(page, path, isDirectory, ...actions) {
     header(
       { class: "page-header" },
       h1({ class: "crumbs" }, breadcrumbs(page, path)),
-      iconAction("pencil", "Go to path", () => askForPath(page, path)),
+      iconAction("pencil", "Go to path", () => askForPath(page, path, isDirectory)),
       div({ class: "toolbar" }, ...actions),
     ),
     nav({ class: "tabs", "aria-label": "Views of this path" }, tabs),
@@ -67,13 +67,15 @@ function breadcrumbs(page, path) {
 /**
  * @param {PageName} page
  * @param {string} path
+ * @param {boolean} isDirectory
  */
-function askForPath(page, path) {
+function askForPath(page, path, isDirectory) {
+  const directory = isDirectory ? path : parentOf(path);
   return ask({
     title: "Go to path",
     verb: "Go",
     fields: [{ name: "path", title: "Path", value: path }],
-    run: (value) => go(page, { path: absolute(value("path")) }),
+    run: (value) => go(page, { path: resolve(directory, value("path")) }),
   });
 }
 
@@ -101,6 +103,17 @@ export function pager(page, path, after, { entries, more }) {
     after && a({ class: "button", href: href(page, { path }) }, "First page"),
     more && a({ class: "button", href: href(page, { path, after: last }) }, "Next page"),
   );
+}
+
+/**
+ * Says where a search for snapshots or workspaces has not looked.
+ * @param {Found<unknown>} found
+ */
+export function searchNotices({ scan, depth }) {
+  return [
+    depth > 0 && notice("plain", `Searched ${depth} levels deep. Only admins get a complete list.`),
+    scanNotices(scan, "Open a subdirectory."),
+  ];
 }
 
 /**

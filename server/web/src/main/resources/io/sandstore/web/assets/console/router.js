@@ -2,6 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { queryString } from "./api.js";
+import { mayDropWork } from "./unsaved.js";
 
 /** @import { Params } from "./types.js" */
 /** @typedef {"overview" | "files" | "space" | "history" | "workspaces" | "review" | "buckets" | "users"} PageName */
@@ -28,7 +29,16 @@ export function go(page, params) {
 export function useRoute() {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
-    const follow = () => setHash(location.hash);
+    let shown = hash;
+    const follow = async () => {
+      const wanted = location.hash;
+      if (wanted === shown) return;
+      if (await mayDropWork("Leave this page?", "Leave")) {
+        shown = wanted;
+        setHash(wanted);
+      }
+      if (location.hash !== shown) history.pushState(null, "", shown);
+    };
     follow();
     addEventListener("hashchange", follow);
     return () => removeEventListener("hashchange", follow);

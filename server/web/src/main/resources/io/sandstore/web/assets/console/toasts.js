@@ -31,10 +31,15 @@ export function notify(text) {
 }
 
 /**
- * Shows a text until it is dismissed.
- * @param {unknown} problem an error or a sentence
+ * Shows a message until it is dismissed.
+ * @param {Child[]} content
  */
-export function warn(problem) {
+export function announce(...content) {
   const toast = openToast();
-  toast.show(span(errorText(problem)), action("Dismiss", toast.close));
+  toast.show(span(...content), action("Dismiss", toast.close));
+}
+
+/** @param {unknown} problem an error or a sentence */
+export function warn(problem) {
+  announce(errorText(problem));
 }

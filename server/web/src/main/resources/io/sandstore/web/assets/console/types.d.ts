@@ -25,11 +25,13 @@ export interface Queries {
   "users/list": User[];
   "keys/list": Key[];
   "snapshots/list": Snapshot[];
+  "snapshots/below": Found<{ path: string; snapshots: number }>;
   "history/versions": Version[];
   "history/deleted": { entries: Version[]; complete: boolean };
-  "workspaces/list": { entries: Workspace[]; scan: Scan };
+  "workspaces/list": Found<Workspace>;
   "workspaces/plan": Plan;
   "workspaces/changes": Page<Change>;
+  "workspaces/ignored": Page<Pick<Change, "shown" | "change">>;
   "workspaces/contents": { remark: string; hunks: string };
   "workspaces/editable": { text: string };
 }
@@ -74,6 +76,13 @@ export interface Scan {
   entries: number;
   complete: boolean;
   unreadable: number;
+}
+
+export interface Found<Entry> {
+  entries: Entry[];
+  scan: Scan;
+  /** The number of levels that were examined, or 0 for all. */
+  depth: number;
 }
 
 export interface FileInfo {
@@ -165,9 +174,14 @@ export interface Plan {
   total: number;
   changes: Page<Change>;
   resolved: { path: string; shown: string; choice: Choice }[];
-  ignored: { shown: string }[];
+  ignored: Ignored[];
   branches: Branch[];
   notes: string[];
+}
+
+export interface Ignored {
+  shown: string;
+  deletes: number;
 }
 
 export type Choice = "ours" | "theirs" | "edited" | "none";

@@ -1,7 +1,7 @@
-import { post } from "../console/api.js";
+import { get, hasCode, post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { warn } from "../console/toasts.js";
-import { absolute, join } from "../lib/paths.js";
+import { join, nameOf, parentOf, resolve } from "../lib/paths.js";
 
 /** @import { FileInfo } from "../console/types.js" */
 
@@ -27,13 +27,48 @@ export function createDirectory(parent) {
   });
 }
 
-/** @param {string} path */
-export function rename(path) {
+/** @param {FileInfo} file */
+export function rename({ path, type }) {
   return ask({
     title: `Rename or move ${path}`,
+    body: "A name stays in this directory. A path that ends with / is a directory to move into.",
     verb: "Rename",
-    fields: [{ name: "to", title: "New path", value: path }],
-    run: (value) => post("files/rename", { path, to: absolute(value("to")) }),
+    fields: [{ name: "to", title: "New name or path", value: path }],
+    run: async (value) => {
+      const typed = resolve(parentOf(path), value("to"));
+      const to = /(^|\/)\.{0,2}$/.test(value("to")) ? join(typed, nameOf(path)) : typed;
+      if (to === path) return;
+      try {
+        await post("files/rename", { path, to });
+      } catch (failure) {
+        const mayReplace = hasCode(failure, "EEXIST") && type !== "DIRECTORY";
+        if (!mayReplace || !(await isFile(to)) || !(await askToReplace(to))) throw failure;
+        await post("files/rename", { path, to, replace: true });
+      }
+    },
+  });
+}
+
+/**
+ * Returns false for a directory and for a path that does not exist.
+ * @param {string} path
+ */
+export async function isFile(path) {
+  try {
+    return (await get("files/stat", { path })).type !== "DIRECTORY";
+  } catch (failure) {
+    if (hasCode(failure, "ENOENT")) return false;
+    throw failure;
+  }
+}
+
+/** @param {string} path */
+export function askToReplace(path) {
+  return ask({
+    title: `Replace ${path}?`,
+    body: "A file with this name exists. Cancel keeps it.",
+    verb: "Replace",
+    destructive: true,
   });
 }
 

@@ -112,7 +112,7 @@ function rowActions(file) {
   return [
     file.type === "FILE" && iconAction("download", `Download ${name}`, () => download(path)),
     !isInSnapshot(path) && [
-      iconAction("pencil", `Rename ${name}`, () => rename(path)),
+      iconAction("pencil", `Rename ${name}`, () => rename(file)),
       iconAction("trash", `Delete ${name}`, () => remove(file)),
     ],
   ];

@@ -2,6 +2,7 @@ import { h } from "preact";
 import { loaded, useQuery } from "../console/load.js";
 import { pathHeader } from "../console/parts.js";
 import { bytes, date } from "../lib/format.js";
+import { extensionOf } from "../lib/paths.js";
 import { div, p } from "../lib/tags.js";
 import { action } from "../lib/widgets.js";
 import { download } from "./actions.js";
@@ -43,7 +44,7 @@ function fileView(file) {
 
 /** @param {FileInfo} file */
 function contents({ path, size }) {
-  return path.endsWith(".tar")
+  return extensionOf(path) === "tar"
     ? h(Shard, { path })
     : h(Preview, { path, part: { name: path, offset: 0, size } });
 }

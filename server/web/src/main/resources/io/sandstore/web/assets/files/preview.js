@@ -3,6 +3,7 @@
 import { read } from "../console/api.js";
 import { loaded, useLoad } from "../console/load.js";
 import { bytes, visible, visibleText } from "../lib/format.js";
+import { extensionOf } from "../lib/paths.js";
 import { div, img, p, pre } from "../lib/tags.js";
 import { notice } from "../lib/widgets.js";
 
@@ -48,7 +49,7 @@ export function Preview({ path, part }) {
  * @returns {Promise<Content>}
  */
 async function load(path, { name, offset, size }, signal) {
-  const type = IMAGE_TYPES.get(name.slice(name.lastIndexOf(".") + 1).toLowerCase());
+  const type = IMAGE_TYPES.get(extensionOf(name));
   if (type && size <= IMAGE_BYTES_MAX) {
     return { image: await dataUrl(new Blob([await read(path, offset, size, signal)], { type })) };
   }

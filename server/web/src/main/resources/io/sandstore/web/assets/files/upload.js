@@ -1,14 +1,15 @@
 import { useState } from "preact/hooks";
-import { get, hasCode, upload } from "../console/api.js";
-import { ask } from "../console/dialog.js";
+import { hasCode, upload } from "../console/api.js";
 import { refresh } from "../console/load.js";
 import { notify, openToast, warn } from "../console/toasts.js";
 import { errorText, visible } from "../lib/format.js";
 import { join } from "../lib/paths.js";
-import { div, progress, span } from "../lib/tags.js";
+import { div, li, progress, span, ul } from "../lib/tags.js";
 import { action } from "../lib/widgets.js";
+import { askToReplace, isFile } from "./actions.js";
 
 /** @import { ComponentChildren } from "preact" */
+/** @typedef {{ file: File, reason: string }} Omission */
 
 /**
  * Opens the browser's file chooser.
@@ -42,28 +43,34 @@ export function DropZone({ directory, children }) {
     onDrop: (event) => {
       event.preventDefault();
       setHovering(false);
-      const items = [...(event.dataTransfer?.items ?? [])];
-      if (items.some((item) => item.webkitGetAsEntry()?.isDirectory)) {
-        warn("Drop files only. To upload a directory, run 'sandstore put -r'.");
-      } else {
-        uploadAll(directory, [...(event.dataTransfer?.files ?? [])]);
+      const files = [];
+      for (const item of event.dataTransfer?.items ?? []) {
+        const file = item.getAsFile();
+        if (file && item.webkitGetAsEntry()?.isDirectory) {
+          warn(`${file.name} is a directory. To upload it, run 'sandstore put'.`);
+        } else if (file) {
+          files.push(file);
+        }
       }
+      uploadAll(directory, files);
     },
   });
 }
 
 /**
- * Uploads one file at a time, and stops at a failure.
+ * Uploads one file at a time. A failure does not stop the others.
  * @param {string} directory
  * @param {File[]} files
  */
 async function uploadAll(directory, files) {
+  if (files.length === 0) return;
   const toast = openToast();
   const cancel = new AbortController();
   /** @param {Event} event */
   const askBeforeLeaving = (event) => event.preventDefault();
   addEventListener("beforeunload", askBeforeLeaving);
-  let uploaded = 0;
+  /** @type {Omission[]} */
+  const omitted = [];
   for (const [i, file] of files.entries()) {
     /** @param {number} value */
     const showProgress = (value) =>
@@ -71,42 +78,55 @@ async function uploadAll(directory, files) {
         span(`Uploading ${visible(file.name)} (${i + 1} of ${files.length})`, progress({ value })),
         action("Cancel", () => cancel.abort()),
       );
-    try {
-      const path = join(directory, file.name);
-      const replace = await exists(path);
-      if (replace && !(await askToReplace(path))) continue;
-      cancel.signal.throwIfAborted();
-      showProgress(0);
-      await upload({ path, replace }, file, showProgress, cancel.signal);
-      uploaded++;
-    } catch (failure) {
-      if (!cancel.signal.aborted) warn(`Cannot upload ${file.name}: ${errorText(failure)}`);
-      break;
-    }
+    const reason = await uploadOne(join(directory, file.name), file, showProgress, cancel.signal);
+    if (reason) omitted.push({ file, reason });
   }
   removeEventListener("beforeunload", askBeforeLeaving);
   toast.close();
-  if (files.length > 0) notify(`Uploaded ${uploaded} of ${files.length}.`);
+  const late = cancel.signal.aborted && omitted.length === 0 ? " It was too late to cancel." : "";
+  const summary = `Uploaded ${files.length - omitted.length} of ${files.length}.${late}`;
+  if (omitted.length > 0) report(directory, summary, omitted);
+  else notify(summary);
   refresh();
 }
 
-/** @param {string} path */
-async function exists(path) {
+/**
+ * Returns why the file was not uploaded, or "".
+ * @param {string} path
+ * @param {File} file
+ * @param {(fraction: number) => void} showProgress
+ * @param {AbortSignal} signal
+ */
+async function uploadOne(path, file, showProgress, signal) {
   try {
-    await get("files/stat", { path });
-    return true;
+    const replace = !signal.aborted && (await isFile(path));
+    if (replace && !(await askToReplace(path))) return "the existing file was kept";
+    if (signal.aborted) return "cancelled";
+    showProgress(0);
+    await upload({ path, replace }, file, showProgress, signal);
+    return "";
   } catch (failure) {
-    if (hasCode(failure, "ENOENT")) return false;
-    throw failure;
+    return hasCode(failure, "EINTR") ? "cancelled" : errorText(failure);
   }
 }
 
-/** @param {string} path */
-function askToReplace(path) {
-  return ask({
-    title: `Replace ${path}?`,
-    body: "A file with this name exists. Cancel keeps it, and skips this upload.",
-    verb: "Replace",
-    destructive: true,
-  });
+/**
+ * @param {string} directory
+ * @param {string} summary
+ * @param {Omission[]} omitted
+ */
+function report(directory, summary, omitted) {
+  const toast = openToast();
+  const files = omitted.map(({ file }) => file);
+  const lines = omitted.map(({ file, reason }) =>
+    li(`${visible(join(directory, file.name))}: ${reason}`),
+  );
+  const retry = () => {
+    toast.close();
+    uploadAll(directory, files);
+  };
+  toast.show(
+    span(summary, ul(lines)),
+    div({ class: "stack" }, action("Retry", retry), action("Dismiss", toast.close)),
+  );
 }

@@ -8,7 +8,7 @@ import { bytes, count, date } from "../lib/format.js";
 import { relative } from "../lib/paths.js";
 import { div } from "../lib/tags.js";
 import { action, dataTable, notice, panel } from "../lib/widgets.js";
-import { Snapshots } from "./snapshots.js";
+import { Snapshots, SnapshotsBelow } from "./snapshots.js";
 
 /** @import { PageProps } from "../console/router.js" */
 /** @import { Version } from "../console/types.js" */
@@ -21,7 +21,7 @@ export function HistoryPage({ path }) {
   const isDirectory = useQuery("files/stat", { path }).data?.type === "DIRECTORY";
   return div(
     pathHeader("history", path, isDirectory),
-    isDirectory && [h(Snapshots, { path }), h(DeletedFiles, { path })],
+    isDirectory && [h(Snapshots, { path }), h(SnapshotsBelow, { path }), h(DeletedFiles, { path })],
     h(Versions, { path }),
   );
 }

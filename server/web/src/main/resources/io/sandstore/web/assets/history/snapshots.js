@@ -1,9 +1,10 @@
 import { post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
+import { searchNotices } from "../console/parts.js";
 import { href } from "../console/router.js";
 import { notify } from "../console/toasts.js";
-import { bytes, date, visible } from "../lib/format.js";
+import { bytes, count, date, visible } from "../lib/format.js";
 import { snapshotPath } from "../lib/paths.js";
 import { a } from "../lib/tags.js";
 import { action, badge, dataTable, iconAction, panel } from "../lib/widgets.js";
@@ -43,6 +44,28 @@ export function Snapshots({ path }) {
         ],
       }),
     ),
+  );
+}
+
+/** @param {{ path: string }} props */
+export function SnapshotsBelow({ path }) {
+  /** @param {{ path: string }} directory */
+  const link = ({ path }) => a({ href: href("history", { path }) }, visible(path));
+  return panel(
+    "Snapshots of subdirectories",
+    null,
+    loaded(useQuery("snapshots/below", { path }), (found) => [
+      searchNotices(found),
+      dataTable({
+        rows: found.entries,
+        key: (directory) => directory.path,
+        empty: "None were found.",
+        columns: [
+          { title: "Directory", kind: "wide", cell: link },
+          { title: "Snapshots", kind: "number", cell: ({ snapshots }) => count(snapshots) },
+        ],
+      }),
+    ]),
   );
 }
 

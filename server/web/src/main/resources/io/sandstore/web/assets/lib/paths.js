@@ -55,6 +55,15 @@ export function snapshotPath(directory, name) {
   return join(directory, `.snapshots/${name}`);
 }
 
+/**
+ * Returns the extension in lower case, also of a version that was recovered next to its file.
+ * @param {string} path
+ */
+export function extensionOf(path) {
+  const name = nameOf(path).replace(/\.undeleted-\d{8}T\d{6}Z[\d-]*$/, "");
+  return name.includes(".") ? name.slice(name.lastIndexOf(".") + 1).toLowerCase() : "";
+}
+
 /** @param {string} path */
 export function isInSnapshot(path) {
   return path.split("/").includes(".snapshots");

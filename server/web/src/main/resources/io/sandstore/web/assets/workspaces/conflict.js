@@ -18,13 +18,12 @@ const CHOICES = {
   none: "unresolved",
 };
 
-/** Runs one request at a time, and keeps its error. */
+/** Runs a request, and keeps its error. */
 function useAttempt() {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
   /** @param {() => Promise<unknown>} request */
   const attempt = async (request) => {
-    if (busy) return;
     setBusy(true);
     setError("");
     await request().catch((failure) => setError(errorText(failure)));

@@ -17,7 +17,7 @@ import { shown } from "./shown.js";
 const OPEN_AT_FIRST = 10;
 
 /** @type {Record<Change["change"], [string, Tone]>} */
-const BADGES = {
+export const BADGES = {
   added: ["added", "ok"],
   removed: ["deleted", "critical"],
   changed: ["modified", "warning"],

@@ -1,12 +1,12 @@
 import { post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
-import { pathHeader, scanNotices } from "../console/parts.js";
+import { pathHeader, searchNotices } from "../console/parts.js";
 import { go, href } from "../console/router.js";
-import { openToast } from "../console/toasts.js";
+import { announce } from "../console/toasts.js";
 import { date, visible } from "../lib/format.js";
-import { absolute, join } from "../lib/paths.js";
-import { a, code, div, p, span } from "../lib/tags.js";
+import { resolve } from "../lib/paths.js";
+import { a, code, div, p } from "../lib/tags.js";
 import { action, dataTable } from "../lib/widgets.js";
 
 /** @import { PageProps } from "../console/router.js" */
@@ -23,11 +23,11 @@ export function WorkspacesPage({ path }) {
       true,
       action("New workspace", () => create(path), "accent"),
     ),
-    p({ class: "soft" }, "Clones at this path and up to three levels below it."),
-    loaded(useQuery("workspaces/list", { path }), ({ entries, scan }) => [
-      scanNotices(scan, "Go to the directory that has the workspaces."),
+    p({ class: "soft" }, "Clones that are in this directory, or whose source is."),
+    loaded(useQuery("workspaces/list", { path }), (found) => [
+      searchNotices(found),
       dataTable({
-        rows: entries,
+        rows: found.entries,
         key: (workspace) => workspace.path,
         empty: "No workspaces here.",
         columns: [
@@ -61,9 +61,9 @@ function create(path) {
       { name: "bytes", title: "Size limit", hint: "optional, such as 10GiB", optional: true },
     ],
     run: async (value) => {
-      const to = absolute(value("to").includes("/") ? value("to") : join(HOME, value("to")));
+      const to = resolve(value("to").includes("/") ? path : HOME, value("to"));
       const { name } = await post("workspaces/create", {
-        path: absolute(value("source")),
+        path: resolve(path, value("source")),
         to,
         user: value("user"),
         bytes: value("bytes"),
@@ -76,12 +76,8 @@ function create(path) {
 
 /** @param {string} name needs no quotes in a shell */
 function showCommands(name) {
-  const toast = openToast();
-  toast.show(
-    span(
-      p("Start an agent with ", code(`sandstore workspace run ${name} -- COMMAND`)),
-      p("For its MCP configuration, run ", code(`sandstore workspace create ${name}`)),
-    ),
-    action("Dismiss", toast.close),
+  announce(
+    p("Start an agent with ", code(`sandstore workspace run ${name} -- COMMAND`)),
+    p("For its MCP configuration, run ", code(`sandstore workspace create ${name}`)),
   );
 }

@@ -65,7 +65,7 @@ public final class ConsoleServer implements Closeable {
     new AccountRoutes(client, new AccountBook(client), options.keys()).addTo(routes);
     new HistoryRoutes(client).addTo(routes);
     new WorkspaceRoutes(client).addTo(routes);
-    new ReviewRoutes(client, new OpenReviews()).addTo(routes);
+    new ReviewRoutes(client).addTo(routes);
     return start(routes, tickets, options.port());
   }
 

@@ -56,6 +56,7 @@ record HistoryRoutes(SandstoreClient client) {
             snapshots.listWithoutSizes(call.path()).reversed().stream()
                 .map(SnapshotInfo::of)
                 .toList());
+    routes.get("snapshots/below", call -> new CopySearch(client).snapshots(call.path()));
     routes.change("snapshots/create", call -> snapshots.create(call.path(), call.text("name")));
     routes.change("snapshots/restore", call -> snapshots.restore(call.path(), call.text("name")));
     routes.change("snapshots/delete", call -> snapshots.delete(call.path(), call.text("name")));

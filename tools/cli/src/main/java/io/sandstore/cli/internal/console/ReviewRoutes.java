@@ -3,6 +3,7 @@ package io.sandstore.cli.internal.console;
 import static io.sandstore.cli.internal.file.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.console.OpenReviews.Review;
 import io.sandstore.cli.internal.file.FilePatch;
 import io.sandstore.cli.internal.file.PlanPatches;
@@ -17,6 +18,7 @@ import io.sandstore.client.MergePlan.Change;
 import io.sandstore.client.MergePlan.Side;
 import io.sandstore.client.Resolution;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
@@ -24,13 +26,16 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /** Shows a workspace's merge plan, resolves its conflicts, and merges it. */
-record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
+final class ReviewRoutes {
   private static final int PAGE_CHANGES = 200;
 
   /** A file with conflict markers holds both sides. */
@@ -52,9 +57,25 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
    */
   record Merged(String snapshot, List<Map<String, Object>> branches) {}
 
+  record IgnoredPath(String shown, String change) {}
+
+  record IgnoredPage(List<IgnoredPath> entries, boolean more) {}
+
+  private final SandstoreClient client;
+  private final OpenReviews reviews;
+
+  /** By review, so that a page whose response was lost can repeat the request. */
+  private final RecentMap<Merged> merges = new RecentMap<>(OpenReviews.REVIEWS_MAX);
+
+  ReviewRoutes(SandstoreClient client) {
+    this.client = client;
+    this.reviews = new OpenReviews(this::compute);
+  }
+
   void addTo(Routes routes) {
     routes.get("workspaces/plan", this::plan);
     routes.get("workspaces/changes", this::changes);
+    routes.get("workspaces/ignored", this::ignored);
     routes.get("workspaces/contents", this::contents);
     routes.get("workspaces/editable", this::editable);
     routes.post("workspaces/resolve", this::resolve);
@@ -62,35 +83,49 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
   }
 
   private Map<String, Object> plan(Call call) throws IOException {
-    MergeOptions options = new MergeOptions(call.flag("ignored"), Map.of());
+    return describe(reviews.start(call.path(), new MergeOptions(call.flag("ignored"), Map.of())));
+  }
+
+  private MergePlan compute(String workspace, MergeOptions options) throws IOException {
     try {
-      return open(new Review(new Workspaces(client).plan(call.path(), options), options, Map.of()));
+      return new Workspaces(client).plan(workspace, options);
     } catch (PosixException e) {
+      requirePresent(workspace);
       if (e.errno() != Errno.EPROTO && e.errno() != Errno.E2BIG) {
         throw e;
       }
       throw new PosixException(
           e.errno(),
           "%s. To do without the console, run 'sandstore diff --patch' and 'sandstore promote --merge' on %s"
-              .formatted(e.getMessage(), VisibleText.name(call.path())));
+              .formatted(e.getMessage(), VisibleText.name(workspace)));
     }
   }
 
-  private Map<String, Object> open(Review review) throws IOException {
-    Map<String, Object> fields = ReviewPrinter.summary(review.plan());
-    fields.put("total", review.plan().changes().size());
-    fields.put("changes", page(review.plan(), 0));
+  private void requirePresent(String workspace) throws IOException {
+    if (ClusterFiles.find(client, workspace, true).isEmpty()) {
+      throw new PosixException(
+          Errno.ENOENT,
+          "%s does not exist. If it was merged, the history of its source shows that"
+              .formatted(VisibleText.name(workspace)));
+    }
+  }
+
+  private Map<String, Object> describe(String id) throws IOException {
+    MergePlan plan = reviews.plan(id);
+    Map<String, Object> fields = ReviewPrinter.summary(plan);
+    fields.put("total", plan.changes().size());
+    fields.put("changes", page(plan, 0));
     fields.put(
         "resolved",
-        review.choices().entrySet().stream()
+        reviews.get(id).choices().entrySet().stream()
             .map(e -> new Choice(e.getKey(), VisibleText.name(e.getKey()), e.getValue()))
             .toList());
-    fields.put("id", reviews.add(review));
+    fields.put("id", id);
     return fields;
   }
 
   private ChangePage changes(Call call) throws IOException {
-    return page(reviews.get(call.text("plan")).plan(), call.quantity("offset", Units.COUNT, 0));
+    return page(reviews.plan(call.text("plan")), call.quantity("offset", Units.COUNT, 0));
   }
 
   private static ChangePage page(MergePlan plan, long offset) throws IOException {
@@ -100,15 +135,35 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
         ReviewPrinter.json(plan, page), offset + page.size() < plan.changes().size());
   }
 
+  /** Lists the files of one entry of the plan's "ignored", with deleted ones first. */
+  private IgnoredPage ignored(Call call) throws IOException {
+    List<MergePlan.Ignored> all = reviews.plan(call.text("plan")).ignored();
+    var paths =
+        all.get((int) Units.COUNT.parse("index", call.text("index"), 0, all.size() - 1)).paths();
+    long offset = call.quantity("offset", Units.COUNT, 0);
+    List<IgnoredPath> page =
+        paths.entrySet().stream()
+            .sorted(Comparator.comparing(file -> file.getValue() != TreeDiff.Kind.REMOVED))
+            .skip(offset)
+            .limit(PAGE_CHANGES)
+            .map(
+                file ->
+                    new IgnoredPath(
+                        VisibleText.name(file.getKey()),
+                        file.getValue().name().toLowerCase(Locale.ROOT)))
+            .toList();
+    return new IgnoredPage(page, offset + page.size() < paths.size());
+  }
+
   private Contents contents(Call call) throws IOException {
-    MergePlan plan = reviews.get(call.text("plan")).plan();
+    MergePlan plan = reviews.plan(call.text("plan"));
     Change change = find(plan.changes(), call.text("entry"), "change");
     ChangeText text = new ChangeText(plan, change, PlanPatches.read(plan, change, Side.RESULT));
     return new Contents(text.remark(), text.hunks());
   }
 
   private Map<String, String> editable(Call call) throws IOException {
-    MergePlan plan = reviews.get(call.text("plan")).plan();
+    MergePlan plan = reviews.plan(call.text("plan"));
     Change conflict = find(plan.conflicts(), call.text("entry"), "conflict");
     EditableText editor = editor(plan, conflict);
     Side side = conflict.after().isPresent() ? Side.RESULT : Side.SOURCE;
@@ -138,19 +193,11 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
       resolutions.remove(path);
       choices.remove(path);
     } else {
-      resolutions.put(path, resolution(review.plan(), path, choice, call));
+      resolutions.put(path, resolution(reviews.plan(id), path, choice, call));
       choices.put(path, choice);
     }
     MergeOptions options = new MergeOptions(review.options().landIgnored(), resolutions);
-    MergePlan plan = new Workspaces(client).plan(review.plan().workspace(), options);
-    if (!plan.version().equals(review.plan().version())) {
-      throw new PosixException(
-          Errno.ESTALE,
-          "the workspace or its source has changed since this review: reload the page");
-    }
-    Map<String, Object> fields = open(new Review(plan, options, choices));
-    reviews.remove(id);
-    return fields;
+    return describe(reviews.revise(review, options, choices));
   }
 
   private static Resolution resolution(MergePlan plan, String path, String choice, Call call)
@@ -185,12 +232,17 @@ record ReviewRoutes(SandstoreClient client, OpenReviews reviews) {
             .formatted(Text.bytes(EDITED_BYTES_MAX)));
   }
 
-  private Merged merge(Call call) throws IOException {
+  private synchronized Merged merge(Call call) throws IOException {
     String id = call.text("plan");
-    Workspaces.Merged merged = new WorkspaceLifecycle(client).merge(reviews.get(id).plan());
-    reviews.remove(id);
-    return new Merged(
-        merged.snapshot().orElse(""), merged.branches().stream().map(ReviewPrinter::json).toList());
+    Optional<Merged> earlier = merges.find(id);
+    if (earlier.isPresent()) {
+      return earlier.get();
+    }
+    MergePlan plan = reviews.plan(id);
+    requirePresent(plan.workspace());
+    Workspaces.Merged merged = new WorkspaceLifecycle(client).merge(plan);
+    var branches = merged.branches().stream().map(ReviewPrinter::json).toList();
+    return merges.add(id, new Merged(merged.snapshot().orElse(""), branches));
   }
 
   private static Change find(List<Change> changes, String path, String noun) throws PosixException {

@@ -1,7 +1,5 @@
 package io.sandstore.cli.internal.console;
 
-import java.util.LinkedHashMap;
-import java.util.SequencedMap;
 
 /**
  * Decides whether an upload is cancelled or gets its name. Closing the connection cannot cancel it,
@@ -11,23 +9,15 @@ final class UploadRaces {
   /** A page sends the two requests of one upload within seconds. */
   private static final int DECISIONS_MAX = 4096;
 
-  private final SequencedMap<String, Boolean> cancelled = new LinkedHashMap<>();
+  private final RecentMap<Boolean> cancelled = new RecentMap<>(DECISIONS_MAX);
 
   /** Returns false if it is too late. The upload need not have started. */
   boolean cancel(String id) {
-    return decide(id, true);
+    return cancelled.add(id, true);
   }
 
   /** Returns false if the upload was cancelled. */
   boolean commit(String id) {
-    return !decide(id, false);
-  }
-
-  private synchronized boolean decide(String id, boolean cancel) {
-    boolean first = cancelled.computeIfAbsent(id, _ -> cancel);
-    if (cancelled.size() > DECISIONS_MAX) {
-      cancelled.pollFirstEntry();
-    }
-    return first;
+    return !cancelled.add(id, false);
   }
 }

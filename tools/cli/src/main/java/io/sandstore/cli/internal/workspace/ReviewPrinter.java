@@ -56,7 +56,7 @@ public final class ReviewPrinter {
           patches,
           (change, patch) -> print(new ChangeText(plan, change, patch)));
     }
-    section("Ignored files", plan.ignored().stream().map(ReviewPrinter::line).toList());
+    section("Ignored files", plan.ignored().stream().map(ReviewPrinter::lines).toList());
     section("Branches", plan.branches().stream().map(ReviewPrinter::lines).toList());
     section("Notes", notes(plan));
     write("\nversion " + plan.version() + "\n");
@@ -94,6 +94,12 @@ public final class ReviewPrinter {
   /** Returns the changes in the order of the review. */
   public static List<MergePlan.Change> ordered(MergePlan plan) {
     return groups(plan).values().stream().flatMap(List::stream).toList();
+  }
+
+  /** Names every file that is deleted, because no other part of the review does. */
+  private static String lines(MergePlan.Ignored ignored) {
+    return line(ignored)
+        + indented(ignored.deleted().stream().map(path -> "D " + VisibleText.name(path)).toList());
   }
 
   private static String line(MergePlan.Ignored ignored) {
@@ -182,6 +188,7 @@ public final class ReviewPrinter {
     fields.put("path", ignored.path());
     fields.put("files", ignored.files());
     fields.put("lands", ignored.lands());
+    fields.put("deletes", ignored.deleted().size());
     fields.put("shown", line(ignored));
     return fields;
   }

@@ -3,26 +3,32 @@ package io.sandstore.cli.internal.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.cli.internal.console.OpenReviews.Review;
 import io.sandstore.cli.internal.file.FixedPlan;
 import io.sandstore.client.MergeOptions;
 import java.io.IOException;
-import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class OpenReviewsTest {
   @Test
-  void aboveTheLimitTheLeastRecentlyUsedReviewIsDropped() throws IOException {
-    OpenReviews reviews = new OpenReviews();
-    Review review = new Review(new FixedPlan(), MergeOptions.DEFAULT, Map.of());
-    String used = reviews.add(review);
-    String unused = reviews.add(review);
+  void reviewOutlivesItsCachedPlanUntilTooManyOthersWereStarted() throws IOException {
+    AtomicInteger computed = new AtomicInteger();
+    OpenReviews reviews =
+        new OpenReviews(
+            (_, _) -> {
+              computed.incrementAndGet();
+              return new FixedPlan();
+            });
+    String used = reviews.start("/work", MergeOptions.DEFAULT);
+    String unused = reviews.start("/work", MergeOptions.DEFAULT);
     for (int i = 2; i < OpenReviews.REVIEWS_MAX; i++) {
-      reviews.add(review);
+      reviews.start("/work", MergeOptions.DEFAULT);
     }
-    assertThat(reviews.get(used)).isSameAs(review);
-    assertThat(reviews.add(review)).isNotIn(used, unused);
-    assertThat(reviews.get(used)).isSameAs(review);
-    assertThatThrownBy(() -> reviews.get(unused)).hasMessageContaining("reload the page");
+    assertThat(reviews.plan(used)).isSameAs(reviews.plan(used));
+    assertThat(computed).hasValue(OpenReviews.REVIEWS_MAX + 1);
+
+    assertThat(reviews.start("/work", MergeOptions.DEFAULT)).isNotIn(used, unused);
+    assertThat(reviews.get(used).workspace()).isEqualTo("/work");
+    assertThatThrownBy(() -> reviews.plan(unused)).hasMessageContaining("reload the page");
   }
 }

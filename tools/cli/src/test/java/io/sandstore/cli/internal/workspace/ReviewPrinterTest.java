@@ -11,11 +11,13 @@ import io.sandstore.cli.internal.file.FixedPlan;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.MergePlan.Change;
+import io.sandstore.client.TreeDiff;
 import io.sandstore.client.TreeDiff.Kind;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -43,6 +45,13 @@ class ReviewPrinterTest {
             List.of(),
             false,
             Optional.of(reason)));
+  }
+
+  @Test
+  void ignoredFilesThatLandNameTheirDeletions() throws IOException {
+    var paths = Map.of("build/old", TreeDiff.Kind.REMOVED, "build/new", TreeDiff.Kind.ADDED);
+    plan.ignored.add(new MergePlan.Ignored("build", 2, true, "ignored by git", paths));
+    assertThat(review(false)).contains("(ignored by git)\n    D build/old\n\n");
   }
 
   @Test
