@@ -3,12 +3,18 @@ package io.sandstore.integration.console;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.integration.Browser;
 import io.sandstore.integration.TestCluster;
+import io.sandstore.integration.s3.S3Door;
+import io.sandstore.s3.Gateway;
+import io.sandstore.wire.Errno;
 import java.awt.image.BufferedImage;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -26,6 +32,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
 
 /** Tests each flow of the console in Chromium, and saves screenshots of it. */
 @Tag("long")
@@ -362,32 +370,63 @@ class ConsoleBrowserTest {
   }
 
   @Test
-  void bucketIsCreatedAndDeleted() throws Exception {
-    page.visit("buckets");
-    page.click("New bucket");
-    page.fill("Name", "models");
-    page.answer("Create");
-    page.awaitText("models");
-    assertThat(store.names(ConsoleCluster.BUCKETS)).containsExactly("models");
-    page.screenshot("buckets");
-    page.click("Delete models");
-    page.answer("Delete");
-    page.awaitText("No buckets.");
-  }
-
-  @Test
-  void userGetsAKeyAndLosesItWhenRevoked() throws Exception {
+  void newUserWritesToTheBucketThatItIsGivenAndToNoOther() throws Exception {
+    for (String bucket : List.of("given", "other")) {
+      page.visit("buckets");
+      page.click("New bucket");
+      page.fill("Name", bucket);
+      page.answer("Create");
+    }
+    new ConsoleApi(store.server).post("users/create?name=ada&role=admin");
     page.visit("users");
     page.click("New user");
     page.fill("Name", "ann");
+    page.choose("Share a bucket", "given");
+    page.screenshot("new-user");
     page.answer("Create");
+    page.awaitText("ann");
     page.click("New key");
+    page.awaitTrue("document.querySelector('dialog select')?.value === ''");
+    page.choose("User", "ann");
     page.answer("Create");
     page.awaitText("Copy the secret now.");
+    JsonNode key = browser.evaluate("[...document.querySelectorAll('dd')].map(d => d.innerText)");
     page.click("Hide");
     page.screenshot("users");
-    page.click("Revoke ann");
-    page.answer("Revoke");
+
+    try (Gateway gateway = store.startGateway();
+        S3Client s3 = S3Door.sdk(gateway, key.get(0).asText(), key.get(1).asText())) {
+      s3.putObject(put -> put.bucket("given").key("a/b"), RequestBody.fromString("sand"));
+      assertThatThrownBy(() -> s3.listObjectsV2(list -> list.bucket("other")))
+          .hasMessageContaining("403");
+    }
+    assertThat(store.read("/buckets/given/a/b")).isEqualTo("sand");
+    page.visit("buckets");
+    page.screenshot("buckets");
+    page.click("ann");
+    page.awaitText("Read and write");
+    page.click("Share");
+    page.choose("Access", "Read");
+    page.answer("Share");
+    page.awaitTrue("!document.body.innerText.includes('Read and write')");
+    page.screenshot("sharing");
+    page.click("Stop sharing with ann");
+    page.answer("Stop sharing");
+    page.awaitText("not shared with any user");
+
+    store.client.unlink("/buckets/given/a/b");
+    Attempts.run(() -> store.client.rmdir("/buckets/given/a"), Errno.ENOENT);
+    page.visit("buckets");
+    for (String bucket : List.of("given", "other")) {
+      page.click("Delete " + bucket);
+      page.answer("Delete");
+    }
+    page.awaitText("No buckets.");
+    page.visit("users");
+    for (String user : List.of("ada", "ann")) {
+      page.click("Revoke " + user);
+      page.answer("Revoke");
+    }
     page.awaitText("No users.");
     page.awaitText("No keys.");
   }

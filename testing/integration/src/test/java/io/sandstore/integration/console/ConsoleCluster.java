@@ -3,16 +3,18 @@ package io.sandstore.integration.console;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.cli.internal.console.ConsoleServer;
-import io.sandstore.cli.internal.console.GatewayKeys;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.s3.AccessKeys;
+import io.sandstore.s3.Gateway;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -39,12 +41,21 @@ final class ConsoleCluster implements AutoCloseable {
     cluster = TestCluster.locked(directory);
     client = cluster.client();
     server = serve(client);
-    client.mkdirs(BUCKETS);
+    client.mkdirs(BUCKETS, DefaultMode.CONTAINER);
   }
 
   static ConsoleServer serve(SandstoreClient client) throws IOException {
-    GatewayKeys keys = () -> AccessKeys.parse(List.of(GATEWAY_KEY), "the test");
-    return ConsoleServer.start(client, new ConsoleServer.Options(NAME, BUCKETS, keys, 0));
+    return ConsoleServer.start(
+        client, new ConsoleServer.Options(NAME, BUCKETS, ConsoleCluster::keys, 0));
+  }
+
+  private static AccessKeys keys() throws IOException {
+    return AccessKeys.parse(List.of(GATEWAY_KEY), "the test");
+  }
+
+  Gateway startGateway() throws IOException {
+    var options = new Gateway.Options("127.0.0.1:0", BUCKETS, "", 16, Duration.ofDays(7));
+    return Gateway.start(client, keys(), options);
   }
 
   void write(String path, String text) throws IOException {

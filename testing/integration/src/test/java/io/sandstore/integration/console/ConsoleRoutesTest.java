@@ -16,6 +16,7 @@ import io.sandstore.s3.internal.store.ObjectStore;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Path;
+import java.text.Normalizer;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -71,6 +72,8 @@ class ConsoleRoutesTest {
     JsonNode one = api.get("files/search?path=/find&text=rEPo");
     assertThat(one.findValuesAsText("path")).containsExactly("/find/deep/Report.txt");
     assertThat(one.at("/scan/complete").asBoolean()).isTrue();
+    store.write("/find/" + Normalizer.normalize("Résumé", Normalizer.Form.NFD), "");
+    assertThat(api.get("files/search?path=/find&text=r%C3%A9s").get("entries")).hasSize(1);
     JsonNode all = api.get("files/search?path=/many&text=f");
     assertThat(all.findValuesAsText("path")).hasSize(200);
     assertThat(all.at("/scan/complete").asBoolean()).isFalse();
@@ -225,6 +228,10 @@ class ConsoleRoutesTest {
         .map(bucket -> bucket.name())
         .contains("release")
         .doesNotContain("workspaces");
+
+    assertThat(api.get("quotas/list?path=/")).hasSize(1);
+    api.post("users/revoke?name=workspace.v1.2");
+    assertThat(api.get("quotas/list?path=/")).isEmpty();
 
     store.client.rename("/release/main", "/release/stable");
     api.post("workspaces/merge?" + idOf(api.get("workspaces/plan?path=/workspaces/v1.2")));
@@ -409,6 +416,7 @@ class ConsoleRoutesTest {
 
   @Test
   void userAndWorkspaceWorkTogetherInEitherOrder() throws Exception {
+    store.client.mkdirs("/pair", 0755);
     store.write("/pair/main/code", "one");
     store.client.setattr("/pair/main", AttributeChange.NONE.withMode(0755));
     assertThat(api.post("users/create?name=bo&role=user&tree=/pair/main").get("warning").asText())

@@ -2,32 +2,38 @@ import { useState } from "preact/hooks";
 import { post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
-import { code, div, strong } from "../lib/tags.js";
-import { action, dataTable, facts, iconAction, panel } from "../lib/widgets.js";
+import { href } from "../console/router.js";
+import { a, code, div, strong } from "../lib/tags.js";
+import { action, dataTable, facts, iconAction, notice, panel } from "../lib/widgets.js";
+import { isShareGroup, needsShares } from "./sharing.js";
 
 /** @import { Changes, User } from "../console/types.js" */
-/** @typedef {Changes["keys/create"]} NewKey */
+/** @typedef {Changes["keys/create"] & { user: string }} NewKey */
 
 /** @param {{ users: User[] }} props */
 export function Keys({ users }) {
   const [created, setCreated] = useState(/** @type {NewKey | undefined} */ (undefined));
 
   const [only] = users.length === 1 ? users : [];
-  const value = only?.role === "admin" ? undefined : only?.name;
+  const preselected = only && needsShares(only) ? only.name : "";
   const choices = users.map((user) => user.name);
   const create = () =>
     ask({
       title: "New access key",
       body: "The key has the permissions of its user at every S3 gateway.",
       verb: "Create",
-      fields: [{ name: "user", title: "User", choices, value }],
-      run: async (value) => setCreated(await post("keys/create", { user: value("user") })),
+      fields: [{ name: "user", title: "User", choices, value: preselected }],
+      run: async (value) => {
+        const user = value("user");
+        setCreated({ ...(await post("keys/create", { user })), user });
+      },
     });
 
   return panel(
     "S3 access keys",
     users.length > 0 && action("New key", create),
     created && secretOf(created, () => setCreated(undefined)),
+    users.filter((user) => user.name === created?.user).map(adviceFor),
     loaded(useQuery("keys/list"), (rows) =>
       dataTable({
         rows,
@@ -44,6 +50,17 @@ export function Keys({ users }) {
         ],
       }),
     ),
+  );
+}
+
+/** @param {User} user */
+function adviceFor(user) {
+  const hasNothing =
+    needsShares(user) && user.trees.length === 0 && !user.groups.some(isShareGroup);
+  const buckets = a({ href: href("buckets") }, "Buckets");
+  return (
+    hasNothing &&
+    notice("warning", `No bucket is shared with ${user.name}. Select Share under `, buckets, ".")
   );
 }
 

@@ -1,14 +1,15 @@
 import { h } from "preact";
-import { hasCode, post } from "../console/api.js";
+import { get, hasCode, post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
 import { pageHeader } from "../console/parts.js";
 import { warn } from "../console/toasts.js";
 import { visible } from "../lib/format.js";
-import { absolute } from "../lib/paths.js";
+import { absolute, nameOf } from "../lib/paths.js";
 import { div } from "../lib/tags.js";
 import { action, badge, dataTable, iconAction, notice, panel } from "../lib/widgets.js";
 import { Keys } from "./keys.js";
+import { isShareGroup, shareByRole } from "./sharing.js";
 
 /** @import { User } from "../console/types.js" */
 
@@ -37,7 +38,11 @@ function userTable(rows) {
       { title: "Name", cell: (user) => user.name },
       { title: "Role", cell: (user) => badge(user.role) },
       { title: "User ID", kind: "number", cell: (user) => user.uid },
-      { title: "Groups", kind: "minor", cell: (user) => user.groups.join(", ") },
+      {
+        title: "Groups",
+        kind: "minor",
+        cell: (user) => user.groups.filter((group) => !isShareGroup(group)).join(", "),
+      },
       { title: "Confined to", kind: "wide", cell: confinement },
       {
         title: "Actions",
@@ -54,22 +59,33 @@ function confinement({ trees, ended_trees: ended }) {
   return visible(trees.join(", ") + removed);
 }
 
-function create() {
+async function create() {
+  const buckets = (await get("buckets/list").catch(() => undefined))?.entries ?? [];
+  const choices = buckets.map((bucket) => nameOf(bucket.path));
   return ask({
     title: "New user",
     verb: "Create",
     fields: [
       { name: "name", title: "Name" },
       { name: "role", title: "Role", value: "user", choices: ROLES },
+      {
+        name: "bucket",
+        title: "Share a bucket with it",
+        hint: "No bucket",
+        choices,
+        optional: true,
+      },
       { name: "tree", title: "Confine to a directory", hint: "optional", optional: true },
     ],
     run: async (value) => {
+      const user = { name: value("name"), role: value("role") };
       const { warning } = await post("users/create", {
-        name: value("name"),
-        role: value("role"),
+        ...user,
         tree: value("tree") && absolute(value("tree")),
       });
-      if (warning) warn(warning);
+      const bucket = buckets.find(({ path }) => nameOf(path) === value("bucket"));
+      if (bucket) await shareByRole(bucket.path, user);
+      if (warning && bucket?.path !== absolute(value("tree"))) warn(warning);
     },
   });
 }
@@ -77,10 +93,13 @@ function create() {
 /** @param {User} user */
 function revoke({ name, role }) {
   const keepsCertificate = role === "admin" || role === "operator";
+  const workspace = /^workspace\.(.+)/.exec(name)?.[1];
   return ask({
     title: `Revoke the user ${name}?`,
     body: [
       "Its tokens and keys are revoked too. Its files stay. ",
+      workspace &&
+        `No agent can run in the workspace ${workspace} again. You can still review, merge or discard it.`,
       keepsCertificate && "Its certificate stays valid until you run 'sandstore certs revoke'.",
     ],
     verb: "Revoke",

@@ -16,7 +16,7 @@ import { cluster } from "./session.js";
  * @property {string} title
  * @property {string} [value]
  * @property {string} [hint]
- * @property {string[]} [choices] without a value, none is selected
+ * @property {string[]} [choices] without a value, none is selected; without any, the field is omitted
  * @property {boolean} [optional]
  */
 
@@ -94,7 +94,7 @@ function Dialog({ question, onClose }) {
       },
       h2(visible(title)),
       body && div(body),
-      fields.map(field),
+      fields.filter(({ choices }) => choices?.length !== 0).map(field),
       destructive && p({ class: "soft" }, `Cluster: ${cluster.name}`),
       error && notice("critical", error),
       div(

@@ -19,7 +19,12 @@ const FILE_TABS = [
 ];
 
 /** @type {[PageName, string][]} */
-const DIRECTORY_TABS = [...FILE_TABS, ["space", "Usage"], ["workspaces", "Workspaces"]];
+const DIRECTORY_TABS = [
+  ...FILE_TABS,
+  ["space", "Usage"],
+  ["workspaces", "Workspaces"],
+  ["sharing", "Sharing"],
+];
 
 /**
  * @param {string} title

@@ -5,7 +5,7 @@ import { queryString } from "./api.js";
 import { mayDropWork } from "./unsaved.js";
 
 /** @import { Params } from "./types.js" */
-/** @typedef {"overview" | "files" | "space" | "history" | "workspaces" | "review" | "buckets" | "users"} PageName */
+/** @typedef {"overview" | "files" | "space" | "history" | "workspaces" | "review" | "sharing" | "buckets" | "users"} PageName */
 /** @typedef {{ path: string, after: string, search: string }} PageProps */
 
 /**

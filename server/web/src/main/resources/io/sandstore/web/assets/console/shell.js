@@ -3,6 +3,7 @@
 import { h } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { BucketsPage } from "../access/buckets.js";
+import { SharingPage } from "../access/sharing.js";
 import { UsersPage } from "../access/users.js";
 import { FilesPage } from "../files/page.js";
 import { HistoryPage } from "../history/page.js";
@@ -44,10 +45,17 @@ const PAGES = new Map(
     ["history", HistoryPage],
     ["workspaces", WorkspacesPage],
     ["review", ReviewPage],
+    ["sharing", SharingPage],
     ["buckets", BucketsPage],
     ["users", UsersPage],
   ]),
 );
+
+/** The menu entries of the pages that have none of their own. */
+const SECTIONS = new Map([
+  ["review", "workspaces"],
+  ["sharing", "files"],
+]);
 
 export function Shell() {
   const { page, props } = useRoute();
@@ -68,10 +76,7 @@ export function Shell() {
 
   return div(
     { class: "shell" },
-    sidebar(
-      page === "review" ? "workspaces" : page,
-      error ? undefined : feed?.status.health.status,
-    ),
+    sidebar(SECTIONS.get(page) ?? page, error ? undefined : feed?.status.health.status),
     main(
       { ref: content, tabIndex: -1 },
       Boolean(error) && notice("critical", errorText(error)),

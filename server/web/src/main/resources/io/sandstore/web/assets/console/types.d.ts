@@ -21,7 +21,8 @@ export interface Queries {
   "space/holders": Holder[];
   "space/usage": { bytes: number; largest: Share[]; scan: Scan };
   "quotas/list": Quota[];
-  "buckets/list": Page<FileInfo> & { root: string };
+  "buckets/list": Page<FileInfo> & { root: string; members: string[][] };
+  "shares/list": { directory: FileInfo; members: Member[] };
   "users/list": User[];
   "keys/list": Key[];
   "snapshots/list": Snapshot[];
@@ -45,8 +46,10 @@ export interface Changes {
   "files/delete": unknown;
   "quotas/set": unknown;
   "quotas/remove": unknown;
-  "buckets/create": unknown;
+  "buckets/create": { path: string };
   "buckets/delete": unknown;
+  "shares/set": unknown;
+  "shares/end": unknown;
   "users/create": { warning: string };
   "users/revoke": unknown;
   "keys/create": { name: string; secret: string };
@@ -136,6 +139,11 @@ export interface User {
   trees: string[];
   /** The paths of the trees that have been removed. */
   ended_trees: string[];
+}
+
+export interface Member {
+  name: string;
+  writes: boolean;
 }
 
 export interface Key {

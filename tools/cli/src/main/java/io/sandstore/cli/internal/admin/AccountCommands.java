@@ -280,6 +280,9 @@ public final class AccountCommands {
     protected void run(SandstoreClient client) throws IOException {
       AccountBook book = new AccountBook(client);
       String role = book.find(of.kind(), name).map(found -> found.getUser().getRole()).orElse("");
+      if (of.kind() == KindCase.USER) {
+        WorkspaceUsers.releaseQuota(client, name);
+      }
       book.revoke(of.kind(), name);
       if (List.of("admin", "operator").contains(role)) {
         System.err.println(

@@ -2,9 +2,11 @@ package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.admin.AccountCommands;
 import io.sandstore.cli.internal.admin.Grants;
+import io.sandstore.cli.internal.admin.WorkspaceUsers;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Sharing;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
@@ -19,12 +21,10 @@ import java.util.Set;
 
 /** Lists, creates and revokes users and their S3 access keys. The cluster allows only admins. */
 record AccountRoutes(SandstoreClient client, AccountBook book, GatewayKeys keys) {
-  private static final int WRITABLE_BY_ALL = 02;
-
   void addTo(Routes routes) {
     routes.get("users/list", _ -> list(KindCase.USER));
     routes.post("users/create", this::addUser);
-    routes.change("users/revoke", call -> book.revoke(KindCase.USER, call.text("name")));
+    routes.change("users/revoke", this::revokeUser);
     routes.get("keys/list", _ -> list(KindCase.KEY));
     routes.post("keys/create", this::addKey);
     routes.change("keys/revoke", call -> book.revoke(KindCase.KEY, call.text("name")));
@@ -47,22 +47,31 @@ record AccountRoutes(SandstoreClient client, AccountBook book, GatewayKeys keys)
     }
     String role = call.text("role");
     Account.User.Builder user = Account.User.newBuilder().setRole(role);
-    String warning = "";
-    if (!call.optional("tree").isEmpty()) {
-      String tree = call.path("tree");
-      boolean writes = !role.equals("reader");
-      user.addTrees(book.tree(tree, writes));
-      FileStat top = client.stat(tree);
-      if (writes && top.uid() != 0 && isWorkspace(tree)) {
-        user.setUid(top.uid()).setGid(top.gid());
-      } else if (writes && (top.mode() & WRITABLE_BY_ALL) == 0) {
-        warning =
-            "%1$s cannot change %2$s, which belongs to another user: create a workspace with %1$s as its owner"
-                .formatted(name, tree);
-      }
+    if (call.optional("tree").isEmpty()) {
+      book.addUser(name, user);
+      return Map.of("warning", "");
+    }
+    String tree = call.path("tree");
+    boolean writes = !role.equals("reader");
+    user.addTrees(book.tree(tree, writes));
+    FileStat top = client.stat(tree);
+    if (writes && top.uid() != 0 && isWorkspace(tree)) {
+      user.setUid(top.uid()).setGid(top.gid());
     }
     book.addUser(name, user);
-    return Map.of("warning", warning);
+    boolean works =
+        Attempts.get(() -> new Sharing(client).admit(tree, name, writes), Errno.EEXIST)
+                .orElse(false)
+            && (!writes || ShareRoutes.mayChange(book, name, tree));
+    String warning =
+        "%1$s cannot %2$s %3$s, which belongs to another user: share it with %1$s in its tab Sharing"
+            .formatted(name, writes ? "change" : "read", tree);
+    return Map.of("warning", works ? "" : warning);
+  }
+
+  private void revokeUser(Call call) throws IOException {
+    WorkspaceUsers.releaseQuota(client, call.text("name"));
+    book.revoke(KindCase.USER, call.text("name"));
   }
 
   private boolean isWorkspace(String path) throws IOException {

@@ -63,6 +63,7 @@ public final class ConsoleServer implements Closeable {
     new SpaceRoutes(client).addTo(routes);
     new BucketRoutes(client, options.buckets()).addTo(routes);
     new AccountRoutes(client, new AccountBook(client), options.keys()).addTo(routes);
+    new ShareRoutes(client).addTo(routes);
     new HistoryRoutes(client).addTo(routes);
     new WorkspaceRoutes(client).addTo(routes);
     new ReviewRoutes(client).addTo(routes);

@@ -6,6 +6,7 @@ import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import java.io.IOException;
+import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -24,7 +25,8 @@ record FileRoutes(SandstoreClient client) {
     routes.get("files/list", this::list);
     routes.get("files/search", this::search);
     routes.change("files/mkdir", call -> client.mkdir(call.path(), DefaultMode.DIRECTORY));
-    routes.change("files/rename", call -> client.rename(call.path(), call.path("to"), true));
+    routes.change(
+        "files/rename", call -> client.rename(call.path(), call.path("to"), !call.flag("replace")));
     routes.change("files/delete", this::delete);
   }
 
@@ -39,13 +41,13 @@ record FileRoutes(SandstoreClient client) {
     return new Listing(entries, page.more());
   }
 
-  /** Finds the names at any depth that contain a text, ignoring case. */
+  /** Finds the names at any depth that contain a text, ignoring case and Unicode form. */
   private Matches search(Call call) throws IOException {
-    String wanted = call.text("text").toLowerCase(Locale.ROOT);
+    String wanted = folded(call.text("text"));
     List<FileInfo> matches = new ArrayList<>();
     Scan.Visitor collect =
         (path, found) -> {
-          if (found.name().toLowerCase(Locale.ROOT).contains(wanted)) {
+          if (folded(found.name()).contains(wanted)) {
             if (matches.size() == MATCHES_MAX) {
               return false;
             }
@@ -55,6 +57,10 @@ record FileRoutes(SandstoreClient client) {
         };
     Scan scan = Scan.of(client, call.path(), collect);
     return new Matches(matches, scan);
+  }
+
+  private static String folded(String text) {
+    return Normalizer.normalize(text.toLowerCase(Locale.ROOT), Normalizer.Form.NFC);
   }
 
   /** Removes a directory only if the user was asked about a directory. */

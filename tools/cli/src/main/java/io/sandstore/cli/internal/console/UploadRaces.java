@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.console;
 
-
 /**
  * Decides whether an upload is cancelled or gets its name. Closing the connection cannot cancel it,
  * because the server may have all its bytes already. The page chooses the IDs. Thread-safe.

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.cli.internal.admin.WorkspaceUsers;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.client.internal.WorkspaceHome;
@@ -16,7 +17,7 @@ public final class WorkspaceNames {
 
   static final int LENGTH_MAX = 48;
 
-  private static final String USER_PREFIX = "workspace.";
+  private static final String USER_PREFIX = WorkspaceUsers.PREFIX;
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9]([\\w.-]*[A-Za-z0-9])?");
   private static final int RANDOM_DIGITS = 8;
 
