@@ -27,6 +27,7 @@ final class ConsoleSamples {
       POST /api/files/mkdir?path=/console/d
       POST /api/files/upload?path=/console/d/draft
       POST /api/files/upload?path=/console/d/draft&replace=true
+      POST /api/files/cancel?upload=1
       POST /api/files/rename?path=/console/d/draft&to=/console/d/f
       GET /api/files/stat?path=/console/d/f
       GET /api/files/list?path=/console/d&after=a
@@ -36,6 +37,7 @@ final class ConsoleSamples {
       POST /api/files/download?path=/console/d/f
       POST /api/snapshots/create?path=/console&name=s
       GET /api/snapshots/list?path=/console
+      GET /api/snapshots/below?path=/console
       POST /api/files/delete?path=/console/d/f
       GET /api/history/versions?path=/console/d/f
       GET /api/history/deleted?path=/console/d
@@ -50,6 +52,7 @@ final class ConsoleSamples {
       GET /api/workspaces/patch?path=/console/w&entry=new&kind=ADDED
       GET /api/workspaces/plan?path=/console/w&ignored=false
       GET /api/workspaces/changes?plan=1&offset=0
+      GET /api/workspaces/ignored?plan=1&index=0
       GET /api/workspaces/contents?plan=1&entry=new
       GET /api/workspaces/editable?plan=1&entry=new
       POST /api/workspaces/resolve?plan=1&entry=new&choice=none
@@ -62,11 +65,15 @@ final class ConsoleSamples {
       POST /api/quotas/set?path=/console/d&bytes=1GiB&files=100
       POST /api/quotas/set?uid=4321&files=100
       GET /api/quotas/list?path=/console/d
+      POST /api/quotas/remove?uid=4321
       GET /api/space/capacity
       GET /api/space/holders
       GET /api/space/usage?path=/console
       POST /api/users/create?name=visitor&role=reader&tree=/console/d
       GET /api/users/list
+      POST /api/shares/set?path=/console&user=visitor&writes=false
+      GET /api/shares/list?path=/console
+      POST /api/shares/end?path=/console&user=visitor
       POST /api/keys/create?user=visitor
       GET /api/keys/list
       POST /api/keys/revoke?name=missing
