@@ -472,7 +472,7 @@ class ConsoleBrowserTest {
     store.write("/repo/agent/RESULTS.md", "# Results\n\nThe loss no longer diverges.\n");
     store.client.unlink("/repo/agent/TODO");
 
-    page.visit("workspaces?path=/repo/main");
+    page.visit("workspaces?path=/repo");
     page.click("/repo/agent");
     page.awaitText("+RATE = 3e-4");
     page.awaitText("-Tune the learning rate.");

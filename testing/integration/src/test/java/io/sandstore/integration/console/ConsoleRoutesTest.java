@@ -479,7 +479,7 @@ class ConsoleRoutesTest {
       for (ConsoleApi caller : List.of(api, user)) {
         assertThat(caller.get("snapshots/below?path=/rights").findValuesAsText("path"))
             .containsExactly("/rights/open/deep");
-        assertThat(caller.get("workspaces/list?path=/rights/open").findValuesAsText("path"))
+        assertThat(caller.get("workspaces/list?path=/rights").findValuesAsText("path"))
             .containsExactly("/rights/copy");
       }
       JsonNode found = user.get("files/search?path=/rights&text=secret");
