@@ -22,6 +22,7 @@ import io.sandstore.client.internal.tree.Copier;
 import io.sandstore.client.internal.tree.CopyOptions;
 import io.sandstore.client.internal.tree.CopyOptions.Way;
 import io.sandstore.client.internal.tree.CopyPlan;
+import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.client.internal.tree.FileBatches;
 import io.sandstore.client.internal.tree.LocalWalk;
 import io.sandstore.client.internal.tree.TreeDelete;
@@ -75,6 +76,8 @@ class CopierTest {
 
   private final List<Header> requests = new ArrayList<>();
   private final List<String> notices = new ArrayList<>();
+  private final List<String> reported = new ArrayList<>();
+  private EntryFailures failures = new EntryFailures(e -> reported.add(e.getMessage()));
   private Runnable afterRequest = () -> {};
   private CalmCluster cluster;
   private Host host;
@@ -127,23 +130,25 @@ class CopierTest {
             ClientConfig.of(CalmCluster.seeds()).withBlockBytes(MIB).withBlocksInFlight(2));
   }
 
-  private CopyPlan.Skipped copy(
-      Copier.Direction direction, CopyOptions options, Object from, Object to) throws IOException {
+  private void copy(Copier.Direction direction, CopyOptions options, Object from, Object to)
+      throws IOException {
     requests.clear();
-    Copier copier = new Copier(client, direction, options, notices::add);
+    reported.clear();
+    failures = new EntryFailures(e -> reported.add(e.getMessage()));
+    Copier copier = new Copier(client, direction, options, notices::add, failures);
     try (CopyPlan plan = new CopyPlan()) {
       copier.plan(plan, from.toString(), to.toString(), true);
       copier.run(plan);
     }
-    return copier.skipped();
+    failures.requireNone();
   }
 
-  private CopyPlan.Skipped up(CopyOptions options) throws IOException {
-    return copy(UPLOAD, options, source, "/d/t");
+  private void up(CopyOptions options) throws IOException {
+    copy(UPLOAD, options, source, "/d/t");
   }
 
-  private CopyPlan.Skipped down(CopyOptions options) throws IOException {
-    return copy(DOWNLOAD, options, "/d/t", back);
+  private void down(CopyOptions options) throws IOException {
+    copy(DOWNLOAD, options, "/d/t", back);
   }
 
   private static CopyOptions sync() {
@@ -179,7 +184,8 @@ class CopierTest {
         setting,
         () -> {
           up(sync());
-          Copier copier = new Copier(client, DOWNLOAD, new CopyOptions(Way.REPLACE), notices::add);
+          Copier copier =
+              new Copier(client, DOWNLOAD, new CopyOptions(Way.REPLACE), notices::add, failures);
           var groups = copier.group(paths, (_, _) -> {});
           assertThat(groups).hasSize(1);
           requests.clear();
@@ -208,7 +214,8 @@ class CopierTest {
               Stream.of("a", "b", "sub/A", "c", "sub", "link", "missing", "d", "a")
                   .map(name -> "/d/t/" + name)
                   .toList();
-          Copier copier = new Copier(client, DOWNLOAD, new CopyOptions(Way.REPLACE), notices::add);
+          Copier copier =
+              new Copier(client, DOWNLOAD, new CopyOptions(Way.REPLACE), notices::add, failures);
           assertThat(copier.group(paths, (_, _) -> {}))
               .map(List::size)
               .containsExactly(2, 2, 1, 1, 1, 2);
@@ -467,11 +474,13 @@ class CopierTest {
     file("a/link", 2);
     file("b/file", 4);
     link("b/link", "file");
+    Files.setPosixFilePermissions(back, Files.getPosixFilePermissions(source.resolve("b")));
     run(
         "one node",
         () -> {
           copy(UPLOAD, sync(), source.resolve("b"), "/d/t");
-          Copier copier = new Copier(client, UPLOAD, new CopyOptions(Way.RESUME), notices::add);
+          Copier copier =
+              new Copier(client, UPLOAD, new CopyOptions(Way.RESUME), notices::add, failures);
           try (CopyPlan plan = new CopyPlan()) {
             copier.plan(plan, source + "/a", "/d/t", false);
             copier.plan(plan, source + "/b", "/d/t", false);
@@ -633,7 +642,8 @@ class CopierTest {
         "one node",
         () -> {
           up(sync());
-          Copier copier = new Copier(client, DOWNLOAD, new CopyOptions(way), notices::add);
+          Copier copier =
+              new Copier(client, DOWNLOAD, new CopyOptions(way), notices::add, failures);
           List<String> atExit = new ArrayList<>();
           once(
               () -> back.toFile().list().length == 2,
@@ -680,9 +690,9 @@ class CopierTest {
           assertThat(admin.stat("/d/t/sub/large").inode()).isNotEqualTo(foreign);
           interrupt(() -> down(sync()));
           Path sub = back.resolve("sub");
-          assertThat((int) Files.getAttribute(sub, "unix:mode") & 0777).isEqualTo(0700);
-          Path alias =
-              Files.createLink(back.resolve("alias"), sub.toFile().listFiles()[0].toPath());
+          Path part = sub.toFile().listFiles()[0].toPath();
+          assertThat((int) Files.getAttribute(part, "unix:mode") & 0777).isEqualTo(0600);
+          Path alias = Files.createLink(back.resolve("alias"), part);
           down(sync());
           assertThat(Files.isSameFile(alias, sub.resolve("large"))).isFalse();
         });
@@ -696,7 +706,7 @@ class CopierTest {
     run(
         "one node",
         () -> {
-          Copier copier = new Copier(client, UPLOAD, sync(), notices::add);
+          Copier copier = new Copier(client, UPLOAD, sync(), notices::add, failures);
           try (CopyPlan plan = new CopyPlan()) {
             copier.plan(plan, source.toString(), "/d/t", true);
             Files.move(file, source.resolve("old"));
@@ -708,7 +718,7 @@ class CopierTest {
   }
 
   @Test
-  void directorySwappedDuringItsWalkFailsTheWalk() throws IOException {
+  void directorySwappedDuringItsWalkMarksItsFilesAsUnreadable() throws IOException {
     Path directory = file("d/a", 1).getParent();
     file("d/b", 1);
     try (LocalWalk walk = LocalWalk.of(directory)) {
@@ -716,7 +726,7 @@ class CopierTest {
       walk.next();
       Files.move(directory, source.resolve("old"));
       Files.createDirectory(directory);
-      assertThatThrownBy(walk::next).isInstanceOf(NoSuchFileException.class);
+      assertThat(walk.next().error()).isInstanceOf(NoSuchFileException.class);
     }
   }
 
@@ -772,7 +782,7 @@ class CopierTest {
         () -> {
           once(() -> mebibytesMoved() >= 66, () -> outage(() -> {}));
           CopyOptions waiting = new CopyOptions(Way.REPLACE).outageLimit(Duration.ofHours(1));
-          new Copier(client, UPLOAD, waiting, notices::add)
+          new Copier(client, UPLOAD, waiting, notices::add, failures)
               .upload(new ByteArrayInputStream(bytes), "/d/f");
           assertThat(notices).hasSize(2);
           assertThat(admin.stat("/d/f").mode()).isEqualTo(0644);
@@ -814,6 +824,52 @@ class CopierTest {
             assertThatThrownBy(() -> copy(UPLOAD, sync(), source, "/denied"))
                 .isInstanceOfSatisfying(
                     PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EACCES)));
+  }
+
+  @Test
+  void vanishedFilesAndRejectedDirectoriesDoNotStopTheRest() throws Exception {
+    List<Path> vanishing = List.of(file("gone1", 1), file("gone2", 5 * MIB));
+    for (String path : List.of("foreign/new/deep/f", "foreign/new/f", "swapped/f", "z/f")) {
+      file(path, 1);
+    }
+    run(
+        "user",
+        () -> {
+          client.mkdirs("/d/t/obsolete");
+          admin.mkdir("/d/t/foreign", 0755);
+          client.mkdir("/d/elsewhere", 0755);
+          Copier copier = new Copier(client, UPLOAD, sync().delete(true), notices::add, failures);
+          try (CopyPlan plan = new CopyPlan()) {
+            copier.plan(plan, source.toString(), "/d/t", true);
+            for (Path path : vanishing) {
+              Files.delete(path);
+            }
+            client.symlink("../elsewhere", "/d/t/swapped");
+            copier.run(plan);
+          }
+          assertThatThrownBy(failures::requireNone).hasMessageContaining("5 paths");
+          assertThat(reported)
+              .map(message -> message.replaceFirst(":.*", "").replace(source + "/", ""))
+              .containsOnly("gone1", "gone2", "/d/t/foreign", "/d/t/foreign/new", "/d/t/swapped");
+          assertThat(admin.readdir("/d/t"))
+              .extracting(DirectoryPage.Entry::name)
+              .containsExactly("foreign", "swapped", "z");
+          assertThat(admin.readAll("/d/t/z/f")).hasSize(1);
+          assertThat(admin.readdir("/d/elsewhere")).isEmpty();
+        });
+  }
+
+  @Test
+  void privateSourceIsNotCopiedIntoADirectoryThatStaysOpen() throws Exception {
+    file("secret", 1);
+    Files.setAttribute(source, "unix:mode", 0700);
+    run(
+        "user",
+        () -> {
+          assertThatThrownBy(() -> copy(UPLOAD, sync(), source, "/d"))
+              .hasMessageContaining("as private as its source");
+          assertThat(admin.readdir("/d")).isEmpty();
+        });
   }
 
   @Test
@@ -875,7 +931,7 @@ class CopierTest {
   }
 
   @Test
-  void treeThatCannotBeDeletedStopsASyncBeforeAnyChange() throws Exception {
+  void treeThatCannotBeDeletedStaysIntactAndTheRestIsSynced() throws Exception {
     file("new", 1);
     run(
         "raft",
@@ -886,7 +942,7 @@ class CopierTest {
           assertThatThrownBy(() -> up(sync().delete(true))).hasMessageContaining("snapshot");
           assertThat(admin.readdir("/d/t"))
               .extracting(DirectoryPage.Entry::name)
-              .containsExactly("a", "z");
+              .containsExactly("new", "z");
         });
   }
 
@@ -901,11 +957,14 @@ class CopierTest {
         () -> {
           up(sync());
           assertThat(notices).singleElement().asString().contains("1 symbolic link", "../nowhere");
-          String broken = "alias/cycle, dangling, real/cycle";
-          assertThat(down(sync().followLinks(true)).brokenLinks()).hasToString(broken);
+          assertThatThrownBy(() -> down(sync().followLinks(true))).hasMessageContaining("3 paths");
+          assertThat(reported)
+              .map(message -> message.replaceFirst(":.*", ""))
+              .containsExactly("/d/t/alias/cycle", "/d/t/dangling", "/d/t/real/cycle");
           assertThat(contents(back))
               .containsOnlyKeys("", "alias", "alias/file", "real", "real/file");
-          assertThat(up(sync().followLinks(true).delete(true)).brokenLinks()).hasToString(broken);
+          assertThatThrownBy(() -> up(sync().followLinks(true).delete(true)))
+              .hasMessageContaining("3 paths");
           assertThat(admin.lstat("/d/t/alias").isDirectory()).isTrue();
           assertThat(admin.lstat("/d/t/dangling").isSymlink()).as("not deleted").isTrue();
         });
@@ -921,7 +980,7 @@ class CopierTest {
           admin.mkdir("/d/t/closed", 0744);
           new AtomicFile(admin, "/d/t/closed/secret").write(new byte[3]);
           assertThatThrownBy(() -> down(sync())).hasMessageContaining("cannot search");
-          assertThat(back).isEmptyDirectory();
+          assertThat(contents(back)).containsOnlyKeys("", "closed", "file");
           admin.setattr("/d/t/closed", AttributeChange.NONE.withMode(0700));
           file("file", 6);
           up(new CopyOptions(Way.REPLACE));

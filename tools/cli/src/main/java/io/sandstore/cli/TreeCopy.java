@@ -1,6 +1,7 @@
 package io.sandstore.cli;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.transfer.CopyProgress;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -9,8 +10,9 @@ import io.sandstore.client.internal.tree.CopyEntry;
 import io.sandstore.client.internal.tree.CopyOptions;
 import io.sandstore.client.internal.tree.CopyPlan;
 import io.sandstore.client.internal.tree.Entries;
+import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.client.internal.tree.LocalWalk;
-import io.sandstore.client.internal.tree.NotCopiedException;
+import io.sandstore.testkit.ErrorText;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -103,16 +105,16 @@ public final class TreeCopy {
   }
 
   public Plan plan(String root) throws IOException {
-    return collect(copier(Copier.Direction.WITHIN, false).scan(root), root);
+    return collect(copier(Copier.Direction.WITHIN, false, failures()).scan(root), root);
   }
 
   public void put(InputStream in, String target) throws IOException {
-    copier(Copier.Direction.UPLOAD, false).upload(in, target);
+    copier(Copier.Direction.UPLOAD, false, failures()).upload(in, target);
   }
 
   public void put(Plan plan, Path root, String target, @Nullable ProgressBar bar)
       throws IOException, InterruptedException {
-    run(copier(Copier.Direction.UPLOAD, false), plan, root.toString(), trimmed(target));
+    run(Copier.Direction.UPLOAD, false, plan, root.toString(), trimmed(target));
   }
 
   public void get(Plan plan, String root, Path target, @Nullable ProgressBar bar)
@@ -122,25 +124,29 @@ public final class TreeCopy {
         throw new IOException("refusing to write outside " + target + ": " + item.path);
       }
     }
-    run(copier(Copier.Direction.DOWNLOAD, false), plan, root, target.toString());
+    run(Copier.Direction.DOWNLOAD, false, plan, root, target.toString());
   }
 
   public void copy(
       Plan plan, String root, String target, boolean noReplace, @Nullable ProgressBar bar)
       throws IOException, InterruptedException {
-    run(copier(Copier.Direction.WITHIN, noReplace), plan, root, trimmed(target));
+    run(Copier.Direction.WITHIN, noReplace, plan, root, trimmed(target));
   }
 
   private static String trimmed(String path) {
     return path.replaceFirst("(?<=.)/+$", "");
   }
 
-  private Copier copier(Copier.Direction direction, boolean noReplace) {
+  private static EntryFailures failures() {
+    return new EntryFailures(error -> Output.error(ErrorText.of(error)));
+  }
+
+  private Copier copier(Copier.Direction direction, boolean noReplace, EntryFailures failures) {
     CopyOptions options =
         new CopyOptions(
             noReplace ? CopyOptions.Way.KEEP_EXISTING : CopyOptions.Way.valueOf(way.name()));
     return new Copier(
-        client, direction, options.parallel(parallel).preserve(keep), new CopyProgress());
+        client, direction, options.parallel(parallel).preserve(keep), new CopyProgress(), failures);
   }
 
   private static Plan collect(Entries entries, String top) throws IOException {
@@ -150,7 +156,9 @@ public final class TreeCopy {
     long bytes = 0;
     try (entries) {
       for (CopyEntry entry = entries.next(); entry != null; entry = entries.next()) {
-        if (entry.isSpecial()) {
+        if (entry.error() != null) {
+          throw entry.error();
+        } else if (entry.isSpecial()) {
           skipped.add(entry.depth() == 0 ? top : entry.path());
         } else {
           (entry.stat().isDirectory() ? directories : files).add(Item.of(entry));
@@ -168,7 +176,8 @@ public final class TreeCopy {
   }
 
   /** The caller may have edited the plan. An item without its directory is a tree of its own. */
-  private static void run(Copier copier, Plan plan, String from, String to) throws IOException {
+  private void run(Copier.Direction direction, boolean noReplace, Plan plan, String from, String to)
+      throws IOException {
     Set<Item> directories = Set.copyOf(plan.directories);
     Map<String, String> topOf = new HashMap<>();
     Map<String, List<CopyEntry>> trees = new LinkedHashMap<>();
@@ -183,7 +192,9 @@ public final class TreeCopy {
           .computeIfAbsent(top, _ -> new ArrayList<>())
           .add(item.entry(below.startsWith("/") ? below.substring(1) : below, directory));
     }
-    try (CopyPlan changes = new CopyPlan()) {
+    try (CopyPlan changes = new CopyPlan();
+        EntryFailures failures = failures()) {
+      Copier copier = copier(direction, noReplace, failures);
       for (Map.Entry<String, List<CopyEntry>> tree : trees.entrySet()) {
         String top = tree.getKey();
         copier.plan(
@@ -194,10 +205,7 @@ public final class TreeCopy {
             true);
       }
       copier.run(changes);
-    }
-    if (!copier.skipped().collisions().isEmpty()) {
-      throw new NotCopiedException(
-          copier.skipped().collisions().toString(), "the target disk cannot hold both names");
+      failures.requireNone();
     }
   }
 }

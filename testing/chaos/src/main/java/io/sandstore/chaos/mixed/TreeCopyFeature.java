@@ -5,6 +5,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.Copier;
 import io.sandstore.client.internal.tree.CopyOptions;
 import io.sandstore.client.internal.tree.CopyPlan;
+import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.client.internal.tree.FileBatches;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -73,10 +74,12 @@ final class TreeCopyFeature implements Feature {
       throws IOException {
     CopyOptions options =
         new CopyOptions(CopyOptions.Way.SYNC).delete(true).outageLimit(Duration.ofMinutes(5));
-    Copier copier = new Copier(client, direction, options, _ -> {});
+    EntryFailures failures = new EntryFailures(_ -> {});
+    Copier copier = new Copier(client, direction, options, _ -> {}, failures);
     try (CopyPlan plan = new CopyPlan()) {
       copier.plan(plan, from, to, true);
       copier.run(plan);
+      failures.requireNone();
     }
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -9,6 +10,7 @@ import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.tree.internal.NewModes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -47,7 +49,8 @@ public final class AtomicFile {
   private WholeFiles.Condition condition = WholeFiles.ANYTHING;
   private AttributeChange attributes = AttributeChange.NONE;
   private @Nullable FileStat old;
-  private int mode = 0644;
+  private int mode = DefaultMode.FILE;
+  private int keptBits = 0777;
 
   public AtomicFile(SandstoreClient client, String path) {
     this.client = client;
@@ -55,7 +58,10 @@ public final class AtomicFile {
     this.files = new WholeFiles(client);
   }
 
-  /** Sets the mode of a file that replaces none, 644 by default. The client's umask applies. */
+  /**
+   * Sets the mode of a file that replaces none, instead of the {@link DefaultMode}. The client's
+   * umask applies.
+   */
   public AtomicFile mode(int newMode) {
     mode = newMode;
     return this;
@@ -93,6 +99,12 @@ public final class AtomicFile {
    */
   public AtomicFile replacing(@Nullable FileStat present) {
     old = present != null && present.isFile() ? present : null;
+    return this;
+  }
+
+  /** Limits the mode bits that are kept of a replaced file. */
+  AtomicFile keepingBits(int mask) {
+    keptBits = mask;
     return this;
   }
 
@@ -169,11 +181,14 @@ public final class AtomicFile {
   }
 
   private WholeFiles publisher(boolean keepPermissions) {
-    return keepPermissions ? files.keepingPermissions(0777, "") : files;
+    return keepPermissions ? files.keepingPermissions(keptBits, "") : files;
   }
 
-  private int initialMode() {
-    return old != null || attributes.mode().isPresent() ? PRIVATE : mode;
+  int initialMode() {
+    if (old != null) {
+      return PRIVATE;
+    }
+    return attributes.mode().isPresent() ? PRIVATE | (mode & NewModes.BY_DIRECTORY) : mode;
   }
 
   private Map<String, byte[]> allXattrs() throws IOException {
@@ -189,10 +204,9 @@ public final class AtomicFile {
     }
     AttributeChange change = attributes;
     if (replaced != null) {
-      int kept = attributes.mode().orElse(replaced.mode() & 0777);
+      int kept = attributes.mode().orElse(replaced.mode() & keptBits);
       if (attributes.gid().isEmpty() && !keepGroup(file, replaced)) {
-        int everyone = kept >> 3 & kept & 7;
-        kept = (kept & ~077) | everyone << 3 | everyone;
+        kept = ModeLimit.forAnyGroup(kept);
       }
       change = attributes.withMode(kept);
     }

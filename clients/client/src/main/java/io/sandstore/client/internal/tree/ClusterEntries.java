@@ -28,6 +28,12 @@ final class ClusterEntries implements Entries {
   /** The inodes of the directories above the current entry. */
   private final ArrayDeque<Long> ancestors = new ArrayDeque<>();
 
+  /** Marks of directories that could not be listed. They precede {@link #held}. */
+  private final ArrayDeque<CopyEntry> marks = new ArrayDeque<>();
+
+  private @Nullable TreeEntry held;
+  private boolean returnedMark;
+
   ClusterEntries(
       SandstoreClient client,
       Outages outages,
@@ -41,26 +47,53 @@ final class ClusterEntries implements Entries {
     this.top = top;
     this.scan = scan;
     this.layoutBytes = layoutBytes;
-    walks.push(new Nested(walk(root, top), "", 0));
+    startWalk(top, "", 0);
   }
 
-  private TreeWalk walk(String path, FileStat stat) {
-    TreeWalk walk = new TreeWalk(client.parts(), path, stat).withLayouts(layoutBytes);
-    return scan == CopySource.Scan.READABLE_TARGET ? walk.onUnreadable((_, _) -> {}) : walk;
+  private TreeWalk startWalk(FileStat stat, String path, int depth) {
+    TreeWalk walk =
+        new TreeWalk(client.parts(), CopyEntry.join(root, path), stat)
+            .withLayouts(layoutBytes)
+            .onUnreadable(
+                (directory, cause) ->
+                    marks.add(
+                        CopyEntry.unreadable(
+                            directory.below(path), depth + directory.depth(), cause)));
+    walks.push(new Nested(walk, path, depth));
+    return walk;
   }
 
   @Override
   public @Nullable CopyEntry next() throws IOException {
+    CopyEntry entry = nextOrMark();
+    returnedMark = entry != null && entry.error() != null;
+    return entry;
+  }
+
+  private @Nullable CopyEntry nextOrMark() throws IOException {
     while (!walks.isEmpty()) {
       Nested current = walks.getFirst();
-      TreeEntry found = advance(current.walk);
+      if (held == null && marks.isEmpty()) {
+        held = advance(current);
+      }
+      if (!marks.isEmpty()) {
+        return marks.remove();
+      }
+      TreeEntry found = held;
+      held = null;
       if (found == null) {
         walks.pop();
         continue;
       }
       String path = found.below(current.path);
       int depth = current.depth + found.depth();
-      check(found, path);
+      requirePlainName(found, path);
+      if (found.depth() > 0
+          && found.stat().links() == 0) { // Blank attributes: it would look empty.
+        current.walk.skip();
+        return CopyEntry.unreadable(
+            path, depth, new PosixException(Errno.EACCES, "cannot search its directory"));
+      }
       while (ancestors.size() > depth) {
         ancestors.pop();
       }
@@ -77,26 +110,23 @@ final class ClusterEntries implements Entries {
     return null;
   }
 
-  private @Nullable TreeEntry advance(TreeWalk walk) throws IOException {
+  private @Nullable TreeEntry advance(Nested current) throws IOException {
     try {
-      return outages.get(() -> Optional.ofNullable(walk.next())).orElse(null);
+      return outages.get(() -> Optional.ofNullable(current.walk.next())).orElse(null);
     } catch (PosixException e) {
-      if (e.errno() == Errno.EACCES && scan == CopySource.Scan.READABLE_TARGET) {
-        return null;
+      if (e.errno() != Errno.EACCES) {
+        throw e;
       }
-      throw e;
+      marks.add(CopyEntry.unreadable(current.path, current.depth, e));
+      return null;
     }
   }
 
-  private void check(TreeEntry found, String path) throws IOException {
+  private static void requirePlainName(TreeEntry found, String path) throws IOException {
     String name = found.name();
-    if (found.depth() == 0 || scan == CopySource.Scan.READABLE_TARGET) {
-      return;
-    } else if (name.isEmpty() || name.equals(".") || name.equals("..") || name.indexOf('/') >= 0) {
+    if (found.depth() > 0
+        && (name.isEmpty() || name.equals(".") || name.equals("..") || name.indexOf('/') >= 0)) {
       throw new NotCopiedException(path, "refusing a name that leads out of its directory");
-    } else if (found.stat().links() == 0) { // Its attributes are blank, so it would appear empty.
-      throw new PosixException(
-          Errno.EACCES, CopyEntry.join(root, path) + ": cannot search its directory");
     }
   }
 
@@ -113,7 +143,7 @@ final class ClusterEntries implements Entries {
                         Errno.ELOOP,
                         Errno.EACCES))
             .filter(stat -> !ancestors.contains(stat.inode()));
-    target.ifPresent(stat -> walks.push(new Nested(walk(link, stat), path, depth)));
+    target.ifPresent(stat -> startWalk(stat, path, depth));
     return target.isPresent();
   }
 
@@ -133,12 +163,14 @@ final class ClusterEntries implements Entries {
 
   @Override
   public void skip() {
-    walks.getFirst().walk.skip();
+    if (!returnedMark) {
+      walks.getFirst().walk.skip();
+    }
   }
 
   @Override
   public void seek(String path) {
     walks.clear();
-    walks.push(new Nested(walk(root, top).startAt(path), "", 0));
+    startWalk(top, "", 0).startAt(path);
   }
 }

@@ -1,5 +1,7 @@
 package io.sandstore.client.internal.tree;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -17,6 +19,7 @@ final class ClusterTarget implements CopyTarget {
   private record Created(CopyStep step, StepBatch.Target directory) {}
 
   private final CopyContext context;
+  private final CopyPlan plan;
   private final SandstoreClient client;
   private final CopyOptions options;
   private final Outages outages;
@@ -24,19 +27,20 @@ final class ClusterTarget implements CopyTarget {
   private final StepBatch batch;
   private final SyncRemovals removals;
 
-  ClusterTarget(CopyContext context, CopySource source, Protection protection) {
+  ClusterTarget(CopyContext context, CopyPlan plan, CopySource source, Protection protection) {
     this.context = context;
+    this.plan = plan;
     this.client = context.client();
     this.options = context.options();
     this.outages = context.outages();
     this.writes = new ClusterWrites(context, source);
     this.batch = new StepBatch(client.parts());
-    this.removals = new SyncRemovals(context, protection);
+    this.removals = new SyncRemovals(context, plan, protection);
   }
 
   @Override
-  public void prepare(CopyPlan plan) throws IOException {
-    removals.prepare(plan);
+  public void prepare() throws IOException {
+    removals.prepare();
   }
 
   @Override
@@ -47,50 +51,101 @@ final class ClusterTarget implements CopyTarget {
   @Override
   public void create(Spool.Cursor<CopyStep> steps, Spool.Sink<CopyStep> unfinished)
       throws IOException {
-    ArrayDeque<StepBatch.Target> open = new ArrayDeque<>();
+    ArrayDeque<Created> open = new ArrayDeque<>();
     ArrayDeque<Created> left = new ArrayDeque<>();
     for (CopyStep step = steps.next(); step != null; step = steps.next()) {
-      if (step.kind() == CopyStep.Kind.LEAVE) {
-        left.add(new Created(step, open.pop()));
+      boolean leaves = step.kind() == CopyStep.Kind.LEAVE;
+      // A dropped directory has no LEAVE step.
+      int depthMax = step.entry().depth() - (leaves ? 0 : 1);
+      while (!open.isEmpty() && open.getFirst().step.entry().depth() > depthMax) {
+        open.pop();
+      }
+      if (leaves) {
+        left.add(open.pop());
         reportCommitted(left, unfinished);
-      } else if (step.stat().isSymlink()) {
-        createLink(step, parent(step, open));
+      } else if (step.kind() == CopyStep.Kind.RESTRICT) {
+        restrict(step);
       } else {
-        open.push(createDirectory(step, parent(step, open)));
+        create(step, open);
       }
     }
     outages.run(batch::flush);
     reportCommitted(left, unfinished);
   }
 
-  private static void reportCommitted(ArrayDeque<Created> left, Spool.Sink<CopyStep> unfinished)
+  private void reportCommitted(ArrayDeque<Created> left, Spool.Sink<CopyStep> unfinished)
       throws IOException {
-    while (!left.isEmpty() && left.getFirst().directory.inode() != 0) {
-      Created first = left.remove();
-      unfinished.accept(first.step.as(CopyStep.Kind.ATTRIBUTES, first.directory.inode()));
+    while (!left.isEmpty()) {
+      Created first = left.getFirst();
+      if (first.directory.inode() != 0) {
+        unfinished.accept(first.step.as(CopyStep.Kind.ATTRIBUTES, first.directory.inode()));
+      } else if (!plan.isDropped(first.step.to())) {
+        return;
+      }
+      left.remove();
     }
   }
 
-  private StepBatch.Target parent(CopyStep step, ArrayDeque<StepBatch.Target> open)
-      throws IOException {
+  private void create(CopyStep step, ArrayDeque<Created> open) throws IOException {
+    StepBatch.Target parent;
+    try {
+      parent = parent(step, open);
+    } catch (PosixException e) {
+      orDrop(step).rejected(e);
+      return;
+    }
+    if (step.stat().isSymlink()) {
+      createLink(step, parent);
+      return;
+    }
+    // With preserve, the group is not the final one yet.
+    int mode = options.preserve ? ModeLimit.forAnyGroup(step.stat().mode()) : options.mode(step);
+    String name = CopyEntry.nameOf(step.to());
+    open.push(
+        new Created(
+            step,
+            outages.get(
+                () ->
+                    batch.mkdir(
+                        parent, name, step.limit().toCreate((mode & 0777) | 0700), orDrop(step)))));
+  }
+
+  private StepBatch.Target parent(CopyStep step, ArrayDeque<Created> open) throws IOException {
     if (step.isTop()) {
       return StepBatch.existing(
           outages.get(() -> client.stat(CopyEntry.directoryOf(step.to()))).inode());
     }
-    return step.inode() == 0 ? open.getFirst() : StepBatch.existing(step.inode());
+    return step.inode() == 0 ? open.getFirst().directory : StepBatch.existing(step.inode());
   }
 
-  private StepBatch.Target createDirectory(CopyStep step, StepBatch.Target parent)
-      throws IOException {
-    String path = step.to();
-    int mode = (step.stat().mode() & 0777) | 0700;
-    return outages.get(
-        () -> batch.mkdir(parent, CopyEntry.nameOf(path), mode, StepBatch.orFail(path)));
+  /** Waits for the result, because nothing may be created in a directory that stays open. */
+  private void restrict(CopyStep step) throws IOException {
+    int mode = requireNonNull(step.old()).mode() & (options.mode(step) | ~077);
+    StepBatch.Result result =
+        cause ->
+            orDrop(step)
+                .rejected(
+                    new PosixException(
+                        cause.errno(),
+                        "skipped: cannot make it as private as its source (mode %03o): %s"
+                            .formatted(mode, cause.getMessage())));
+    AttributeChange change = AttributeChange.NONE.withMode(mode);
+    outages.run(() -> batch.setattr(StepBatch.existing(step.inode()), change, result));
+    outages.run(batch::flush);
+  }
+
+  /** Returns a result that reports an error once, and not again for the contents of the path. */
+  private StepBatch.Result orDrop(CopyStep step) {
+    return cause -> {
+      if (!plan.isDropped(step.to())) {
+        plan.dropped.add(step.to());
+        context.failures().addOrThrow(step.to(), cause);
+      }
+    };
   }
 
   private void createLink(CopyStep step, StepBatch.Target parent) throws IOException {
     String name = CopyEntry.nameOf(step.to());
-    StepBatch.Result orFail = StepBatch.orFail(step.to());
     FileStat old = step.old();
     if (old != null) {
       outages.run(
@@ -101,11 +156,13 @@ final class ClusterTarget implements CopyTarget {
           @Override
           public void rejected(PosixException cause) throws IOException {
             if (cause.errno() != Errno.EEXIST) {
-              orFail.rejected(cause);
-            } else if (options.way != CopyOptions.Way.KEEP_EXISTING) {
-              outages.run(() -> replaceLink(step));
+              orDrop(step).rejected(cause);
+            } else if (options.way == CopyOptions.Way.KEEP_EXISTING
+                || context
+                    .failures()
+                    .attempt(step.to(), () -> outages.run(() -> replaceLink(step)))) {
+              applied();
             }
-            applied();
           }
 
           @Override
@@ -119,10 +176,10 @@ final class ClusterTarget implements CopyTarget {
       StepBatch.Result ifCreated =
           cause -> {
             if (link.inode() != 0) {
-              orFail.rejected(cause);
+              orDrop(step).rejected(cause);
             }
           };
-      outages.run(() -> batch.setattr(link, options.attributes(step.stat()), ifCreated));
+      outages.run(() -> batch.setattr(link, options.attributes(step), ifCreated));
     }
   }
 
@@ -131,7 +188,7 @@ final class ClusterTarget implements CopyTarget {
     Attempts.run(() -> client.unlink(step.to()), Errno.ENOENT);
     client.symlink(step.entry().linkTarget(), step.to());
     if (options.preserve) {
-      client.lsetattr(step.to(), options.attributes(step.stat()));
+      client.lsetattr(step.to(), options.attributes(step));
     }
   }
 
@@ -143,7 +200,14 @@ final class ClusterTarget implements CopyTarget {
   @Override
   public List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories)
       throws IOException {
-    return writes.writeBatch(files, directories);
+    return writes.writeBatch(
+        files,
+        () -> {
+          directories.run();
+          if (files.stream().anyMatch(file -> plan.isDropped(file.to()))) {
+            throw new PosixException(Errno.ENOENT, "a directory of the batch was not created");
+          }
+        });
   }
 
   @Override
@@ -161,23 +225,11 @@ final class ClusterTarget implements CopyTarget {
     if (!writes.copiesAttributes() && step.old() != null) {
       return;
     }
-    int mode = options.mode(step.stat());
     AttributeChange change =
         writes.copiesAttributes()
-            ? options.attributes(step.stat())
-            : AttributeChange.NONE.withMode(mode);
-    StepBatch.Result result =
-        new StepBatch.Result() {
-          @Override
-          public void rejected(PosixException cause) throws IOException {
-            StepBatch.orFail(step.to()).rejected(cause);
-          }
-
-          @Override
-          public void applied() {
-            writes.warnIfWider(step.to(), step.old(), mode);
-          }
-        };
+            ? options.attributes(step)
+            : AttributeChange.NONE.withMode(options.mode(step));
+    StepBatch.Result result = cause -> context.failures().addOrThrow(step.to(), cause);
     outages.run(() -> batch.setattr(StepBatch.existing(step.inode()), change, result));
   }
 }

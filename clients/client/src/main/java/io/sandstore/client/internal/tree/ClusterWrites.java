@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -26,8 +27,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes the regular files of a copy into a cluster. Thread-safe. */
 final class ClusterWrites {
-  private static final int STICKY = 01000;
-
   /** The target of a single file is not listed. If it exists, a batch sends the data in vain. */
   private static final int UNLISTED_BYTES_MAX = 128 << 10;
 
@@ -58,7 +57,7 @@ final class ClusterWrites {
     }
     return old.isFile()
         && options.way != CopyOptions.Way.IN_PLACE
-        && (options.preserve || (old.mode() & 0777) == options.mode(file.stat()))
+        && (options.preserve || (old.mode() & 0777) == options.mode(file))
         && client.parts().level().isKnownToInclude(ClusterLevel.RELEASE_0_5);
   }
 
@@ -87,7 +86,6 @@ final class ClusterWrites {
       if (results.get(i).isEmpty()) {
         remaining.add(file);
       } else {
-        warnIfWider(file.to(), file.old(), options.mode(file.stat()));
         context.listener().bytes(file.stat().size());
         context.listener().file();
       }
@@ -98,8 +96,9 @@ final class ClusterWrites {
   private Compound.Step step(CopyStep file, byte[] bytes) {
     // The cluster may assign another owner or group, which must not get the source's rights.
     int mode =
-        options.mode(file.stat()) & (options.preserve ? forAnyGroup(file.stat().mode()) : 01777);
-    Publish.Builder op = FileBatches.newFile(MetadataClient.location(file.to()), bytes, mode);
+        options.preserve ? ModeLimit.forAnyGroup(file.stat().mode() & 0777) : options.mode(file);
+    Publish.Builder op =
+        FileBatches.newFile(MetadataClient.location(file.to()), bytes, file.limit().toCreate(mode));
     FileStat old = file.old();
     if (old != null) {
       op.setExpected(
@@ -116,11 +115,6 @@ final class ClusterWrites {
     return FileBatches.step(op, file.stat(), options.preserve);
   }
 
-  private static int forAnyGroup(int mode) {
-    int everyone = mode >> 3 & mode & 7;
-    return 0700 | everyone << 3 | everyone;
-  }
-
   /** Sets what the batch could not. A file for which that fails counts as rejected. */
   private void completeAttributes(List<CopyStep> files, List<Optional<FileStat>> results)
       throws IOException {
@@ -128,11 +122,11 @@ final class ClusterWrites {
     for (int i = 0; i < files.size(); i++) {
       FileStat wanted = files.get(i).stat();
       FileStat created = results.get(i).orElse(wanted);
-      if (!options.sameAttributes(wanted, created) || wanted.atimeMs() != created.atimeMs()) {
+      if (!options.sameAttributes(files.get(i), created) || wanted.atimeMs() != created.atimeMs()) {
         int index = i;
         batch.setattr(
             StepBatch.existing(created.inode()),
-            options.attributes(wanted),
+            options.attributes(files.get(i)),
             _ -> results.set(index, Optional.empty()));
       }
     }
@@ -147,11 +141,22 @@ final class ClusterWrites {
     }
     try (CopySource.Reader in = source.open(file.from())) {
       FileStat stat = file.stat(in.version());
-      int mode = stat.mode() & 0777;
+      boolean inPlace = isInPlace(old, file.isTop());
+      FileStat updated =
+          inPlace && old != null && old.isSymlink()
+              ? Attempts.get(() -> client.stat(path), Errno.ENOENT).orElse(null)
+              : old;
+      int mode = options.mode(file, stat, updated);
+      int keptBits =
+          updated == null || copiesAttributes() ? mode : file.limit().keptBits(stat, updated);
       AttributeChange attributes =
-          copiesAttributes() ? options.attributes(stat) : AttributeChange.NONE;
+          copiesAttributes() ? options.attributes(stat, mode) : AttributeChange.NONE;
       AtomicFile atomic =
-          new AtomicFile(client, path).mode(mode).attributes(attributes).replacing(old);
+          new AtomicFile(client, path)
+              .mode(file.limit().toCreate(mode & 0777))
+              .attributes(attributes)
+              .replacing(old)
+              .keepingBits(keptBits & 0777);
       ResumableUpload.Rest rest =
           (out, start) ->
               context.transfer(
@@ -160,15 +165,15 @@ final class ClusterWrites {
           in instanceof ClusterSource.OpenFile shared
               ? out -> out.copyFrom(shared.file())
               : out -> rest.write(out, 0);
-      if (isInPlace(old, file.isTop())) {
-        writeInPlace(path, mode, attributes, old != null, content);
-        return;
+      if (inPlace) {
+        if (updated != null && updated.isFile() && (updated.mode() & ~keptBits & 077) != 0) {
+          client.setattr(path, AttributeChange.NONE.withMode(updated.mode() & (keptBits | 0700)));
+        }
+        writeInPlace(path, file.limit().toCreate(mode & 0777), attributes, content);
+      } else if (!(source instanceof LocalSource)
+          || new ResumableUpload(context, path, in, rest, atomic).tryWrite().isEmpty()) {
+        atomic.write(content);
       }
-      Optional<FileStat> resumed =
-          source instanceof LocalSource
-              ? new ResumableUpload(context, path, in, rest, atomic).tryWrite()
-              : Optional.empty();
-      warnIfWider(path, old, (resumed.isPresent() ? resumed.get() : atomic.write(content)).mode());
     }
   }
 
@@ -184,7 +189,7 @@ final class ClusterWrites {
     FileStat old =
         context.outages().get(() -> Optional.ofNullable(findReplaceable(path))).orElse(null);
     if (isInPlace(old, true)) {
-      writeInPlace(path, 0644, AttributeChange.NONE, old != null, content);
+      writeInPlace(path, DefaultMode.FILE, AttributeChange.NONE, content);
     } else {
       new StreamUpload(in).publish(context, path, old);
     }
@@ -205,26 +210,14 @@ final class ClusterWrites {
   }
 
   private void writeInPlace(
-      String path, int mode, AttributeChange attributes, boolean exists, AtomicFile.Content content)
+      String path, int mode, AttributeChange attributes, AtomicFile.Content content)
       throws IOException {
     try (SandFile out =
         client.open(
             path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_TRUNC), mode)) {
       content.writeTo(out);
       out.fsync();
-      warnIfWider(path, exists ? out.statWhenOpened() : null, out.setattr(attributes).mode());
-    }
-  }
-
-  void warnIfWider(String path, @Nullable FileStat old, int mode) {
-    if (old != null
-        && ((mode & ~old.mode() & 077) != 0
-            || (old.isDirectory() && (old.mode() & ~mode & STICKY) != 0))) {
-      context
-          .listener()
-          .notice(
-              "warning: %s had mode %03o and now has the source's wider mode %03o"
-                  .formatted(path, old.mode(), mode));
+      out.setattr(attributes);
     }
   }
 }

@@ -22,9 +22,7 @@ record ContentComparison(CopyContext context, CopySource source, CopySource targ
         if (batched && file.stat().size() <= FileBatches.BYTES_MAX) {
           batches.add(file, file.stat().size());
         } else {
-          workers.start(
-              Workers.STREAM,
-              () -> context.outages().runOnFile(file.from(), () -> compare(file, equal)));
+          workers.start(Workers.STREAM, () -> compareAlone(file, equal));
         }
       }
       batches.flush();
@@ -42,9 +40,20 @@ record ContentComparison(CopyContext context, CopySource source, CopySource targ
                 .toList());
     for (int i = 0; i < files.size(); i++) {
       if (wanted.get(i).isEmpty() || present.get(i).isEmpty()) {
-        compare(files.get(i), equal);
+        compareAlone(files.get(i), equal);
       } else if (Arrays.equals(wanted.get(i).get(), present.get(i).get())) {
         equal.add(files.get(i).entry().path());
+      }
+    }
+  }
+
+  /** A file that cannot be read counts as different. Copying it reports the error. */
+  private void compareAlone(CopyStep file, Set<String> equal) throws IOException {
+    try {
+      context.outages().runOnFile(file.from(), () -> compare(file, equal));
+    } catch (IOException e) {
+      if (!EntryFailures.affectsOnePath(e)) {
+        throw e;
       }
     }
   }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.NotDirectoryException;
@@ -13,9 +14,9 @@ import java.util.Optional;
 /**
  * Copies files and trees of any size into, out of and within a cluster, in bounded memory.
  *
- * <p>{@link #plan} compares a source with its target, and {@link #run} makes the changes. A source
- * that cannot be listed, or a conflict of file types, therefore fails before anything has changed.
- * Paths are absolute in a cluster. One instance serves one command. Not thread-safe.
+ * <p>{@link #plan} compares a source with its target, and {@link #run} makes the changes. Both
+ * continue after the error of an entry, so the caller must check its {@link EntryFailures}. Paths
+ * are absolute in a cluster. One instance serves one command. Not thread-safe.
  */
 public final class Copier {
   public enum Direction {
@@ -31,10 +32,15 @@ public final class Copier {
   private final CopyPlanner planner;
 
   public Copier(
-      SandstoreClient client, Direction direction, CopyOptions options, CopyListener listener) {
+      SandstoreClient client,
+      Direction direction,
+      CopyOptions options,
+      CopyListener listener,
+      EntryFailures failures) {
     Outages outages = new Outages(client, options.outageLimit, listener);
     boolean downloads = direction == Direction.DOWNLOAD;
-    this.context = new CopyContext(client, options, listener, outages, new TemporaryFiles());
+    this.context =
+        new CopyContext(client, options, listener, failures, outages, new TemporaryFiles());
     this.direction = direction;
     this.cluster = new ClusterSource(client, outages, downloads ? FileBatches.BYTES_MAX : 0);
     this.source = direction == Direction.UPLOAD ? new LocalSource() : cluster;
@@ -43,7 +49,11 @@ public final class Copier {
 
   /** Looks up a path in the cluster. Once it has responded, the copy waits out its outages. */
   public Optional<FileStat> findInCluster(String path) throws IOException {
-    return cluster.find(path, true);
+    Optional<FileStat> found = cluster.find(path, true);
+    if (direction == Direction.UPLOAD) {
+      found.ifPresent(stat -> planner.limits.rememberTarget(path, stat));
+    }
+    return found;
   }
 
   /** Like {@link #findInCluster}, but fails with ENOENT. */
@@ -63,7 +73,10 @@ public final class Copier {
     for (SourceGroups.Source each : group) {
       CopyEntry top = new CopyEntry("", 0, 0, requireNonNull(each.file()), "", null);
       String to = CopyEntry.join(directory, CopyEntry.nameOf(each.path()));
-      plan(plan, Entries.of(List.of(top)), each.path(), to, false);
+      planner.limits.remember(each.path(), top.stat());
+      context
+          .failures()
+          .attempt(each.path(), () -> plan(plan, Entries.of(List.of(top)), each.path(), to, false));
     }
   }
 
@@ -72,7 +85,7 @@ public final class Copier {
     CopyOptions options = context.options();
     FileStat top =
         direction == Direction.UPLOAD
-            ? LocalWalk.stat(LocalSource.path(from), true)
+            ? LocalWalk.statAsSource(LocalSource.path(from), true)
             : statInCluster(from);
     if (options.syncs() && !top.isDirectory()) {
       throw new NotDirectoryException(from);
@@ -135,13 +148,15 @@ public final class Copier {
   public void run(CopyPlan plan, Protection protection) throws IOException {
     CopyTarget target =
         direction == Direction.DOWNLOAD
-            ? new LocalTarget(context, cluster)
-            : new ClusterTarget(context, source, protection);
-    new CopyRun(context, target, direction == Direction.WITHIN).run(plan);
+            ? new LocalTarget(context, plan, cluster)
+            : new ClusterTarget(context, plan, source, protection);
+    new CopyRun(context, plan, target, direction == Direction.WITHIN).run();
     for (CopyPlan.Merge merge : plan.merges) {
       try (CopyPlan next = new CopyPlan()) {
-        plan(next, merge.from(), merge.to(), merge.named());
-        run(next, protection);
+        Attempts.Task replan = () -> plan(next, merge.from(), merge.to(), merge.named());
+        if (context.failures().attempt(merge.from(), replan)) {
+          run(next, protection);
+        }
       }
     }
   }
@@ -149,11 +164,6 @@ public final class Copier {
   /** Copies a stream into a file of the cluster. */
   public void upload(InputStream in, String to) throws IOException {
     new ClusterWrites(context, source).write(in, to);
-  }
-
-  /** Returns what all plans so far have left out. */
-  public CopyPlan.Skipped skipped() {
-    return planner.skipped;
   }
 
   /** Removes the temporary files of a process that is about to exit. Any thread may call it. */

@@ -9,6 +9,7 @@ record CopyContext(
     SandstoreClient client,
     CopyOptions options,
     CopyListener listener,
+    EntryFailures failures,
     Outages outages,
     TemporaryFiles temporaries) {
 

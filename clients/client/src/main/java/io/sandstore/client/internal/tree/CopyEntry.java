@@ -2,6 +2,7 @@ package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.wire.Extent;
+import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -12,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param parent the inode of its directory in a cluster, or 0
  * @param linkTarget empty unless it is a symbolic link
  * @param layout all extents of a file in a cluster, if its listing had them
+ * @param error set if this only marks a path whose attributes or contents cannot be read. The mark
+ *     of a directory that cannot be listed follows its entry
  */
 public record CopyEntry(
     String path,
@@ -19,7 +22,30 @@ public record CopyEntry(
     long parent,
     FileStat stat,
     String linkTarget,
-    @Nullable List<Extent> layout) {
+    @Nullable List<Extent> layout,
+    @Nullable IOException error) {
+
+  private static final FileStat UNKNOWN =
+      new FileStat(0, FileStat.Type.FILE, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0);
+
+  public CopyEntry(
+      String path,
+      int depth,
+      long parent,
+      FileStat stat,
+      String linkTarget,
+      @Nullable List<Extent> layout) {
+    this(path, depth, parent, stat, linkTarget, layout, null);
+  }
+
+  static CopyEntry unreadable(String path, int depth, IOException error) {
+    return new CopyEntry(path, depth, 0, UNKNOWN, "", null, error);
+  }
+
+  /** Returns true for a relative path and for everything below it. */
+  boolean isAtOrBelow(String top) {
+    return top.isEmpty() || path.equals(top) || path.startsWith(top + "/");
+  }
 
   /** Orders paths as a walk does: by code point, and a directory's contents right after it. */
   public static int compare(String first, String second) {

@@ -4,6 +4,7 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The rules of a {@link Copier}. Set them before creating it. */
 public final class CopyOptions {
@@ -41,7 +42,7 @@ public final class CopyOptions {
     return this;
   }
 
-  /** Also copies owners, set-ID bits and access times. */
+  /** Also copies owners, set-ID bits and access times, and applies no {@link ModeLimit}. */
   public CopyOptions preserve(boolean enabled) {
     preserve = enabled;
     return this;
@@ -91,22 +92,31 @@ public final class CopyOptions {
     return way == Way.RESUME || syncs();
   }
 
-  /** Set-ID bits without their owner would grant another user's rights. */
-  int mode(FileStat source) {
-    return source.mode() & (preserve ? 07777 : 01777);
+  /** Returns the mode of a copy, given the listed attributes of both sides. */
+  int mode(CopyStep step) {
+    return mode(step, step.stat(), step.old());
   }
 
-  AttributeChange attributes(FileStat source) {
+  int mode(CopyStep step, FileStat source, @Nullable FileStat old) {
+    return preserve ? source.mode() & 07777 : step.limit().mode(source, old);
+  }
+
+  AttributeChange attributes(FileStat source, int mode) {
     AttributeChange change = AttributeChange.NONE.withMtime(source.mtime());
     if (preserve) {
       change = change.withAtime(source.atime()).withOwner(source.uid(), source.gid());
     }
-    return source.isSymlink() ? change : change.withMode(mode(source));
+    return source.isSymlink() ? change : change.withMode(mode);
   }
 
-  boolean sameAttributes(FileStat source, FileStat copy) {
+  AttributeChange attributes(CopyStep step) {
+    return attributes(step.stat(), mode(step));
+  }
+
+  boolean sameAttributes(CopyStep step, FileStat copy) {
+    FileStat source = step.stat();
     return source.mtimeMs() == copy.mtimeMs()
-        && mode(source) == mode(copy)
+        && ((mode(step, source, copy) ^ copy.mode()) & (preserve ? 07777 : 01777)) == 0
         && (!preserve || (source.uid() == copy.uid() && source.gid() == copy.gid()));
   }
 }

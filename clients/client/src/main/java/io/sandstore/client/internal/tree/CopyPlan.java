@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 
@@ -14,37 +15,6 @@ import java.util.function.Predicate;
  * MiB on the heap. Not thread-safe.
  */
 public final class CopyPlan implements Closeable {
-  /** The first 100 of any number of paths. */
-  public static final class Sample {
-    private static final int SHOWN_MAX = 100;
-
-    private final List<String> shown = new ArrayList<>();
-    private long count;
-
-    public void add(String path) {
-      if (count++ < SHOWN_MAX) {
-        shown.add(path);
-      }
-    }
-
-    public boolean isEmpty() {
-      return count == 0;
-    }
-
-    @Override
-    public String toString() {
-      return String.join(", ", shown)
-          + (count > SHOWN_MAX ? " and " + (count - SHOWN_MAX) + " more" : "");
-    }
-  }
-
-  /** The entries that cannot be copied, by cause. */
-  public record Skipped(Sample special, Sample brokenLinks, Sample collisions) {
-    Skipped() {
-      this(new Sample(), new Sample(), new Sample());
-    }
-  }
-
   record Merge(String from, String to, boolean named) {}
 
   final Spool<CopyStep> inTheWay = CopyStep.spool(4);
@@ -53,8 +23,8 @@ public final class CopyPlan implements Closeable {
   final Spool<CopyStep> surplus = CopyStep.spool(4);
   final Spool<CopyStep> attributes = CopyStep.spool(4);
 
-  /** Paths in the target that are left out with their contents, because their names collide. */
-  final Set<String> dropped = new HashSet<>();
+  /** Paths in the target that have failed, and are left out with their contents. Thread-safe. */
+  final Set<String> dropped = ConcurrentHashMap.newKeySet();
 
   /** Surplus paths that the target's disk cannot tell from new ones, as after a change of case. */
   final Set<String> removedFirst = new HashSet<>();
@@ -117,7 +87,7 @@ public final class CopyPlan implements Closeable {
   }
 
   boolean isDropped(String path) {
-    return isInside(dropped, path);
+    return !dropped.isEmpty() && isInside(dropped, path);
   }
 
   private static boolean isInside(Set<String> trees, String path) {

@@ -13,13 +13,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Lists the two sides of a copy for a {@link ListingMerge}, and records what cannot be copied. */
 final class CopyPlanner {
   /** Files are copied by path, and neither a cluster nor Linux accepts a longer one. */
   private static final int PATH_MAX = 4096;
 
-  final CopyPlan.Skipped skipped = new CopyPlan.Skipped();
+  final ModeLimits limits;
 
   private final CopyContext context;
   private final CopyOptions options;
@@ -31,27 +32,31 @@ final class CopyPlanner {
 
   private final Set<Path> storedTops = new HashSet<>();
   private final LocalPartials localPartials = new LocalPartials();
-  private int sources;
 
   CopyPlanner(CopyContext context, CopySource source, CopySource target) {
     this.context = context;
     this.options = context.options();
     this.source = source;
     this.target = target;
+    this.limits = new ModeLimits(context, source, target);
   }
 
-  /** Returns a planner for the same sides whose warnings and skipped entries go unreported. */
+  /** Returns a planner for the same sides whose warnings and failures go unreported. */
   CopyPlanner silent() {
     return new CopyPlanner(
         new CopyContext(
-            context.client(), options, _ -> {}, context.outages(), context.temporaries()),
+            context.client(),
+            options,
+            _ -> {},
+            new EntryFailures(_ -> {}),
+            context.outages(),
+            context.temporaries()),
         source,
         target);
   }
 
   void add(CopyPlan plan, CopyStep.Root root, CopyEntry top, Entries rest, boolean named)
       throws IOException {
-    sources++;
     if (!named
         && options.excludes.matchesName(CopyEntry.nameOf(root.to()), top.stat().isDirectory())) {
       if (top.stat().isDirectory()) {
@@ -69,13 +74,18 @@ final class CopyPlanner {
       return;
     }
     try (Entries present = listTarget(root.to(), top.stat());
-        NameCollisions collisions = new NameCollisions(root, plan, skipped.collisions())) {
+        NameCollisions collisions = new NameCollisions(root, plan, context.failures())) {
       Checks checks = new Checks(root, collisions);
       if (checks.downloads && !named && !collisions.admitsTop(storedTops)) {
         return;
       }
       new ListingMerge(
-              options, plan, root, present, new ContentComparison(context, source, target), checks)
+              options,
+              plan,
+              root,
+              checks.readable(present),
+              new ContentComparison(context, source, target),
+              checks)
           .run(top, rest);
       if (!options.dryRun) { // It may write to the target's disk.
         collisions.resolve();
@@ -103,10 +113,7 @@ final class CopyPlanner {
     } else if (options.syncs() && !top.get().isDirectory()) {
       throw new NotDirectoryException(path);
     }
-    return target.list(
-        path,
-        top.get(),
-        options.syncs() ? CopySource.Scan.TARGET : CopySource.Scan.READABLE_TARGET);
+    return target.list(path, top.get(), CopySource.Scan.TARGET);
   }
 
   private final class Checks implements ListingMerge.Observer {
@@ -114,6 +121,7 @@ final class CopyPlanner {
     final Leftovers leftovers = new Leftovers(context.client().parts().host().clock().millis());
     private final CopyStep.Root root;
     private final NameCollisions collisions;
+    private boolean targetIncomplete;
     private long outsideLinks;
     private String firstOutsideLink = "";
 
@@ -122,20 +130,91 @@ final class CopyPlanner {
       this.collisions = collisions;
     }
 
+    /** Leaves out what cannot be listed, such as the contents of a write-only directory. */
+    Entries readable(Entries present) {
+      return new Entries() {
+        @Override
+        public @Nullable CopyEntry next() throws IOException {
+          CopyEntry entry = present.next();
+          for (; entry != null && entry.error() != null; entry = present.next()) {
+            targetIncomplete = true;
+            if (options.delete && !options.excludes.matches(entry)) {
+              fails(CopyEntry.join(root.to(), entry.path()), entry.error());
+            }
+          }
+          return entry;
+        }
+
+        @Override
+        public void skip() {
+          present.skip();
+        }
+
+        @Override
+        public void seek(String path) {
+          present.seek(path);
+        }
+      };
+    }
+
+    @Override
+    public void fails(String path, IOException error) throws IOException {
+      context.failures().addOrThrow(path, error);
+    }
+
     @Override
     public boolean admits(CopyStep step) throws IOException {
+      return context.failures().attempt(step.from(), () -> requireCopyable(step))
+          && (!downloads || admitsLocally(step));
+    }
+
+    private void requireCopyable(CopyStep step) throws IOException {
       CopyEntry entry = step.entry();
       if (entry.path().length() + root.to().length() > PATH_MAX) {
         throw new PosixException(
             Errno.ENAMETOOLONG,
             "cannot copy " + step.from() + ": its path would exceed " + PATH_MAX + " bytes");
+      } else if (entry.isSpecial()) {
+        throw new NotCopiedException(
+            step.from(), "skipped: not a regular file, directory or symbolic link");
+      } else if (options.followLinks && entry.stat().isSymlink()) {
+        throw new NotCopiedException(
+            step.from(),
+            "skipped: the link's target is missing, inaccessible or contains the link");
+      } else if (downloads) {
+        LocalSource.path(step.to());
       }
-      if (entry.isSpecial() || (options.followLinks && entry.stat().isSymlink())) {
-        (entry.isSpecial() ? skipped.special() : skipped.brokenLinks())
-            .add(step.isTop() || sources > 1 ? step.from() : entry.path());
-        return false;
+    }
+
+    @Override
+    public ModeLimit limit(CopyStep step) throws IOException {
+      ModeLimit limit = limits.of(step);
+      if (!targetIncomplete || step.old() != null || !step.stat().isDirectory()) {
+        return limit;
       }
-      return !downloads || admitsLocally(step);
+      // The directory may exist although it was not listed.
+      try {
+        int old = target.find(step.to(), false).map(FileStat::mode).orElse(0777);
+        return new ModeLimit(
+            limit.allowed() & (old | ~077), limit.sameGroup(), limit.newIsPrivate());
+      } catch (IOException e) {
+        if (!EntryFailures.affectsOnePath(e)) {
+          throw e;
+        }
+        return limit; // Creating it reports the error.
+      }
+    }
+
+    @Override
+    public boolean copiesModes() {
+      return options.preserve || downloads || source instanceof LocalSource;
+    }
+
+    /** The source may have a name that this locale cannot express. */
+    @Override
+    public boolean mayRemove(CopyStep removal) throws IOException {
+      return downloads
+          || context.failures().attempt(removal.to(), () -> LocalSource.path(removal.from()));
     }
 
     private boolean admitsLocally(CopyStep step) throws IOException {

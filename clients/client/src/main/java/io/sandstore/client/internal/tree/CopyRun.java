@@ -12,9 +12,10 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 
-/** Carries out a plan. Surplus entries are deleted only after everything was copied. */
+/** Carries out a plan. Surplus entries are deleted only after the files are copied. */
 final class CopyRun {
   private final CopyContext context;
+  private final CopyPlan plan;
   private final CopyTarget target;
   private final boolean sharesBlocks;
 
@@ -24,14 +25,15 @@ final class CopyRun {
   /** Creates the directories and links while the first batches are transferred. */
   private CompletableFuture<?> creation = CompletableFuture.completedFuture(true);
 
-  CopyRun(CopyContext context, CopyTarget target, boolean sharesBlocks) {
+  CopyRun(CopyContext context, CopyPlan plan, CopyTarget target, boolean sharesBlocks) {
+    this.plan = plan;
     this.context = context;
     this.target = target;
     this.sharesBlocks = sharesBlocks;
   }
 
-  void run(CopyPlan plan) throws IOException {
-    target.prepare(plan);
+  void run() throws IOException {
+    target.prepare();
     context.listener().bytes(plan.keptBytes);
     for (long i = 0; i < plan.keptFiles; i++) {
       context.listener().file();
@@ -44,7 +46,7 @@ final class CopyRun {
       Attempts.Task create = () -> target.create(plan.steps(plan.creations), newDirectories::add);
       creation = Uninterrupted.start(host(), "create directories", create.asAction());
       try {
-        copyFiles(plan.steps(plan.contents));
+        copyFiles();
       } finally {
         awaitDirectories();
       }
@@ -62,7 +64,8 @@ final class CopyRun {
     Waits.join(host().clock(), creation, SandFile.FOREVER);
   }
 
-  private void copyFiles(Spool.Cursor<CopyStep> files) throws IOException {
+  private void copyFiles() throws IOException {
+    Spool.Cursor<CopyStep> files = plan.steps(plan.contents);
     try (Workers workers = context.workers()) {
       FileBatches<CopyStep> batches =
           new FileBatches<>(
@@ -100,7 +103,9 @@ final class CopyRun {
   private void start(CopyStep file, Workers workers) throws IOException {
     awaitDirectories();
     int weight = sharesBlocks ? Math.ceilDiv(context.options().parallel, 32) : Workers.STREAM;
-    workers.start(weight, () -> copy(file));
+    if (!plan.isDropped(file.to())) {
+      workers.start(weight, () -> context.failures().attempt(file.from(), () -> copy(file)));
+    }
   }
 
   private void copy(CopyStep file) throws IOException {

@@ -15,9 +15,8 @@ interface CopySource {
     SOURCE,
     /** A link appears as its target, or as itself if it dangles or would form a cycle. */
     FOLLOWING_LINKS,
-    TARGET,
-    /** Leaves out what cannot be listed, such as the contents of a write-only directory. */
-    READABLE_TARGET
+    /** A local mode is reported as it is, even if an ACL grants less. */
+    TARGET
   }
 
   /** The state of the bytes that were read from an open file. */

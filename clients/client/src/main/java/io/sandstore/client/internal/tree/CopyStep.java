@@ -13,12 +13,15 @@ import org.jspecify.annotations.Nullable;
  * @param old what the target's listing had at the path. The path may exist although this is null
  * @param inode in the target: see each kind
  */
-record CopyStep(Kind kind, Root root, CopyEntry entry, @Nullable FileStat old, long inode) {
+record CopyStep(
+    Kind kind, Root root, CopyEntry entry, @Nullable FileStat old, long inode, ModeLimit limit) {
   enum Kind {
     /** Creates a directory or link in the directory {@code inode}, which is 0 if it is new too. */
     CREATE,
     /** Follows the CREATE steps of a new directory's contents. */
     LEAVE,
+    /** Closes the existing directory {@code inode} as far as its source, before it is filled. */
+    RESTRICT,
     FILE,
     /** Sets the attributes of {@code inode}. */
     ATTRIBUTES,
@@ -60,6 +63,9 @@ record CopyStep(Kind kind, Root root, CopyEntry entry, @Nullable FileStat old, l
             writeStat(step.old, out);
           }
           out.writeLong(step.inode);
+          out.writeShort(step.limit.allowed());
+          out.writeBoolean(step.limit.sameGroup());
+          out.writeBoolean(step.limit.newIsPrivate());
         }
 
         @Override
@@ -70,9 +76,14 @@ record CopyStep(Kind kind, Root root, CopyEntry entry, @Nullable FileStat old, l
               new CopyEntry(
                   in.readUTF(), in.readInt(), in.readLong(), readStat(in), in.readUTF(), null),
               in.readBoolean() ? readStat(in) : null,
-              in.readLong());
+              in.readLong(),
+              new ModeLimit(in.readShort(), in.readBoolean(), in.readBoolean()));
         }
       };
+
+  CopyStep(Kind kind, Root root, CopyEntry entry, @Nullable FileStat old, long inode) {
+    this(kind, root, entry, old, inode, ModeLimit.NONE);
+  }
 
   static Spool<CopyStep> spool(int heapMebibytes) {
     return new Spool<>(CODEC, (long) heapMebibytes << 20);
@@ -100,7 +111,11 @@ record CopyStep(Kind kind, Root root, CopyEntry entry, @Nullable FileStat old, l
   }
 
   CopyStep as(Kind otherKind, long otherInode) {
-    return new CopyStep(otherKind, root, entry, old, otherInode);
+    return new CopyStep(otherKind, root, entry, old, otherInode, limit);
+  }
+
+  CopyStep limited(ModeLimit otherLimit) {
+    return new CopyStep(kind, root, entry, old, inode, otherLimit);
   }
 
   private static void writeStat(FileStat stat, DataOutput out) throws IOException {

@@ -8,10 +8,13 @@ import java.util.function.LongConsumer;
 /**
  * Writes one side of a copy. A link that the user named as the target is followed. One inside the
  * target never is, because another user may have placed it there.
+ *
+ * <p>The error of one path goes to the {@link EntryFailures}, except in {@link #write}. A directory
+ * that fails is dropped from the plan, and nothing is written below its path.
  */
 interface CopyTarget {
   /** Checks the plan's removals and makes them undoable, before anything is changed. */
-  default void prepare(CopyPlan plan) throws IOException {}
+  default void prepare() throws IOException {}
 
   void remove(Spool.Cursor<CopyStep> steps) throws IOException;
 

@@ -1,11 +1,8 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.text.internal.ShellPattern;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.regex.PatternSyntaxException;
 
 /**
  * Matches paths against patterns in the style of rsync. A pattern matches the last components of a
@@ -13,7 +10,7 @@ import java.util.regex.PatternSyntaxException;
  * {@code *}, {@code ?} and {@code [a-z]} stay within one name, and {@code **} does not. Immutable.
  */
 final class Excludes {
-  private record Rule(Pattern pattern, boolean nameOnly, boolean directoryOnly) {}
+  private record Rule(ShellPattern pattern, boolean nameOnly, boolean directoryOnly) {}
 
   private final List<String> patterns;
   private final List<Rule> rules;
@@ -45,9 +42,7 @@ final class Excludes {
     return rules.stream()
         .anyMatch(
             rule ->
-                rule.nameOnly
-                    && (directory || !rule.directoryOnly)
-                    && rule.pattern.matcher(name).matches());
+                rule.nameOnly && (directory || !rule.directoryOnly) && rule.pattern.matches(name));
   }
 
   boolean matches(CopyEntry entry) {
@@ -59,8 +54,7 @@ final class Excludes {
   boolean matches(String path, boolean directory) {
     String name = CopyEntry.nameOf(path);
     for (Rule rule : rules) {
-      if ((directory || !rule.directoryOnly)
-          && rule.pattern.matcher(rule.nameOnly ? name : path).matches()) {
+      if ((directory || !rule.directoryOnly) && rule.pattern.matches(rule.nameOnly ? name : path)) {
         return true;
       }
     }
@@ -78,31 +72,7 @@ final class Excludes {
     }
     boolean anchored = text.startsWith("/") || text.startsWith("./");
     boolean nameOnly = !anchored && !glob.contains("/") && !glob.contains("**");
-    String regex = (anchored || nameOnly ? "" : "(?:.*/)?") + regex(glob);
-    try {
-      return new Rule(Pattern.compile(regex, Pattern.DOTALL), nameOnly, text.endsWith("/"));
-    } catch (PatternSyntaxException e) {
-      throw new IllegalArgumentException(
-          "invalid exclude pattern '" + text + "': " + e.getDescription(), e);
-    }
-  }
-
-  private static String regex(String glob) {
-    return Pattern.compile("(?s)(?<![^/])\\*\\*/|\\*+|\\[([!^]?+)(.[^]]*)]|\\\\?(.)")
-        .matcher(glob)
-        .replaceAll(token -> Matcher.quoteReplacement(translate(token)));
-  }
-
-  private static String translate(MatchResult token) {
-    if (token.group(2) != null) {
-      String members = token.group(2).replaceAll("[\\[\\]\\\\&^]", "\\\\$0");
-      return "(?!/)[" + (token.group(1).isEmpty() ? "" : "^") + members + "]";
-    }
-    return switch (token.group()) {
-      case "?" -> "[^/]";
-      case "*" -> "[^/]*";
-      case "**/" -> "(?:.*/)?";
-      default -> token.group(3) == null ? ".*" : Pattern.quote(token.group(3));
-    };
+    ShellPattern pattern = new ShellPattern(anchored || nameOnly ? glob : "**/" + glob);
+    return new Rule(pattern, nameOnly, text.endsWith("/"));
   }
 }

@@ -31,8 +31,27 @@ final class ListingMerge {
 
   /** Sees the paths that the copy covers. */
   interface Observer {
-    /** Returns false to leave out an entry of the source that is no directory. */
+    /** Returns false to leave out an entry of the source, with its contents. */
     boolean admits(CopyStep step) throws IOException;
+
+    /** Receives the error of an entry that is left out. Returns to continue with the others. */
+    default void fails(String path, IOException error) throws IOException {
+      throw error;
+    }
+
+    default ModeLimit limit(CopyStep step) throws IOException {
+      return ModeLimit.NONE;
+    }
+
+    /** Returns false if existing directories keep their modes. */
+    default boolean copiesModes() {
+      return true;
+    }
+
+    /** Returns false to keep an entry that the source's listing lacks. */
+    default boolean mayRemove(CopyStep removal) throws IOException {
+      return true;
+    }
 
     default void removes(CopyEntry entry, boolean whole) throws IOException {}
 
@@ -91,17 +110,39 @@ final class ListingMerge {
   }
 
   void run(CopyEntry top, Entries rest) throws IOException {
+    CopyEntry second = rest.next();
+    if (second != null && second.error() != null && second.path().isEmpty()) {
+      throw second.error();
+    }
     present = target.next();
-    for (CopyEntry entry = top; entry != null; entry = rest.next()) {
-      CopyEntry old = advanceTo(entry.path());
-      leaveTo(entry.depth());
-      visit(entry, old);
+    String leftOut = null;
+    for (CopyEntry entry = top; entry != null; entry = entry == top ? second : rest.next()) {
+      if (leftOut == null || !entry.isAtOrBelow(leftOut)) {
+        leftOut = add(entry) ? null : entry.path();
+      }
     }
     while (present != null && seeksPartials()) {
       visitSurplus(present);
     }
     leaveTo(0);
     decideDeferred();
+  }
+
+  /** Returns false if the entry is left out. What the target has at its path then stays. */
+  private boolean add(CopyEntry entry) throws IOException {
+    CopyEntry old = advanceTo(entry.path());
+    if (entry.error() != null) {
+      observer.fails(CopyEntry.join(root.from(), entry.path()), entry.error());
+    } else {
+      leaveTo(entry.depth());
+      if (visit(entry, old)) {
+        return true;
+      }
+    }
+    while (present != null && present.isAtOrBelow(entry.path())) {
+      pass(present);
+    }
+    return false;
   }
 
   private boolean seeksPartials() {
@@ -124,7 +165,7 @@ final class ListingMerge {
     return present;
   }
 
-  private void visit(CopyEntry entry, @Nullable CopyEntry old) throws IOException {
+  private boolean visit(CopyEntry entry, @Nullable CopyEntry old) throws IOException {
     Directory parent = open.peek();
     FileStat above = parent == null ? null : parent.step.old();
     Kind kind = entry.stat().isFile() ? Kind.FILE : Kind.CREATE;
@@ -132,23 +173,44 @@ final class ListingMerge {
         new CopyStep(
             kind, root, entry, old == null ? null : old.stat(), above == null ? 0 : above.inode());
     if (!observer.admits(step)) {
-      if (old != null) {
-        pass(old);
-      }
-    } else if (old == null) {
-      copy(step, parent);
+      return false;
+    }
+    boolean inTheWay =
+        old != null
+            && options.syncs()
+            && entry.stat().type() != old.stat().type()
+            && !old.isSpecial();
+    if (old == null) {
+      copy(limited(step), parent);
     } else if (entry.stat().isDirectory() && old.stat().isDirectory()) {
-      open.push(new Directory(step));
-      present = target.next();
-    } else if (options.syncs() && entry.stat().type() != old.stat().type() && !old.isSpecial()) {
-      removeInTheWay(old);
-      copy(new CopyStep(kind, root, entry, null, step.inode()), parent);
+      enter(limited(step), old.stat());
+    } else if (inTheWay) {
+      if (!removeInTheWay(old)) {
+        return false;
+      }
+      copy(limited(new CopyStep(kind, root, entry, null, step.inode())), parent);
     } else if (entry.stat().isDirectory()) {
-      throw new PosixException(Errno.EEXIST, step.to() + " exists and is not a directory");
+      observer.fails(
+          step.to(),
+          new PosixException(Errno.EEXIST, step.to() + " exists and is not a directory"));
+      return false;
     } else {
       pass(old);
-      update(step, old, parent);
+      update(limited(step), old, parent);
     }
+    return true;
+  }
+
+  private CopyStep limited(CopyStep step) throws IOException {
+    return step.limited(observer.limit(step));
+  }
+
+  private void enter(CopyStep step, FileStat old) throws IOException {
+    if (observer.copiesModes() && (old.mode() & ~options.mode(step) & 011) != 0) {
+      plan.creations.add(step.as(Kind.RESTRICT, old.inode()));
+    }
+    open.push(new Directory(step));
+    present = target.next();
   }
 
   private void update(CopyStep step, CopyEntry old, @Nullable Directory parent) throws IOException {
@@ -182,7 +244,7 @@ final class ListingMerge {
 
   private void updateAttributes(CopyStep step, boolean changed) throws IOException {
     FileStat old = requireNonNull(step.old());
-    if (changed || !options.syncs() || !options.sameAttributes(step.stat(), old)) {
+    if (changed || !options.syncs() || !options.sameAttributes(step, old)) {
       plan.attributes.add(step.as(Kind.ATTRIBUTES, old.inode()));
     }
   }
@@ -242,7 +304,9 @@ final class ListingMerge {
         open.getFirst().changed = true;
       }
       pass(entry);
-    } else if (options.delete && !entry.isSpecial()) {
+    } else if (options.delete
+        && !entry.isSpecial()
+        && observer.mayRemove(removal(Kind.REMOVE, entry))) {
       boolean whole = remove(entry, plan.surplus);
       open.getFirst().changed |= whole;
       observer.removes(entry, whole);
@@ -251,14 +315,23 @@ final class ListingMerge {
     }
   }
 
-  private void removeInTheWay(CopyEntry old) throws IOException {
-    String conflict = root.to() + ": " + old.path() + " has a different file type in the target";
-    if (!options.delete) {
-      throw new PosixException(Errno.EEXIST, conflict + "; use --delete to replace it");
-    } else if (!remove(old, plan.inTheWay)) {
-      throw new PosixException(
-          Errno.EEXIST, conflict + ", and replacing it would delete excluded files");
+  private boolean removeInTheWay(CopyEntry old) throws IOException {
+    if (options.delete && remove(old, plan.inTheWay)) {
+      return true;
     }
+    String path = CopyEntry.join(root.to(), old.path());
+    String remedy =
+        options.delete
+            ? ", and replacing it would delete excluded files"
+            : "; use --delete to replace it";
+    if (options.delete) {
+      plan.dropped.add(path);
+    }
+    observer.fails(
+        path,
+        new PosixException(
+            Errno.EEXIST, path + " has a different file type in the target" + remedy));
+    return false;
   }
 
   /** Plans a removal, contents first. Returns false if the entry stays for an exclude pattern. */

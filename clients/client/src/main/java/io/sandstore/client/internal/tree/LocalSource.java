@@ -1,12 +1,14 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.host.internal.SystemError;
 import io.sandstore.wire.Change;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
@@ -41,12 +43,16 @@ final class LocalSource implements CopySource {
 
   @Override
   public Reader open(String path) throws IOException {
-    FileStat version = LocalWalk.stat(path(path), true);
+    FileStat version = LocalWalk.statAsSource(path(path), true);
     FileChannel file = FileChannel.open(path(path));
     return new Reader() {
       @Override
       public int read(ByteBuffer into, long offset) throws IOException {
-        return file.read(into, offset);
+        try {
+          return file.read(into, offset);
+        } catch (IOException e) {
+          throw SystemError.EIO.caused(e) ? new FileSystemException(path, null, e.getMessage()) : e;
+        }
       }
 
       @Override
@@ -77,8 +83,9 @@ final class LocalSource implements CopySource {
   /** Returns false if a source has vanished or changed its permissions since it was listed. */
   static boolean hasListedMode(CopyStep file) {
     try {
-      int mode = (int) Files.getAttribute(Path.of(file.from()), "unix:mode");
-      return (mode & 07777) == file.stat().mode();
+      Path path = Path.of(file.from());
+      int mode = (int) Files.getAttribute(path, "unix:mode");
+      return LocalAcl.modeWithout(path, mode & 07777) == file.stat().mode();
     } catch (IOException e) {
       return false;
     }

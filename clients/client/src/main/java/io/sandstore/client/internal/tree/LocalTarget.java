@@ -27,8 +27,10 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.BasicFileAttributeView;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -41,60 +43,86 @@ final class LocalTarget implements CopyTarget {
   private static final FileAttribute<?> OWNER_ONLY =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
-  private static final FileAttribute<?> PRIVATE_DIRECTORY =
-      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+  /** From the highest bit of a mode to the lowest. */
+  private static final List<PosixFilePermission> BY_BIT = List.of(PosixFilePermission.values());
 
   private static final Set<OpenOption> EXCLUSIVE = Set.of(WRITE, CREATE_NEW);
 
   private final CopyContext context;
+  private final CopyPlan plan;
   private final CopyOptions options;
   private final ClusterSource source;
   private final Host host;
-  private boolean severalTops;
 
-  LocalTarget(CopyContext context, ClusterSource source) {
+  LocalTarget(CopyContext context, CopyPlan plan, ClusterSource source) {
     this.context = context;
+    this.plan = plan;
     this.options = context.options();
     this.source = source;
     this.host = context.client().parts().host();
   }
 
   @Override
-  public void prepare(CopyPlan plan) {
-    severalTops = plan.tops.size() > 1;
+  public void remove(Spool.Cursor<CopyStep> steps) throws IOException {
+    steps.forEach(step -> runOrDrop(step, () -> remove(step, Path.of(step.to()))));
   }
 
-  @Override
-  public void remove(Spool.Cursor<CopyStep> steps) throws IOException {
-    for (CopyStep step = steps.next(); step != null; step = steps.next()) {
-      if (step.kind() == CopyStep.Kind.LEFTOVER) {
-        LocalPartials.removeUnlessActive(Path.of(step.to()), context.listener());
-      } else {
-        Files.deleteIfExists(Path.of(step.to()));
-      }
+  private void remove(CopyStep step, Path path) throws IOException {
+    if (step.kind() == CopyStep.Kind.LEFTOVER) {
+      LocalPartials.removeUnlessActive(path, context.listener());
+    } else {
+      Files.deleteIfExists(path);
+    }
+  }
+
+  private void runOrDrop(CopyStep step, Attempts.Task task) throws IOException {
+    if (!context.failures().attempt(step.to(), task)) {
+      plan.dropped.add(step.to());
     }
   }
 
   @Override
   public void create(Spool.Cursor<CopyStep> steps, Spool.Sink<CopyStep> unfinished)
       throws IOException {
-    for (CopyStep step = steps.next(); step != null; step = steps.next()) {
+    for (CopyStep next = steps.next(); next != null; next = steps.next()) {
+      CopyStep step = next;
       if (step.kind() == CopyStep.Kind.LEAVE) {
         unfinished.accept(step.as(CopyStep.Kind.ATTRIBUTES, 0));
-      } else if (step.stat().isSymlink()) {
-        createLink(step, Path.of(step.to()));
-      } else if (step.isTop()) {
-        Files.createDirectories(requireNonNull(Path.of(step.to()).toAbsolutePath().getParent()));
-        createDirectory(Path.of(step.to()));
       } else {
-        createDirectory(Path.of(step.to()));
+        runOrDrop(step, () -> create(step, Path.of(step.to())));
       }
     }
   }
 
-  private static void createDirectory(Path path) throws IOException {
+  private void create(CopyStep step, Path path) throws IOException {
+    if (step.kind() == CopyStep.Kind.RESTRICT) {
+      restrict(path, requireNonNull(step.old()), options.mode(step));
+    } else if (step.stat().isSymlink()) {
+      createLink(step, path);
+    } else {
+      if (step.isTop()) {
+        Files.createDirectories(requireNonNull(path.toAbsolutePath().getParent()));
+      }
+      createDirectory(step, path);
+    }
+  }
+
+  private static void restrict(Path path, FileStat old, int mode) throws IOException {
+    if ((old.mode() & ~mode & 077) != 0) {
+      Files.setAttribute(path, "unix:mode", old.mode() & (mode | ~077));
+    }
+  }
+
+  /**
+   * Others can read it from the start, because the copy that follows an interruption would not
+   * widen it. They cannot place a link in it before it is filled.
+   */
+  private void createDirectory(CopyStep step, Path path) throws IOException {
+    int mode = options.preserve ? 0700 : (options.mode(step) & 0755) | 0700;
+    Set<PosixFilePermission> permissions = EnumSet.allOf(PosixFilePermission.class);
+    permissions.removeIf(permission -> (mode & (0400 >> BY_BIT.indexOf(permission))) == 0);
     try {
-      Files.createDirectory(path, PRIVATE_DIRECTORY);
+      Files.createDirectory(path, PosixFilePermissions.asFileAttribute(permissions));
     } catch (FileAlreadyExistsException e) {
       if (!Files.isDirectory(path, NOFOLLOW_LINKS)) {
         throw new FileAlreadyExistsException(
@@ -112,7 +140,7 @@ final class LocalTarget implements CopyTarget {
       Files.createSymbolicLink(path, target);
     }
     if (options.preserve) {
-      setAttributes(path, step.stat());
+      setAttributes(path, step.stat(), 0);
     }
     context.listener().file();
   }
@@ -121,7 +149,7 @@ final class LocalTarget implements CopyTarget {
   public boolean batches(CopyStep file) {
     FileStat old = file.old();
     return file.isTop()
-        ? severalTops && !Files.exists(Path.of(file.to()), NOFOLLOW_LINKS)
+        ? plan.tops.size() > 1 && !Files.exists(Path.of(file.to()), NOFOLLOW_LINKS)
         : old == null || (old.isFile() && options.way != CopyOptions.Way.IN_PLACE);
   }
 
@@ -134,7 +162,7 @@ final class LocalTarget implements CopyTarget {
     List<CopyStep> remaining = new ArrayList<>();
     for (int i = 0; i < files.size(); i++) {
       byte[] bytes = contents.get(i).orElse(null);
-      if (bytes == null || !tryWrite(files.get(i), bytes)) {
+      if (bytes == null || plan.isDropped(files.get(i).to()) || !tryWrite(files.get(i), bytes)) {
         remaining.add(files.get(i));
       } else {
         context.listener().bytes(bytes.length);
@@ -149,14 +177,25 @@ final class LocalTarget implements CopyTarget {
     Spool.Sink<FileChannel> content = out -> FileBytes.write(bytes, FileBytes.to(out, true));
     try {
       if (file.old() == null) {
-        fill(path, EXCLUSIVE, content);
-        setAttributes(path, file.stat());
+        createSmall(path, content);
+        setAttributes(path, file.stat(), options.mode(file));
       } else {
-        replace(path, file.stat(), content);
+        replace(file, file.stat(), content);
       }
       return true;
     } catch (FileSystemException e) {
       return false;
+    }
+  }
+
+  /** Leaves no partial file if the disk is full. */
+  private static void createSmall(Path path, Spool.Sink<FileChannel> content) throws IOException {
+    FileChannel out = FileChannel.open(path, EXCLUSIVE, OWNER_ONLY);
+    try (out) {
+      content.accept(out);
+    } catch (IOException e) {
+      Files.deleteIfExists(path);
+      throw e;
     }
   }
 
@@ -171,13 +210,14 @@ final class LocalTarget implements CopyTarget {
           out -> context.transfer(source, file.from(), in, FileBytes.to(out, regular), 0, reached);
       if (options.resumes() && (isFile || !Files.exists(path))) {
         resume(file, in, reached);
-      } else if (isLinkInTree || (isFile && options.way != CopyOptions.Way.IN_PLACE)) {
-        replace(path, file.stat(in.version()), content);
+      } else if (isLinkInTree
+          || (options.way != CopyOptions.Way.IN_PLACE
+              && (isFile || !Files.exists(path, NOFOLLOW_LINKS)))) {
+        replace(file, file.stat(in.version()), content);
+      } else if (regular) {
+        writeInPlace(file, file.stat(in.version()), content);
       } else {
-        fill(path, Set.of(WRITE, CREATE, TRUNCATE_EXISTING), content);
-        if (regular) {
-          setAttributes(path, file.stat(in.version()));
-        }
+        fill(path, content);
       }
     } catch (NoSuchFileException e) {
       if (PartialFiles.hasPartialName(String.valueOf(e.getFile()))
@@ -220,8 +260,7 @@ final class LocalTarget implements CopyTarget {
       }
       context.transfer(source, file.from(), in, FileBytes.to(out, true), kept, reached);
     }
-    setAttributes(partial, file.stat(in.version()));
-    Files.move(partial, Path.of(file.to()), StandardCopyOption.ATOMIC_MOVE);
+    publish(partial, file, file.stat(in.version()));
     context.temporaries().forget(key);
   }
 
@@ -245,9 +284,9 @@ final class LocalTarget implements CopyTarget {
     return FileChannel.open(partial, Set.of(READ, WRITE, CREATE_NEW), OWNER_ONLY);
   }
 
-  private void replace(Path path, FileStat stat, Spool.Sink<FileChannel> content)
+  private void replace(CopyStep file, FileStat stat, Spool.Sink<FileChannel> content)
       throws IOException {
-    Path temporary = PartialFiles.temporary(host, path);
+    Path temporary = PartialFiles.temporary(host, Path.of(file.to()));
     String key = temporary.toString();
     try {
       try (FileChannel out =
@@ -262,8 +301,7 @@ final class LocalTarget implements CopyTarget {
         }
         content.accept(out);
       }
-      setAttributes(temporary, stat);
-      Files.move(temporary, path, StandardCopyOption.ATOMIC_MOVE);
+      publish(temporary, file, stat);
     } catch (IOException | RuntimeException e) {
       Files.deleteIfExists(temporary);
       throw e;
@@ -272,19 +310,59 @@ final class LocalTarget implements CopyTarget {
     }
   }
 
-  private static void fill(Path path, Set<OpenOption> flags, Spool.Sink<FileChannel> content)
+  /** Gives a complete file its attributes and name. It keeps the group of one that it replaces. */
+  private void publish(Path temporary, CopyStep file, FileStat stat) throws IOException {
+    Path path = Path.of(file.to());
+    FileStat old =
+        Files.isRegularFile(path, NOFOLLOW_LINKS) ? LocalWalk.statAsSource(path, false) : null;
+    int mode = options.mode(file, stat, old);
+    if (old != null && !options.preserve && !setGroup(temporary, old.gid())) {
+      mode = ModeLimit.forAnyGroup(mode);
+    }
+    setAttributes(temporary, stat, mode);
+    Files.move(temporary, path, StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  private static boolean setGroup(Path path, int gid) throws IOException {
+    try {
+      Files.setAttribute(path, "unix:gid", gid);
+      return true;
+    } catch (FileSystemException e) {
+      return false;
+    }
+  }
+
+  private void writeInPlace(CopyStep file, FileStat stat, Spool.Sink<FileChannel> content)
       throws IOException {
-    try (FileChannel out = FileChannel.open(path, flags, OWNER_ONLY)) {
+    Path path = Path.of(file.to());
+    FileStat old = Files.exists(path) ? LocalWalk.stat(path, true) : null;
+    int mode = options.mode(file, stat, old);
+    if (old != null) {
+      restrict(path, old, mode);
+    }
+    fill(path, content);
+    setAttributes(path, stat, mode);
+  }
+
+  private static void fill(Path path, Spool.Sink<FileChannel> content) throws IOException {
+    try (FileChannel out =
+        FileChannel.open(path, Set.of(WRITE, CREATE, TRUNCATE_EXISTING), OWNER_ONLY)) {
       content.accept(out);
     }
   }
 
   @Override
   public void setAttributes(Spool.Cursor<CopyStep> steps) throws IOException {
-    steps.forEach(step -> setAttributes(Path.of(step.to()), step.stat()));
+    steps.forEach(
+        step ->
+            context
+                .failures()
+                .attempt(
+                    step.to(),
+                    () -> setAttributes(Path.of(step.to()), step.stat(), options.mode(step))));
   }
 
-  private void setAttributes(Path path, FileStat stat) throws IOException {
+  private void setAttributes(Path path, FileStat stat, int mode) throws IOException {
     LinkOption[] itself = stat.isSymlink() ? new LinkOption[] {NOFOLLOW_LINKS} : new LinkOption[0];
     if (options.preserve) { // Before the mode, because a change of owner clears set-ID bits.
       Files.setAttribute(path, "unix:uid", stat.uid(), itself);
@@ -296,7 +374,7 @@ final class LocalTarget implements CopyTarget {
     Files.getFileAttributeView(path, BasicFileAttributeView.class, itself)
         .setTimes(FileTime.from(stat.mtime()), atime, null);
     if (!stat.isSymlink()) {
-      Files.setAttribute(path, "unix:mode", options.mode(stat));
+      Files.setAttribute(path, "unix:mode", mode);
     }
   }
 }

@@ -20,14 +20,17 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lists a tree on this machine with one stat call per entry, and leaves out entries that vanish
- * meanwhile. The names of large directories are sorted on disk.
+ * Lists a tree on this machine. It leaves out entries that vanish meanwhile, and marks those that
+ * it cannot read. The names of large directories are sorted on disk.
  */
 public final class LocalWalk implements Entries {
   /** The heap for the names of all open directories. Each may take a quarter of what is left. */
   private static final long NAME_BYTES_MAX = 32 << 20;
 
   private static final long NAME_BYTES_MIN = 128 << 10;
+
+  /** Separates a name in which the JDK has replaced bytes from its percent-encoded form. */
+  private static final String UNDECODABLE = "\0";
 
   private record Level(
       Path directory, CopyEntry entry, SortedNames names, Spool.Cursor<String> rest) {}
@@ -47,13 +50,18 @@ public final class LocalWalk implements Entries {
 
   /** Follows no link, not even at the top. */
   public static LocalWalk of(Path root) throws IOException {
-    return new LocalWalk(root, stat(root, false), CopySource.Scan.SOURCE);
+    return new LocalWalk(root, statAsSource(root, false), CopySource.Scan.SOURCE);
   }
 
   @Override
   public @Nullable CopyEntry next() throws IOException {
     if (last != null && last.stat().isDirectory()) {
-      enter(last);
+      try {
+        enter(last);
+      } catch (IOException e) {
+        last = unreadable(last.path(), last.depth(), e);
+        return last;
+      }
     }
     last = top == null ? null : entry("", root, top);
     top = null;
@@ -80,11 +88,8 @@ public final class LocalWalk implements Entries {
     SortedNames names = new SortedNames(Math.max(NAME_BYTES_MIN, (NAME_BYTES_MAX - nameBytes) / 4));
     try (DirectoryStream<Path> children = Files.newDirectoryStream(directory)) {
       for (Path child : children) {
-        try {
-          names.add(text(requireNonNull(child.getFileName()), child));
-        } catch (NotCopiedException e) {
-          unreadable(e);
-        }
+        Path name = requireNonNull(child.getFileName());
+        names.add(isDecodable(name) ? name.toString() : name + UNDECODABLE + encodedName(child));
       }
       levels.push(new Level(directory, entry, names, names.sorted()));
       nameBytes += names.heapBytes();
@@ -93,36 +98,54 @@ public final class LocalWalk implements Entries {
       throw requireNonNull(e.getCause());
     } catch (IOException e) {
       names.close();
-      unreadable(e);
+      throw e;
     }
   }
 
   private @Nullable CopyEntry child(Level parent, String name) throws IOException {
-    Path file = parent.directory.resolve(name);
+    String path = CopyEntry.join(parent.entry.path(), name);
     try {
-      FileStat stat = stat(file, false);
+      int split = name.indexOf(UNDECODABLE);
+      if (split >= 0) {
+        throw undecodable(
+            parent.directory + "/" + name.substring(0, split),
+            "file name " + name.substring(split + 1));
+      }
+      Path file = parent.directory.resolve(name);
+      FileStat stat = statInTree(file, false);
       boolean follows = stat.isSymlink() && scan == CopySource.Scan.FOLLOWING_LINKS;
-      return entry(
-          CopyEntry.join(parent.entry.path(), name), file, follows ? follow(file, stat) : stat);
+      return entry(path, file, follows ? follow(file, stat) : stat);
     } catch (NoSuchFileException e) {
       // If the directory itself has moved, its files must not count as deleted.
-      if (stat(parent.directory, true).inode() != parent.entry.stat().inode()) {
-        unreadable(e);
-      }
+      return isInPlace(parent) ? null : unreadable(path, levels.size(), e);
     } catch (IOException e) {
-      unreadable(e);
+      return unreadable(path, levels.size(), e);
     }
-    return null;
+  }
+
+  private static boolean isInPlace(Level level) {
+    try {
+      return stat(level.directory, true).inode() == level.entry.stat().inode();
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   private CopyEntry entry(String path, Path file, FileStat stat) throws IOException {
-    String target = stat.isSymlink() ? text(Files.readSymbolicLink(file), file) : "";
+    String target = "";
+    if (stat.isSymlink()) {
+      Path link = Files.readSymbolicLink(file);
+      if (!isDecodable(link)) {
+        throw undecodable(file.toString(), "link's target");
+      }
+      target = link.toString();
+    }
     return new CopyEntry(path, levels.size(), 0, stat, target, null);
   }
 
   private FileStat follow(Path link, FileStat itself) throws IOException {
     try {
-      FileStat target = stat(link, true);
+      FileStat target = statInTree(link, true);
       for (Level above : levels) {
         if (above.entry.stat().inode() == target.inode()
             && Files.isSameFile(above.directory, link)) {
@@ -135,30 +158,52 @@ public final class LocalWalk implements Entries {
     }
   }
 
-  private void unreadable(IOException cause) throws IOException {
-    if (scan != CopySource.Scan.READABLE_TARGET) {
+  private static CopyEntry unreadable(String path, int depth, IOException cause)
+      throws IOException {
+    if (!EntryFailures.affectsOnePath(cause)) {
       throw cause;
     }
+    return CopyEntry.unreadable(path, depth, cause);
   }
 
   /** The JDK replaces bytes that it cannot decode, which would give different files one name. */
-  private static String text(Path name, Path file) throws NotCopiedException {
+  private static boolean isDecodable(Path name) {
     String text = name.toString();
     try {
-      if ((text.indexOf(0xfffd) < 0 && text.indexOf('?') < 0) || Path.of(text).equals(name)) {
-        return text;
-      }
+      return (text.indexOf(0xfffd) < 0 && text.indexOf('?') < 0) || Path.of(text).equals(name);
     } catch (InvalidPathException e) {
-      // The replacement character itself cannot be encoded.
+      return false; // The replacement character itself cannot be encoded.
     }
-    throw new NotCopiedException(
-        file.toString(),
-        "file name cannot be decoded in this locale; use a UTF-8 locale (LC_ALL=C.UTF-8) "
-            + "or rename the file");
+  }
+
+  private static String encodedName(Path file) {
+    return CopyEntry.nameOf(file.toUri().getRawPath().replaceFirst("/\\z", ""));
+  }
+
+  private static NotCopiedException undecodable(String file, String what) {
+    return new NotCopiedException(
+        file,
+        System.getProperty("sun.jnu.encoding", "").equals("UTF-8")
+            ? "the %s is not valid UTF-8; rename it, for example with convmv".formatted(what)
+            : "the %s cannot be decoded in this locale; use a UTF-8 locale (LC_ALL=C.UTF-8)"
+                .formatted(what));
+  }
+
+  private FileStat statInTree(Path file, boolean followLink) throws IOException {
+    return stat(file, followLink, scan != CopySource.Scan.TARGET);
+  }
+
+  /** Like {@link #stat(Path, boolean)}, with the mode that a copy without its ACL may have. */
+  static FileStat statAsSource(Path file, boolean followLink) throws IOException {
+    return stat(file, followLink, true);
   }
 
   /** Reports every kind of special file as a FIFO. */
   static FileStat stat(Path file, boolean followLink) throws IOException {
+    return stat(file, followLink, false);
+  }
+
+  private static FileStat stat(Path file, boolean followLink, boolean dropsAcl) throws IOException {
     String wanted = "unix:ino,mode,uid,gid,size,lastAccessTime,lastModifiedTime,ctime";
     Map<String, Object> values =
         followLink
@@ -178,7 +223,9 @@ public final class LocalWalk implements Entries {
     return new FileStat(
         number(values, "ino"),
         type,
-        mode & 07777,
+        dropsAcl && type != FileStat.Type.SYMLINK
+            ? LocalAcl.modeWithout(file, mode & 07777)
+            : mode & 07777,
         (int) number(values, "uid"),
         (int) number(values, "gid"),
         type == FileStat.Type.FILE ? number(values, "size") : 0,

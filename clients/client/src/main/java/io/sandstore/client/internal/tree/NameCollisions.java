@@ -52,17 +52,17 @@ class NameCollisions implements Closeable {
 
   private final CopyStep.Root root;
   private final CopyPlan plan;
-  private final CopyPlan.Sample skipped;
+  private final EntryFailures failures;
 
   /** Each is a directory, a folded name, NUL, an origin and the name. */
   private final SortedNames keys = new SortedNames(16 << 20);
 
   private boolean anyNew;
 
-  NameCollisions(CopyStep.Root root, CopyPlan plan, CopyPlan.Sample skipped) {
+  NameCollisions(CopyStep.Root root, CopyPlan plan, EntryFailures failures) {
     this.root = root;
     this.plan = plan;
-    this.skipped = skipped;
+    this.failures = failures;
   }
 
   void add(String path, Origin origin) throws IOException {
@@ -128,7 +128,10 @@ class NameCollisions implements Closeable {
   }
 
   void drop(String path, String other) {
-    skipped.add("%s (collides with %s)".formatted(CopyEntry.join(root.from(), path), other));
+    failures.add(
+        new NotCopiedException(
+            "%s (collides with %s)".formatted(CopyEntry.join(root.from(), path), other),
+            "skipped: the target disk cannot hold both names"));
     plan.dropped.add(CopyEntry.join(root.to(), path));
   }
 

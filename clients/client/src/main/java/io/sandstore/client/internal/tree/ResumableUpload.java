@@ -61,7 +61,8 @@ record ResumableUpload(
 
   private FileStat writeUnnamed() throws IOException {
     PartialUpload partial =
-        PartialUpload.create(context, path, AtomicFile.PRIVATE, PartialFiles.version(in.version()));
+        PartialUpload.create(
+            context, path, atomic.initialMode(), PartialFiles.version(in.version()));
     return partial.complete(
         out -> complete(out, partial.takeOver(out)), atomic, context.options().resumes());
   }

@@ -11,12 +11,8 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Passes the removals of a sync to {@link TreeDelete}, after checking all of its trees. */
 final class SyncRemovals {
-  private static final TreeDelete.Failures STOP =
-      cause -> {
-        throw cause;
-      };
-
   private final CopyContext context;
+  private final CopyPlan plan;
   private final SandstoreClient client;
   private final Outages outages;
   private final Protection protection;
@@ -24,14 +20,15 @@ final class SyncRemovals {
   /** Trees with schedules or snapshots. They need the protection, which is not thread-safe. */
   private final Set<Long> protectedTrees = ConcurrentHashMap.newKeySet();
 
-  SyncRemovals(CopyContext context, Protection protection) {
+  SyncRemovals(CopyContext context, CopyPlan plan, Protection protection) {
     this.context = context;
+    this.plan = plan;
     this.client = context.client();
     this.outages = context.outages();
     this.protection = protection;
   }
 
-  void prepare(CopyPlan plan) throws IOException {
+  void prepare() throws IOException {
     Set<String> tops = new LinkedHashSet<>();
     try (Workers workers = context.workers()) {
       for (Spool<CopyStep> phase : List.of(plan.inTheWay, plan.surplus)) {
@@ -42,13 +39,19 @@ final class SyncRemovals {
                     tops.add(step.root().to());
                   }
                   if (step.kind() == CopyStep.Kind.REMOVE_TREE) {
-                    workers.start(Workers.STREAM, () -> outages.run(() -> check(named(step))));
+                    workers.start(Workers.STREAM, () -> checkOrDrop(step));
                   }
                 });
       }
     }
     for (String top : tops) {
       outages.run(() -> protection.before(top, top));
+    }
+  }
+
+  private void checkOrDrop(CopyStep step) throws IOException {
+    if (!context.failures().attempt(step.to(), () -> outages.run(() -> check(named(step))))) {
+      plan.dropped.add(step.to());
     }
   }
 
@@ -87,12 +90,18 @@ final class SyncRemovals {
           () -> remove(entry, Protection.none(client), new StepBatch(client.parts())));
     } else {
       outages.run(
-          () -> batch.rmdir(entry.parent(), entry.name(), inode, StepBatch.orFail(entry.path())));
+          () -> batch.rmdir(entry.parent(), entry.name(), inode, cause -> fail(entry, cause)));
     }
   }
 
   private void remove(NamedEntry entry, Protection rules, StepBatch batch) throws IOException {
-    outages.run(() -> new TreeDelete(client, rules).remove(entry, batch, STOP));
+    outages.run(
+        () -> new TreeDelete(client, rules).remove(entry, batch, cause -> fail(entry, cause)));
+  }
+
+  private void fail(NamedEntry entry, PosixException cause) throws IOException {
+    context.failures().addOrThrow(entry.path(), cause);
+    plan.dropped.add(entry.path());
   }
 
   private static NamedEntry named(CopyStep step) {

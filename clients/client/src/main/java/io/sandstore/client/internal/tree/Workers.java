@@ -4,20 +4,16 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Host;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
-import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.file.FileSystemException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the tasks of a copy concurrently, up to a total weight. An error of one file lets the others
- * continue and is thrown at the end. Only one thread may call it.
+ * Runs the tasks of a copy concurrently, up to a total weight. The error of a task is thrown by a
+ * later call. Only one thread may call it.
  */
 final class Workers implements Closeable {
   /** The weight of a file that is streamed. */
@@ -32,7 +28,6 @@ final class Workers implements Closeable {
   private final int capacity;
   private final List<Running> running = new ArrayList<>();
   private int load;
-  private @Nullable IOException failure;
 
   Workers(Host host, int streams) {
     this.host = host;
@@ -60,27 +55,10 @@ final class Workers implements Closeable {
         if (task.result.isDone()) {
           running.remove(task);
           load -= task.weight;
-          collect(task);
+          Waits.join(host.clock(), task.result, SandFile.FOREVER);
         }
       }
     }
-  }
-
-  private void collect(Running task) throws IOException {
-    try {
-      Waits.join(host.clock(), task.result, SandFile.FOREVER);
-    } catch (IOException e) {
-      if (!affectsOneFile(e)) {
-        throw e;
-      }
-      failure = failure == null ? e : failure;
-    }
-  }
-
-  private static boolean affectsOneFile(IOException error) {
-    return error instanceof PosixException e
-        ? !Outages.isOutage(e) && e.errno() != Errno.ENOSPC && e.errno() != Errno.EDQUOT
-        : error instanceof FileSystemException;
   }
 
   private CompletableFuture<?>[] results() {
@@ -97,8 +75,5 @@ final class Workers implements Closeable {
   public void close() throws IOException {
     await(CompletableFuture.allOf(results()));
     awaitAll();
-    if (failure != null) {
-      throw failure;
-    }
   }
 }

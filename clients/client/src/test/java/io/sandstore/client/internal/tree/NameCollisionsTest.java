@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -19,11 +20,13 @@ class NameCollisionsTest {
 
   private final Set<Path> stored = new HashSet<>();
   private final CopyPlan plan = new CopyPlan();
-  private final CopyPlan.Sample skipped = new CopyPlan.Sample();
+  private final List<String> skipped = new ArrayList<>();
+  private final EntryFailures failures =
+      new EntryFailures(error -> skipped.add(((NotCopiedException) error).getFile()));
 
   /** Looks names up as a case-insensitive disk does. */
   private NameCollisions ignoringCase(Path top) {
-    return new NameCollisions(new CopyStep.Root("/t", top.toString()), plan, skipped) {
+    return new NameCollisions(new CopyStep.Root("/t", top.toString()), plan, failures) {
       @Override
       boolean exists(Path path) {
         String[] names = path.toFile().getParentFile().list();
@@ -43,7 +46,8 @@ class NameCollisionsTest {
       }
       collisions.resolve();
     }
-    return skipped.toString().replace(target + "/", "");
+    failures.close();
+    return String.join(", ", skipped).replace(target + "/", "");
   }
 
   @Test

@@ -3,7 +3,9 @@ package io.sandstore.cli.internal.connection;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.testkit.ErrorText;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.LinkedHashMap;
@@ -11,7 +13,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /**
  * A command that runs with a client of one cluster. Paths in the cluster are absolute; a missing
@@ -30,6 +34,17 @@ public abstract class FileCommand implements Callable<Integer> {
   /** The exit code if {@link #run} returns normally. */
   protected ExitCode exitCode = ExitCode.DONE;
 
+  @Spec CommandSpec command = CommandSpec.create();
+
+  /** The errors of single paths. The command fails with them after {@link #run}. */
+  @SuppressWarnings("this-escape") // Nothing is reported before the command runs.
+  protected final EntryFailures failures = new EntryFailures(this::report);
+
+  /** Handles one operand. */
+  public interface PathAction {
+    void run(String path) throws IOException;
+  }
+
   protected abstract void run(SandstoreClient client) throws IOException, InterruptedException;
 
   /** Returns true if this call can destroy data or access. It then names its cluster first. */
@@ -40,11 +55,13 @@ public abstract class FileCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     SandstoreClient client = target.connect();
-    try (client) {
+    try (client;
+        failures) {
       if (isDestructive()) {
         target.where.announce();
       }
       run(client);
+      failures.requireNone();
     } catch (IOException e) {
       exitCode = ExitCode.of(e);
       throw e;
@@ -52,6 +69,30 @@ public abstract class FileCommand implements Callable<Integer> {
       target.where.stopWatching(exitCode == ExitCode.UNAVAILABLE);
     }
     return exitCode.number();
+  }
+
+  private void report(IOException error) {
+    command.commandLine().getErr().println("sandstore: " + ErrorText.of(error));
+  }
+
+  /** Returns the expansion of patterns for a command that only reads their matches. */
+  protected final Patterns toRead(SandstoreClient client) {
+    return new Patterns(client, Patterns.Brackets.SETS, failures);
+  }
+
+  protected final Patterns toChange(SandstoreClient client) {
+    return new Patterns(client, Patterns.Brackets.LITERAL, failures);
+  }
+
+  /** Runs an action on each path. An error of one does not stop the others. */
+  protected final void forEach(List<String> paths, PathAction action) throws IOException {
+    for (String path : paths) {
+      if (paths.size() == 1 && failures.count() == 0) {
+        action.run(path); // Its error needs no prefix.
+      } else {
+        failures.attempt(path, () -> action.run(path));
+      }
+    }
   }
 
   /**
@@ -97,7 +138,11 @@ public abstract class FileCommand implements Callable<Integer> {
     Map<String, String> byName = new LinkedHashMap<>();
     for (String source : sources) {
       String other = byName.putIfAbsent(ClusterFiles.name(source), source);
-      if (other != null && !other.equals(source) && !client.lstat(source).isDirectory()) {
+      if (other != null
+          && !other.equals(source)
+          && ClusterFiles.find(client, source, false)
+              .filter(stat -> !stat.isDirectory())
+              .isPresent()) {
         throw new PosixException(
             Errno.EEXIST,
             "%s and %s have the same name and would replace each other; nothing was changed"
@@ -107,9 +152,9 @@ public abstract class FileCommand implements Callable<Integer> {
   }
 
   /** Rejects several sources for a target that is not a directory. */
-  public static void checkTarget(
-      String verb, List<String> sources, Object target, boolean directory) throws PosixException {
-    if (sources.size() > 1 && !directory) {
+  public static void checkTarget(String verb, boolean several, Object target, boolean directory)
+      throws PosixException {
+    if (several && !directory) {
       throw new PosixException(
           Errno.ENOTDIR,
           target + " is not a directory; " + verb + " several sources needs a target directory");

@@ -3,13 +3,13 @@ package io.sandstore.cli.internal.connection;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.DirectoryCursor;
+import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.ShellPattern;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.Pattern;
-import java.util.regex.PatternSyntaxException;
 
 /**
  * Patterns of a shell in paths of the cluster: {@code *}, {@code ?}, {@code [a-z]} and {@code
@@ -18,72 +18,106 @@ import java.util.regex.PatternSyntaxException;
  */
 public final class Patterns {
 
-  private Patterns() {}
+  /** The meaning of brackets, which are common in the names of web projects. */
+  public enum Brackets {
+    /** A set of characters, unless an entry has the very name. */
+    SETS,
+    /** Part of the name, so that a command that changes files never hits another one. */
+    LITERAL
+  }
+
+  private final SandstoreClient client;
+  private final Brackets brackets;
+  private final EntryFailures failures;
 
   /**
-   * The paths that are meant, absolute: what has the very name, else all that a pattern fits, in
-   * the order of their names.
-   *
-   * @throws PosixException ENOENT if a pattern fits nothing
+   * @param failures receives the operands that match nothing, and directories that cannot be read
    */
-  public static List<String> expand(SandstoreClient client, List<String> paths) throws IOException {
+  public Patterns(SandstoreClient client, Brackets brackets, EntryFailures failures) {
+    this.client = client;
+    this.brackets = brackets;
+    this.failures = failures;
+  }
+
+  /** Expands each operand. An invalid one fails before any path is returned. */
+  public List<String> expand(List<String> operands) throws IOException {
+    operands.forEach(FileCommand::absolute);
     List<String> all = new ArrayList<>();
-    for (String path : paths) {
-      String absolute = FileCommand.absolute(path);
-      boolean directories = path.endsWith("/");
-      if (!hasWildcard(path) || exists(client, absolute)) {
-        if (directories && exists(client, absolute)) {
-          FileCommand.checkSlash(path, ClusterFiles.isDirectory(client, absolute));
-        }
-        all.add(absolute);
-        continue;
-      }
-      List<String> fitting = List.of("/");
-      String[] names = replaceEscapes(path, "%5C$0").substring(1).split("/", -1);
-      for (int i = 0; i < names.length && !fitting.isEmpty(); i++) {
-        fitting = step(client, fitting, names[i], directories || i < names.length - 1);
-      }
-      if (fitting.isEmpty()) {
-        throw new PosixException(Errno.ENOENT, "no path matches " + absolute);
-      }
-      all.addAll(fitting);
+    for (String operand : operands) {
+      failures.attempt(FileCommand.absolute(operand), () -> all.addAll(expand(operand)));
     }
     return all;
   }
 
-  private static List<String> step(
-      SandstoreClient client, List<String> directories, String name, boolean more)
+  /**
+   * Returns the absolute path with the very name, or else all that match, sorted by name.
+   *
+   * @throws PosixException ENOENT if a pattern matches nothing
+   */
+  public List<String> expand(String operand) throws IOException {
+    String absolute = FileCommand.absolute(operand);
+    boolean directories = operand.endsWith("/");
+    if (!hasWildcard(operand) || exists(absolute)) {
+      if (directories && exists(absolute)) {
+        FileCommand.checkSlash(operand, ClusterFiles.isDirectory(client, absolute));
+      }
+      return List.of(absolute);
+    }
+    List<String> fitting = List.of("/");
+    String[] names = replaceEscapes(operand, "%5C$0").substring(1).split("/", -1);
+    for (int i = 0; i < names.length && !fitting.isEmpty(); i++) {
+      fitting = step(fitting, names[i], directories || i < names.length - 1);
+      if (fitting.isEmpty()
+          && brackets == Brackets.LITERAL
+          && isPattern(names[i])
+          && hasSet(names[i])) {
+        throw new PosixException(
+            Errno.EINVAL,
+            "no path matches %s: this command takes brackets literally; for a set of characters, use 'sandstore find DIR -name PATTERN'"
+                .formatted(absolute));
+      }
+    }
+    if (fitting.isEmpty()) {
+      throw new PosixException(Errno.ENOENT, "no path matches " + absolute);
+    }
+    return fitting;
+  }
+
+  private List<String> step(List<String> directories, String name, boolean more)
       throws IOException {
     List<String> fitting = new ArrayList<>();
     RequestPipeline<List<String>> queries =
         new RequestPipeline<>(client.parts().host(), fitting::addAll);
-    Pattern pattern = compile(name);
     for (String directory : directories) {
-      queries.add(() -> matchesIn(client, directory, name, pattern, more));
+      queries.add(
+          () -> {
+            List<String> matches = new ArrayList<>();
+            failures.attempt(directory, () -> matches.addAll(matchesIn(directory, name, more)));
+            return matches;
+          });
     }
     queries.finish();
     return fitting;
   }
 
-  private static List<String> matchesIn(
-      SandstoreClient client,
-      String directory,
-      String name,
-      Pattern pattern,
-      boolean onlyDirectories)
+  private List<String> matchesIn(String directory, String name, boolean onlyDirectories)
       throws IOException {
-    if (!isPattern(name)) {
+    if (name.indexOf('*') < 0 && name.indexOf('?') < 0) {
       String path = ClusterFiles.join(directory, plain(name));
-      boolean found =
-          onlyDirectories ? ClusterFiles.isDirectory(client, path) : exists(client, path);
-      return found ? List.of(path) : List.of();
+      if (onlyDirectories ? ClusterFiles.isDirectory(client, path) : exists(path)) {
+        return List.of(path);
+      } else if (!isPattern(name)) {
+        return List.of();
+      }
     }
+    ShellPattern pattern =
+        new ShellPattern(brackets == Brackets.SETS ? name : name.replaceAll("\\\\?\\[", "[[]"));
     List<String> matches = new ArrayList<>();
     DirectoryCursor entries =
         new DirectoryCursor((after, limit) -> client.readdir(directory, after, limit));
     for (var entry = entries.next(); entry != null; entry = entries.next()) {
       String path = ClusterFiles.join(directory, entry.name());
-      if (pattern.matcher(entry.name()).matches()
+      if (pattern.matches(entry.name())
           && (entry.name().charAt(0) != '.' || name.startsWith("."))
           && (!onlyDirectories
               || entry.stat().isDirectory()
@@ -94,7 +128,7 @@ public final class Patterns {
     return matches;
   }
 
-  private static boolean exists(SandstoreClient client, String path) throws IOException {
+  private boolean exists(String path) throws IOException {
     return Attempts.run(() -> client.lstat(path), Errno.ENOENT, Errno.ENOTDIR, Errno.ENAMETOOLONG);
   }
 
@@ -104,7 +138,7 @@ public final class Patterns {
   }
 
   /** Returns true if an argument is a pattern. An escape in a URL, such as %2A, is literal. */
-  public static boolean hasWildcard(String argument) {
+  public boolean hasWildcard(String argument) {
     return isPattern(replaceEscapes(argument, "_"));
   }
 
@@ -116,58 +150,18 @@ public final class Patterns {
         : FileCommand.absolute(argument.replaceAll("(?i)%(2A|3F|5B|5C)", replacement));
   }
 
-  private static boolean isPattern(String text) {
-    return text.indexOf('*') >= 0 || text.indexOf('?') >= 0 || text.indexOf('[') >= 0;
+  private boolean isPattern(String text) {
+    return text.indexOf('*') >= 0
+        || text.indexOf('?') >= 0
+        || (brackets == Brackets.SETS && text.indexOf('[') >= 0);
+  }
+
+  private static boolean hasSet(String name) {
+    int open = name.replace("\\[", "__").indexOf('[');
+    return open >= 0 && name.indexOf(']', open) > 0;
   }
 
   private static String plain(String name) {
     return name.replaceAll("\\\\(.)", "$1");
-  }
-
-  /**
-   * A pattern for one name.
-   *
-   * @throws IllegalArgumentException if a set of letters is none, as {@code [z-a]}
-   */
-  public static Pattern compile(String pattern) {
-    StringBuilder regex = new StringBuilder();
-    for (int i = 0; i < pattern.length(); i++) {
-      char c = pattern.charAt(i);
-      int end = c == '[' ? endOfSet(pattern, i) : -1;
-      if (end > 0) {
-        regex.append(set(pattern.substring(i + 1, end)));
-        i = end;
-      } else if (c == '*') {
-        regex.append(".*");
-      } else if (c == '?') {
-        regex.append('.');
-      } else {
-        boolean escaped = c == '\\' && i + 1 < pattern.length();
-        int letter = pattern.codePointAt(escaped ? ++i : i);
-        regex.append(Pattern.quote(Character.toString(letter)));
-        i += Character.charCount(letter) - 1;
-      }
-    }
-    try {
-      return Pattern.compile(regex.toString(), Pattern.DOTALL);
-    } catch (PatternSyntaxException e) {
-      throw new IllegalArgumentException("invalid pattern: " + pattern, e);
-    }
-  }
-
-  /** Where the set that begins at {@code begin} ends; -1 if it does not: then [ is a letter. */
-  private static int endOfSet(String pattern, int begin) {
-    int first = begin + 1;
-    if (first < pattern.length()
-        && (pattern.charAt(first) == '!' || pattern.charAt(first) == '^')) {
-      first++;
-    }
-    return pattern.indexOf(']', first + 1); // one that comes first is a letter of the set
-  }
-
-  private static String set(String letters) {
-    boolean not = letters.startsWith("!") || letters.startsWith("^");
-    String inner = not ? letters.substring(1) : letters;
-    return (not ? "[^" : "[") + inner.replaceAll("[\\[\\]\\\\^&]", "\\\\$0") + "]";
   }
 }

@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.FileCommand;
-import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -50,36 +49,36 @@ public final class AttributeCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException {
       prepare(client);
-      for (String path : Patterns.expand(client, paths)) {
-        FileStat top = client.lstat(path);
-        if (recursive && top.isDirectory()) {
-          changeContents(client, path, top);
-        }
-        if (changesLinks()) {
-          client.lsetattr(path, change(top));
-        } else {
-          client.setattr(path, change(top.isSymlink() ? client.stat(path) : top));
-        }
-      }
+      forEach(
+          toChange(client).expand(paths),
+          path -> {
+            FileStat top = client.lstat(path);
+            if (recursive && top.isDirectory()) {
+              changeContents(client, path, top);
+            }
+            if (changesLinks()) {
+              client.lsetattr(path, change(top));
+            } else {
+              client.setattr(path, change(top.isSymlink() ? client.stat(path) : top));
+            }
+          });
     }
 
     /** Changes each directory after its contents, because the caller may lose access to it. */
     private void changeContents(SandstoreClient client, String path, FileStat top)
         throws IOException {
       StepBatch changes = new StepBatch(client.parts());
-      TreeWalk.Unreadable denied = WalkCommands.flushAndFail(changes, path);
+      TreeWalk.Unreadable denied = WalkCommands.recording(failures, path);
       TreeWalk walk =
           new TreeWalk(client.parts(), path, top).revisitDirectories().onUnreadable(denied);
       for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
         FileStat stat = entry.stat();
         boolean due = stat.isDirectory() ? entry.leaving() : !stat.isSymlink() || changesLinks();
-        if (due && stat.links() == 0) { // The listing has withheld its mode and owner.
-          denied.accept(entry, new PosixException(Errno.EACCES, "cannot search its directory"));
-        } else if (due && entry.depth() > 0) {
+        if (due && !WalkCommands.isWithheld(entry, path, failures) && entry.depth() > 0) {
           changes.setattr(
               StepBatch.existing(stat.inode()),
               change(stat),
-              StepBatch.orFailUnlessGone(entry.below(path)));
+              failures.unlessGone(entry.below(path)));
         }
       }
       changes.flush();

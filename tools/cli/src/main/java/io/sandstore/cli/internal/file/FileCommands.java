@@ -6,6 +6,7 @@ import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
@@ -15,7 +16,6 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.testkit.ErrorText;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.Units;
 import io.sandstore.wire.Errno;
@@ -28,7 +28,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -97,18 +96,21 @@ public final class FileCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      List<String> all = Patterns.expand(client, paths);
-      for (String path : all) {
-        FileStat stat = client.stat(path);
-        if (!stat.isDirectory()) {
-          list(all.size() > 1 ? path : ClusterFiles.name(path), path, stat);
-          continue;
-        }
-        if (all.size() > 1 && !json) {
-          System.out.println(Escapes.value(path) + ":");
-        }
-        list(client, path);
+      List<String> all = toRead(client).expand(paths);
+      forEach(all, path -> listOperand(client, path, all.size() > 1 || paths.size() > 1));
+    }
+
+    private void listOperand(SandstoreClient client, String path, boolean several)
+        throws IOException {
+      FileStat stat = client.stat(path);
+      if (!stat.isDirectory()) {
+        list(several ? path : ClusterFiles.name(path), path, stat);
+        return;
       }
+      if (several && !json) {
+        System.out.println(Escapes.value(path) + ":");
+      }
+      list(client, path);
     }
 
     private void list(SandstoreClient client, String directory) throws IOException {
@@ -149,14 +151,14 @@ public final class FileCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      for (String path : Patterns.expand(client, paths)) {
-        FileStat stat = client.lstat(path);
-        if (json) {
-          Output.json(json(path, stat));
-        } else {
-          json(path, stat)
-              .forEach((k, v) -> System.out.printf("%-9s %s%n", k, Escapes.value(v.toString())));
-        }
+      forEach(toRead(client).expand(paths), path -> print(json(path, client.lstat(path))));
+    }
+
+    private void print(Map<String, Object> fields) throws IOException {
+      if (json) {
+        Output.json(fields);
+      } else {
+        fields.forEach((k, v) -> System.out.printf("%-9s %s%n", k, Escapes.value(v.toString())));
       }
     }
   }
@@ -165,14 +167,15 @@ public final class FileCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException {
       byte[] bytes = new byte[1 << 20];
-      for (String path : Patterns.expand(client, paths)) {
-        try (SandFile file = ClusterFiles.openToRead(client, path)) {
-          ReadCommands.print(file, bytes, ReadCommands.ALL, ReadCommands.ALL);
-        }
-        if (System.out.checkError()) {
-          return; // whose exit code that is: Main
-        }
-      }
+      forEach(
+          toRead(client).expand(paths),
+          path -> {
+            if (!System.out.checkError()) { // Main reports that error.
+              try (SandFile file = ClusterFiles.openToRead(client, path)) {
+                ReadCommands.print(file, bytes, ReadCommands.ALL, ReadCommands.ALL);
+              }
+            }
+          });
     }
   }
 
@@ -185,13 +188,15 @@ public final class FileCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      for (String path : paths) {
-        if (parents) {
-          client.mkdirs(absolute(path));
-        } else {
-          client.mkdir(absolute(path), 0755);
-        }
-      }
+      forEach(
+          paths.stream().map(FileCommand::absolute).toList(),
+          path -> {
+            if (parents) {
+              client.mkdirs(path);
+            } else {
+              client.mkdir(path, DefaultMode.DIRECTORY);
+            }
+          });
     }
   }
 
@@ -212,24 +217,29 @@ public final class FileCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException {
       String goal = absolute(paths.getLast());
-      List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
+      List<String> sources = toChange(client).expand(paths.subList(0, paths.size() - 1));
       boolean into = ClusterFiles.isDirectory(client, goal);
-      checkTarget("moving", sources, goal, into);
+      checkTarget("moving", paths.size() > 2 || sources.size() > 1, goal, into);
       if (!noReplace) {
         requireDistinctNames(client, sources);
       }
-      for (String source : sources) {
-        if (!into) {
-          checkSlash(paths.getLast(), client.lstat(source).isDirectory());
-        }
-        client.rename(
-            source, into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal, noReplace);
-      }
+      forEach(
+          sources,
+          source -> {
+            if (!into) {
+              checkSlash(paths.getLast(), client.lstat(source).isDirectory());
+            }
+            client.rename(
+                source,
+                into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal,
+                noReplace);
+          });
     }
   }
 
   @Command(
-      description = "A PATH that exists is taken literally; otherwise it is expanded as a pattern.")
+      description =
+          "A PATH that exists is taken literally; otherwise * and ? in it are wildcards. Brackets are always literal.")
   public static final class Rm extends FileCommand.OnPaths {
     @Option(names = "-r", description = "remove directories recursively")
     boolean recursive;
@@ -241,8 +251,6 @@ public final class FileCommands {
     boolean noPreserveRoot;
 
     @Mixin final UndoSnapshots undo = new UndoSnapshots();
-
-    private Optional<PosixException> failure = Optional.empty();
 
     @Override
     protected boolean isDestructive() {
@@ -261,14 +269,11 @@ public final class FileCommands {
         }
       }
       new TreeDelete(client, undo.protection(client)).removeAll(all, recursive, this::fail);
-      if (failure.isPresent()) {
-        throw failure.get();
-      }
     }
 
     private List<String> expand(SandstoreClient client, String path) throws IOException {
       String named = absolute(path);
-      List<String> all = Patterns.expand(client, List.of(path));
+      List<String> all = toChange(client).expand(path);
       boolean wholeRoot =
           all.contains("/") || (!all.equals(List.of(named)) && Patterns.fitsAllOfTheRoot(named));
       if (recursive && !noPreserveRoot && wholeRoot) {
@@ -277,11 +282,9 @@ public final class FileCommands {
       return all;
     }
 
-    /** As in rm(1), the other paths are still removed. The last error sets the exit code. */
     private void fail(PosixException error) {
       if (!force || error.errno() != Errno.ENOENT) {
-        failure.ifPresent(before -> Output.error(ErrorText.of(before)));
-        failure = Optional.of(error);
+        failures.add(error);
       }
     }
 

@@ -2,7 +2,6 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
-import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
@@ -156,17 +155,17 @@ public final class MakeCommands {
       AttributeChange change = AttributeChange.NONE;
       change = modificationOnly && !accessOnly ? change : change.withAtime(atime);
       change = accessOnly && !modificationOnly ? change : change.withMtime(mtime);
-      for (String path : paths) {
-        for (String one : named(client, path)) {
-          client.setattr(one, change);
-        }
-      }
+      touch(client, change);
+    }
+
+    private void touch(SandstoreClient client, AttributeChange change) throws IOException {
+      forEach(paths, path -> forEach(named(client, path), one -> client.setattr(one, change)));
     }
 
     /** What a path means; what is not there is made, or left out. */
     private List<String> named(SandstoreClient client, String path) throws IOException {
       try {
-        List<String> all = Patterns.expand(client, List.of(path));
+        List<String> all = toChange(client).expand(path);
         for (String one : all) {
           client.stat(one); // also what a link names must be there
         }
@@ -180,7 +179,7 @@ public final class MakeCommands {
       if (noCreate) {
         return List.of();
       }
-      if (Patterns.hasWildcard(path)) {
+      if (toChange(client).hasWildcard(path)) {
         throw new PosixException(Errno.ENOENT, "no path matches " + absolute);
       }
       ClusterFiles.openOrCreate(client, absolute).close();

@@ -2,7 +2,6 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
-import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
@@ -90,19 +89,21 @@ public final class ReadCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException, InterruptedException {
       check();
-      showAll(client, Patterns.expand(client, paths));
+      showAll(client, toRead(client).expand(paths));
     }
 
     void showAll(SandstoreClient client, List<String> all)
         throws IOException, InterruptedException {
-      for (String path : all) {
-        if (all.size() > 1) {
-          System.out.printf("==> %s <==%n", Escapes.value(path));
-        }
-        try (SandFile file = ClusterFiles.openToRead(client, path)) {
-          show(file);
-        }
-      }
+      forEach(
+          all,
+          path -> {
+            try (SandFile file = ClusterFiles.openToRead(client, path)) {
+              if (all.size() > 1 || paths.size() > 1) {
+                System.out.printf("==> %s <==%n", Escapes.value(path));
+              }
+              show(file);
+            }
+          });
     }
   }
 
@@ -147,6 +148,9 @@ public final class ReadCommands {
     @Override
     void showAll(SandstoreClient client, List<String> all)
         throws IOException, InterruptedException {
+      if (follow) {
+        failures.requireNone();
+      }
       if (follow && (all.size() != 1 || intervalMs < 1)) {
         throw new IllegalArgumentException(
             "-f needs exactly one file and an --interval of at least 1 ms");

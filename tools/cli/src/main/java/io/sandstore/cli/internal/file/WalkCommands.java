@@ -2,15 +2,16 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
-import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.LineBuffer;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.client.internal.tree.StepBatch;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.ShellPattern;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -32,12 +33,22 @@ public final class WalkCommands {
 
   private WalkCommands() {}
 
-  /** Ends a walk at an unreadable directory, after applying the changes that precede it. */
-  static TreeWalk.Unreadable flushAndFail(StepBatch changes, String top) {
-    return (directory, cause) -> {
-      changes.flush();
-      StepBatch.orFail(directory.below(top)).rejected(cause);
-    };
+  static TreeWalk.Unreadable recording(EntryFailures failures, String top) {
+    return (directory, cause) -> failures.addOrThrow(directory.below(top), cause);
+  }
+
+  /**
+   * Returns true, and records a failure, if a listing has only the name and type of an entry. The
+   * walk itself reports a directory.
+   */
+  static boolean isWithheld(TreeEntry entry, String top, EntryFailures failures)
+      throws IOException {
+    boolean withheld = entry.depth() > 0 && entry.stat().links() == 0;
+    if (withheld && !entry.stat().isDirectory()) {
+      failures.addOrThrow(
+          entry.below(top), new PosixException(Errno.EACCES, "cannot search its directory"));
+    }
+    return withheld;
   }
 
   @Command(
@@ -114,7 +125,7 @@ public final class WalkCommands {
             "delete matches instead of printing them, contents first; a directory must be empty")
     boolean delete;
 
-    private @Nullable Matcher nameMatcher;
+    private @Nullable ShellPattern namePattern;
     private List<Predicate<FileStat>> conditions = List.of();
 
     @Override
@@ -130,9 +141,11 @@ public final class WalkCommands {
       if (delete && paths.isEmpty()) {
         throw new IllegalArgumentException("-delete needs an explicit path: find PATH... -delete");
       }
-      nameMatcher = name == null ? null : Patterns.compile(name).matcher("");
+      namePattern = name == null ? null : new ShellPattern(name);
       conditions = parseConditions(client);
-      List<String> all = Patterns.expand(client, paths.isEmpty() ? List.of("/") : paths);
+      List<String> all =
+          (delete ? toChange(client) : toRead(client))
+              .expand(paths.isEmpty() ? List.of("/") : paths);
       boolean unconditional = name == null && conditions.isEmpty() && !empty;
       if (delete && unconditional && minDepth < 2 && all.contains("/")) {
         throw new PosixException(
@@ -140,9 +153,7 @@ public final class WalkCommands {
             "refusing to remove everything in /; to do that, use rm -r --no-preserve-root /");
       }
       try (LineBuffer out = new LineBuffer(System.out)) {
-        for (String path : all) {
-          search(client, path, out);
-        }
+        forEach(all, path -> search(client, path, out));
       }
     }
 
@@ -153,9 +164,15 @@ public final class WalkCommands {
       StepBatch removals = new StepBatch(client.parts());
       boolean contentsFirst = delete || empty;
       if (contentsFirst) {
-        walk.revisitDirectories().onUnreadable(flushAndFail(removals, top));
+        walk.revisitDirectories();
       }
       BitSet remains = new BitSet(); // By depth: an entry stays in the current directory.
+      walk.onUnreadable(
+          (directory, cause) -> {
+            remains.set(directory.depth() + 1); // It must not count as empty.
+            failures.addOrThrow(directory.below(top), cause);
+          });
+      boolean needsAttributes = empty || size != null || mtime != null || newer != null;
       for (TreeEntry entry = walk.next(); entry != null && out.flushIfDue(); entry = walk.next()) {
         int depth = entry.depth();
         if (contentsFirst && entry.stat().isDirectory() && !entry.leaving()) {
@@ -166,7 +183,9 @@ public final class WalkCommands {
           continue;
         }
         boolean found =
-            matches(entry, top) && (!empty || isEmpty(entry.stat(), remains.get(depth + 1)));
+            !(needsAttributes && isWithheld(entry, top, failures))
+                && matches(entry, top)
+                && (!empty || isEmpty(entry.stat(), remains.get(depth + 1)));
         if (found && delete) {
           remove(client, removals, entry, top);
           continue;
@@ -189,21 +208,18 @@ public final class WalkCommands {
       }
       return entry.depth() >= minDepth
           && entry.depth() <= maxDepth
-          && (nameMatcher == null
-              || nameMatcher
-                  .reset(entry.depth() == 0 ? ClusterFiles.name(top) : entry.name())
-                  .matches());
+          && (namePattern == null
+              || namePattern.matches(entry.depth() == 0 ? ClusterFiles.name(top) : entry.name()));
     }
 
     private static boolean isEmpty(FileStat stat, boolean hasEntries) {
       return stat.isDirectory() ? !hasEntries : stat.isFile() && stat.size() == 0;
     }
 
-    private static void remove(
-        SandstoreClient client, StepBatch removals, TreeEntry entry, String top)
+    private void remove(SandstoreClient client, StepBatch removals, TreeEntry entry, String top)
         throws IOException {
       if (entry.depth() > 0) {
-        removals.remove(entry, StepBatch.orFail(entry.below(top)));
+        removals.remove(entry, cause -> failures.addOrThrow(entry.below(top), cause));
       } else if (!entry.stat().isDirectory()) {
         client.unlink(top);
       } else if (!top.equals("/")) {
@@ -305,14 +321,20 @@ public final class WalkCommands {
         throw new IllegalArgumentException(
             "-s and -d cannot be combined, and -d must not be negative");
       }
-      for (String path : Patterns.expand(client, paths)) {
-        sums.clear();
-        TreeWalk walk = TreeWalk.of(client.parts(), path).revisitDirectories();
-        try (LineBuffer out = new LineBuffer(System.out)) {
-          for (var entry = walk.next(); entry != null && out.flushIfDue(); entry = walk.next()) {
-            if (entry.leaving() || !entry.stat().isDirectory()) {
-              add(entry, path, out);
-            }
+      forEach(toRead(client).expand(paths), path -> sum(client, path));
+    }
+
+    private void sum(SandstoreClient client, String path) throws IOException {
+      sums.clear();
+      TreeWalk walk =
+          TreeWalk.of(client.parts(), path)
+              .revisitDirectories()
+              .onUnreadable(recording(failures, path));
+      try (LineBuffer out = new LineBuffer(System.out)) {
+        for (var entry = walk.next(); entry != null && out.flushIfDue(); entry = walk.next()) {
+          if ((entry.leaving() || !entry.stat().isDirectory())
+              && !isWithheld(entry, path, failures)) {
+            add(entry, path, out);
           }
         }
       }

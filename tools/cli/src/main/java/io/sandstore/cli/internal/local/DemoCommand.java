@@ -6,6 +6,7 @@ import io.sandstore.cli.TreeCopy.Plan;
 import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.cli.internal.transfer.CopyProgress;
@@ -14,6 +15,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Copier;
 import io.sandstore.client.internal.tree.CopyOptions;
 import io.sandstore.client.internal.tree.CopyPlan;
+import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
@@ -166,11 +168,13 @@ public final class DemoCommand implements Callable<Integer> {
           }
         };
     progress.showOn(bar);
-    Copier copier =
-        new Copier(client, direction, new CopyOptions(CopyOptions.Way.REPLACE), progress);
-    try (CopyPlan plan = new CopyPlan()) {
+    CopyOptions options = new CopyOptions(CopyOptions.Way.REPLACE);
+    try (CopyPlan plan = new CopyPlan();
+        EntryFailures failures = new EntryFailures(error -> Output.error(ErrorText.of(error)))) {
+      Copier copier = new Copier(client, direction, options, progress, failures);
       copier.plan(plan, from, to, true);
       copier.run(plan);
+      failures.requireNone();
     }
   }
 

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.output;
 
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.client.internal.tree.NotCopiedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.UntrustedException;
@@ -48,6 +49,9 @@ public enum ExitCode {
   /** {@link #INTERNAL} for what no command should end with. */
   public static ExitCode of(Exception e) {
     return switch (e) {
+      case EntryFailures.SeveralException several
+          when several.getCause() instanceof IOException first ->
+          of(first);
       case PosixException posix -> of(posix.errno());
       case UntrustedException untrusted -> NOT_PERMITTED;
       case NotCopiedException data -> DATA;

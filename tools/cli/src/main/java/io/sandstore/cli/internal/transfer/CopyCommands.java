@@ -2,7 +2,6 @@ package io.sandstore.cli.internal.transfer;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Location;
-import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
@@ -13,7 +12,6 @@ import io.sandstore.client.internal.tree.Copier;
 import io.sandstore.client.internal.tree.CopyOptions;
 import io.sandstore.client.internal.tree.CopyOptions.Way;
 import io.sandstore.client.internal.tree.CopyPlan;
-import io.sandstore.client.internal.tree.NotCopiedException;
 import io.sandstore.client.internal.tree.SourceGroups;
 import io.sandstore.client.internal.tree.SourceGroups.Source;
 import io.sandstore.rpc.PosixException;
@@ -23,7 +21,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
@@ -42,8 +39,7 @@ public final class CopyCommands {
     @Option(
         names = "-p",
         description =
-            "also preserve owners, setuid and setgid bits and access times, including "
-                + "those of symbolic links")
+            "copy owners, access times and exact modes, even if that opens a path to more users")
     boolean keep;
 
     @Option(names = "--json", description = "print bytes, files and seconds as JSON at the end")
@@ -89,12 +85,11 @@ public final class CopyCommands {
               .exclude(excludes)
               .followLinks(followLinks)
               .outageLimit(Duration.ofSeconds(outageSeconds));
-      Copier copier = new Copier(client, direction(), options, progress);
+      Copier copier = new Copier(client, direction(), options, progress, failures);
       try (var _ = new CleanupOnSignal(copier::abandon);
           var _ = new StallWatch(client, progress)) {
         transfer(client, copier);
       }
-      requireAll(copier.skipped());
     }
 
     /** Runs a plan with a progress bar, and prints its summary. */
@@ -103,8 +98,10 @@ public final class CopyCommands {
         progress.showOn(bar);
         copy.run();
         if (json) {
-          Output.json(
-              Map.of("bytes", plan.bytes(), "files", plan.files(), "seconds", bar.seconds()));
+          boolean complete = failures.count() == 0;
+          long bytes = complete ? plan.bytes() : progress.bytesShown();
+          long files = complete ? plan.files() : progress.filesShown();
+          Output.json(Map.of("bytes", bytes, "files", files, "seconds", bar.seconds()));
         }
       }
     }
@@ -138,7 +135,13 @@ public final class CopyCommands {
       for (int i = 0; i < groups.size(); i++) {
         List<Source> group = groups.get(i);
         if (group.size() == 1) {
-          alone.run(group.getFirst().path(), title(command, i, groups));
+          String path = group.getFirst().path();
+          String title = title(command, i, groups);
+          if (sources.size() == 1 && failures.count() == 0) {
+            alone.run(path, title);
+          } else {
+            failures.attempt(path, () -> alone.run(path, title));
+          }
         } else {
           try (CopyPlan plan = new CopyPlan()) {
             copier.planFiles(plan, group, directory);
@@ -153,21 +156,6 @@ public final class CopyCommands {
       return sources.size() > 1 && Output.isTerminal()
           ? command + " " + (index + 1) + "/" + sources.size()
           : command;
-    }
-
-    /** Reports the skipped entries, after everything else was copied. */
-    private static void requireAll(CopyPlan.Skipped skipped) throws NotCopiedException {
-      Map<String, CopyPlan.Sample> byReason = new LinkedHashMap<>();
-      byReason.put("not a regular file, directory or symbolic link", skipped.special());
-      byReason.put(
-          "the link's target is missing, inaccessible or contains the link", skipped.brokenLinks());
-      byReason.put("the target disk cannot hold both names", skipped.collisions());
-      byReason.values().removeIf(CopyPlan.Sample::isEmpty);
-      if (!byReason.isEmpty()) {
-        throw new NotCopiedException(
-            String.join(", ", byReason.values().stream().map(CopyPlan.Sample::toString).toList()),
-            "skipped: " + String.join(", or ", byReason.keySet()) + "; everything else was copied");
-      }
     }
   }
 
@@ -199,7 +187,7 @@ public final class CopyCommands {
       description =
           "Copy recursively. If the target is an existing directory, the sources are "
               + "copied into it, as with cp -r. Permissions and modification times are "
-              + "preserved, and 1 MiB runs of zeros become holes. Names that collide on the local "
+              + "copied, but an existing path is opened to more users only with -p. 1 MiB runs of zeros become holes. Names that collide on the local "
               + "disk, such as README and readme, are skipped and listed.")
   public static final class Get extends InOrOut {
     @Parameters(
@@ -216,8 +204,8 @@ public final class CopyCommands {
     @Override
     void transfer(SandstoreClient client, Copier copier) throws IOException {
       Path to = Location.local(paths.getLast());
-      List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
-      checkTarget("copying", sources, to, Files.isDirectory(to));
+      List<String> sources = toRead(client).expand(paths.subList(0, paths.size() - 1));
+      checkTarget("copying", paths.size() > 2 || sources.size() > 1, to, Files.isDirectory(to));
       SingleCopy alone =
           (root, title) -> {
             boolean into = Files.isDirectory(to) && !ClusterFiles.name(root).isEmpty();
@@ -235,7 +223,7 @@ public final class CopyCommands {
       description =
           "If the target is an existing directory, the sources are copied into it. An "
               + "existing file is replaced atomically. Copies share blocks with their source, so "
-              + "no data is transferred. -p also preserves permissions and timestamps.")
+              + "no data is transferred. Users who cannot read a source, or enter its directories, cannot read the copy. -p copies exact modes and timestamps.")
   public static final class Cp extends Copy {
     @Parameters(
         arity = "2..*",
@@ -265,9 +253,9 @@ public final class CopyCommands {
     @Override
     void transfer(SandstoreClient client, Copier copier) throws IOException {
       String goal = absolute(paths.getLast());
-      List<String> sources = Patterns.expand(client, paths.subList(0, paths.size() - 1));
+      List<String> sources = toRead(client).expand(paths.subList(0, paths.size() - 1));
       boolean into = ClusterFiles.isDirectory(client, goal);
-      checkTarget("copying", sources, goal, into);
+      checkTarget("copying", paths.size() > 2 || sources.size() > 1, goal, into);
       if (!noReplace) {
         requireDistinctNames(client, sources);
       }

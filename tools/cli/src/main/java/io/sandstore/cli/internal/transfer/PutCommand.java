@@ -12,7 +12,6 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -30,7 +29,7 @@ import picocli.CommandLine.Spec;
         "Copy each SOURCE recursively. If TARGET is an existing directory, the sources are copied "
             + "into it, as with cp -r. The data is durable when the command returns. Each file "
             + "gets its name only when it is complete, so it is replaced atomically. "
-            + "Permissions and modification times are preserved, 1 MiB runs of zeros become "
+            + "Permissions and modification times are copied, but an existing path is opened to more users only with -p. 1 MiB runs of zeros become "
             + "holes, and hard links become separate files.")
 public final class PutCommand extends CopyCommands.InOrOut {
 
@@ -81,16 +80,17 @@ public final class PutCommand extends CopyCommands.InOrOut {
       copier.upload(System.in, directory);
       return;
     }
-    List<Path> roots = sources().stream().map(Location::local).distinct().toList();
-    for (Path root : roots) {
-      if (!Files.exists(root)) {
-        throw new NoSuchFileException(root.toString());
+    List<Path> roots = new ArrayList<>();
+    for (Path root : sources().stream().map(Location::local).distinct().toList()) {
+      if (failures.attempt(root.toString(), () -> Files.getLastModifiedTime(root))) {
+        roots.add(root);
       }
     }
-    // The first source is scanned while the client connects.
-    Path first = roots.getFirst();
-    try (Entries scan = copier.scan(resolved(first).toString())) {
-      upload(copier, roots, scan);
+    if (!roots.isEmpty()) {
+      // The first source is scanned while the client connects.
+      try (Entries scan = copier.scan(resolved(roots.getFirst()).toString())) {
+        upload(copier, roots, scan);
+      }
     }
   }
 
@@ -107,7 +107,7 @@ public final class PutCommand extends CopyCommands.InOrOut {
     String to = paths.getLast();
     String directory = absolute(to);
     boolean into = copier.findInCluster(directory).filter(FileStat::isDirectory).isPresent();
-    checkTarget("copying", sources(), directory, into);
+    checkTarget("copying", sources().size() > 1, directory, into);
     List<Upload> uploads = new ArrayList<>();
     for (Path root : roots) {
       checkSlash(to, into || Files.isDirectory(root));
@@ -126,9 +126,11 @@ public final class PutCommand extends CopyCommands.InOrOut {
     requireDistinctGoals(uploads);
     try (CopyPlan plan = new CopyPlan()) {
       Upload first = uploads.getFirst();
-      copier.plan(plan, firstScan, first.root.toString(), first.goal, !into);
+      String from = first.root.toString();
+      failures.attempt(from, () -> copier.plan(plan, firstScan, from, first.goal, !into));
       for (Upload upload : uploads.subList(1, uploads.size())) {
-        copier.plan(plan, upload.root.toString(), upload.goal, !into);
+        String next = upload.root.toString();
+        failures.attempt(next, () -> copier.plan(plan, next, upload.goal, !into));
       }
       show("put", plan, () -> copier.run(plan));
     }

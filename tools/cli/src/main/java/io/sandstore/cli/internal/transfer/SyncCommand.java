@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     description =
         "Copy the contents of directory FROM to directory TO, with permissions and "
-            + "modification times. One of them is in the cluster, written sand:/path or "
+            + "modification times; an existing path is opened to more users only with -p. One of them is in the cluster, written sand:/path or "
             + "sand://HOST:PORT/path; the other "
             + "is local. Files with the same size and modification time are skipped, or with "
             + "--checksum, files with the same content. Files that exist only in TO are kept "
@@ -53,7 +53,8 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
 
   @Option(
       names = "--delete",
-      description = "delete files that exist only in TO, except excluded ones")
+      description =
+          "delete files that exist only in TO, except excluded ones and the copies of unreadable ones")
   boolean delete;
 
   @Mixin final UndoSnapshots undo = new UndoSnapshots();

@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.cli.internal.connection.Patterns;
+import io.sandstore.client.internal.tree.EntryFailures;
+import io.sandstore.text.internal.ShellPattern;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -38,24 +41,32 @@ class PatternsTest {
     "😀*, 😀x, true",
   })
   void aPatternFitsWhatItFitsInAShell(String pattern, String name, boolean fits) {
-    assertThat(Patterns.compile(pattern).matcher(name).matches()).isEqualTo(fits);
+    assertThat(new ShellPattern(pattern).matches(name)).isEqualTo(fits);
   }
 
   @Test
   void escapedWildcardInAUrlNeedsNoLookup() throws Exception {
-    assertThat(Patterns.expand(null, List.of("sand://h:1/%2A", "sand://[::1]:1/%3f%5Ba]%252A")))
+    Patterns patterns = new Patterns(null, Patterns.Brackets.SETS, new EntryFailures(_ -> {}));
+    assertThat(patterns.expand(List.of("sand://h:1/%2A", "sand://[::1]:1/%3f%5Ba]%252A")))
         .containsExactly("/*", "/?[a]%2A");
   }
 
   @Test
+  @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void manyStarsDoNotBacktrack() {
+    assertThat(new ShellPattern("*a".repeat(50) + "b").matches("a".repeat(255))).isFalse();
+    assertThat(new ShellPattern("**/a/".repeat(50) + "b").matches("a/".repeat(999))).isFalse();
+  }
+
+  @Test
   void aLineFeedIsALetterToo() {
-    assertThat(Patterns.compile("a*b").matcher("a\nb").matches()).isTrue();
-    assertThat(Patterns.compile("a?b").matcher("a\nb").matches()).isTrue();
+    assertThat(new ShellPattern("a*b").matches("a\nb")).isTrue();
+    assertThat(new ShellPattern("a?b").matches("a\nb")).isTrue();
   }
 
   @Test
   void aSetThatIsNoneIsRefusedInWords() {
-    assertThatThrownBy(() -> Patterns.compile("[z-a]"))
+    assertThatThrownBy(() -> new ShellPattern("[z-a]"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("invalid pattern: [z-a]");
   }
