@@ -28,7 +28,7 @@ from ._pins import Pin
 from ._sampler import ResumableSampler
 from ._streaming import StreamingDataset
 from ._tokens import TokenDataset
-from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Workspaces
+from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Undo, Workspaces
 
 __all__ = [
     "AccessDenied",
@@ -64,5 +64,6 @@ __all__ = [
     "StreamingDataset",
     "TokenDataset",
     "Unavailable",
+    "Undo",
     "Workspaces",
 ]

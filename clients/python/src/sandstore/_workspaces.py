@@ -49,8 +49,19 @@ class Quota(NamedTuple):
     files: int
 
 
+class Undo(NamedTuple):
+    """The way back, for seven days: ``snapshots.restore(directory, snapshot)``, or a shell command.
+
+    The directory is None for a removed bucket, which only the command brings back.
+    """
+
+    directory: str | None
+    snapshot: str
+    command: str
+
+
 _T = TypeVar("_T")
-_Record = TypeVar("_Record", Snapshot, Origin, Change, Quota)
+_Record = TypeVar("_Record", Undo, Snapshot, Origin, Change, Quota)
 
 
 def _parse(record: type[_Record], fields: dict[str, Any]) -> _Record:
@@ -91,6 +102,14 @@ def _snapshots(result: Any) -> list[Snapshot]:
     return [_parse(Snapshot, each) for each in result["snapshots"]]
 
 
+def _undo(result: Any) -> Undo | None:
+    return _parse(Undo, result["undo"]) if "undo" in result else None
+
+
+def _waiver(snapshot: bool) -> str | None:
+    return None if snapshot else "true"
+
+
 def _origin(result: Any) -> Origin | None:
     return None if result["origin"] is None else _parse(Origin, result["origin"])
 
@@ -119,9 +138,14 @@ class Snapshots(_Routes):
         """Returns the snapshots of a directory, oldest first."""
         return self._get("snapshots", _snapshots, directory=directory)
 
-    def restore(self, directory: str, name: str) -> None:
-        """Makes a directory equal to its snapshot, which remains. Atomic up to 100,000 changes."""
-        self._call("POST", "restore", directory=directory, name=name)
+    def restore(self, directory: str, name: str, *, snapshot: bool = True) -> Undo | None:
+        """Makes a directory equal to its snapshot, which remains. Atomic up to 100,000 changes.
+
+        Saves the present state first, unless `snapshot` is false, and returns the way back to it.
+        """
+        return _undo(
+            self._call("POST", "restore", directory=directory, name=name, no_snapshot=_waiver(snapshot))
+        )
 
     def delete(self, directory: str, name: str) -> None:
         """Deletes a snapshot. Only its creator or an admin may."""
@@ -174,18 +198,21 @@ class Workspaces(_Routes):
         force: bool = False,
         merge: bool = False,
         source: str | None = None,
-    ) -> None:
+        snapshot: bool = True,
+    ) -> str | None:
         """Atomically applies a clone to its source, and removes it.
+
+        Returns the name of the source's snapshot that undoes this for seven days.
 
         Args:
             version: Raise `PreconditionFailed` unless the clone still has this version.
             force: Overwrite changes to the source, which otherwise raise `PreconditionFailed`.
-                A snapshot of the source, ``before-promote-NUMBER``, keeps them for seven days.
             merge: Keep the changes to the source, as git would merge them. If there are
                 conflicts, `PreconditionFailed` lists their paths and nothing changes.
             source: The source's current name, if it was renamed.
+            snapshot: If false, keep no way back.
         """
-        self._call(
+        result = self._call(
             "POST",
             "promote",
             directory=clone,
@@ -193,11 +220,17 @@ class Workspaces(_Routes):
             force=json.dumps(force),
             merge="true" if merge else None,
             source=source,
+            no_snapshot=_waiver(snapshot),
         )
+        name: str | None = result.get("snapshot")
+        return name
 
-    def discard(self, clone: str) -> None:
-        """Removes a clone with its snapshots. Any other directory is rejected."""
-        self._call("POST", "discard", directory=clone)
+    def discard(self, clone: str, *, snapshot: bool = True) -> Undo | None:
+        """Removes a clone. Any other directory is rejected.
+
+        Saves its files first, unless `snapshot` is false, and returns the way back to them.
+        """
+        return _undo(self._call("POST", "discard", directory=clone, no_snapshot=_waiver(snapshot)))
 
 
 class Quotas(_Routes):

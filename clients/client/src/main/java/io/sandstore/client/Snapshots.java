@@ -31,7 +31,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * Named, read-only, point-in-time copies of directories. A snapshot shares all blocks with its
  * source and is readable at {@code DIRECTORY/.snapshots/NAME}. Listings omit {@code .snapshots},
- * and changes below it fail with EROFS. A directory that has snapshots cannot be removed.
+ * and changes below it fail with EROFS. A directory that has named snapshots cannot be removed.
  *
  * <p>Every method is atomic, except for a large {@link #restore}, and fails with EPROTO below
  * feature level 10. Thread-safe.
@@ -61,6 +61,8 @@ public final class Snapshots {
    *
    * @param heldBytes the data that was deleted or overwritten since, and is kept for this snapshot
    * @param scheduled one of the {@link Schedules} took it
+   * @param removedPath empty, unless the snapshot has outlived the directory that it was taken of:
+   *     then the former path of that, relative to the directory that has the snapshot now
    */
   public record Details(
       String name,
@@ -70,7 +72,21 @@ public final class Snapshots {
       long bytes,
       long files,
       long heldBytes,
-      boolean scheduled) {
+      boolean scheduled,
+      String removedPath) {
+    /** Describes a snapshot of an existing directory. */
+    public Details(
+        String name,
+        Instant created,
+        Optional<Instant> expires,
+        int creator,
+        long bytes,
+        long files,
+        long heldBytes,
+        boolean scheduled) {
+      this(name, created, expires, creator, bytes, files, heldBytes, scheduled, "");
+    }
+
     private Snapshot summary() {
       return new Snapshot(name, created, expires, creator, bytes, files);
     }
@@ -203,7 +219,8 @@ public final class Snapshots {
         tree.getBytes(),
         tree.getFiles(),
         tree.getHeldBytes(),
-        tree.getScheduled());
+        tree.getScheduled(),
+        tree.getRemovedPath());
   }
 
   /** Returns what the snapshots hold that the caller can list. Nothing below feature level 11. */
@@ -229,18 +246,29 @@ public final class Snapshots {
 
   /**
    * Makes a directory, with its own mode and owner, equal to a snapshot, which remains. Unchanged
-   * files and directories keep their inodes. The caller needs the permissions for each change.
-   * Under a schedule, the present state is saved in a snapshot first.
+   * files and directories keep their inodes. The caller needs the permissions for each change. The
+   * present state is saved in a snapshot first. A snapshot with a {@link Details#removedPath}
+   * restores only that path.
    *
    * <p>Above 100,000 changed entries or 64 MiB of metadata it takes several commands, and is not
-   * atomic. Hard links between files that different commands restore become separate files. If it
-   * fails midway, call it again. Below feature level 11 it fails with E2BIG instead.
+   * atomic. If it fails midway, call it again. Below feature level 11 it fails with E2BIG instead.
    *
    * @throws PosixException ENOTEMPTY if it would remove a subdirectory that has snapshots; EPERM if
    *     a subdirectory would lose a grant or quota
    */
   public void restore(String directory, String name) throws IOException {
-    new SnapshotRestore(client).run(directory, name, new Protection(client));
+    var _ = restore(directory, name, Undo.Mode.SNAPSHOT);
+  }
+
+  /**
+   * As {@link #restore(String, String)}.
+   *
+   * @return the way back; empty if none was wanted or needed, and below feature level 13
+   */
+  public Optional<Undo> restore(String directory, String name, Undo.Mode mode) throws IOException {
+    Protection protection = new Protection(client, mode);
+    new SnapshotRestore(client).run(directory, name, protection);
+    return protection.undos().stream().findFirst();
   }
 
   /**

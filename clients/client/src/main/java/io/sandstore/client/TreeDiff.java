@@ -49,6 +49,7 @@ public final class TreeDiff {
   private final Query.Builder query;
   private final Map<String, List<String>> attributes = new HashMap<>();
   private boolean more = true;
+  private boolean reads = true;
 
   /**
    * Prepares a comparison without sending a request.
@@ -93,6 +94,16 @@ public final class TreeDiff {
     return diff;
   }
 
+  /**
+   * Prepares a comparison that reads no file. One with the same size and different blocks counts as
+   * changed.
+   */
+  public static TreeDiff withoutReading(SandstoreClient client, String before, String now) {
+    TreeDiff diff = new TreeDiff(client, before, now, "");
+    diff.reads = false;
+    return diff;
+  }
+
   public boolean hasMore() {
     return more;
   }
@@ -108,7 +119,10 @@ public final class TreeDiff {
     attributes.clear();
     for (PathDifference found : differences) {
       attributes.put(found.getPath(), List.copyOf(found.getAttributesList()));
-      PathDifference.Kind kind = Differences.kind(client, found);
+      PathDifference.Kind kind =
+          reads || !found.getCompareBytes()
+              ? Differences.kind(client, found)
+              : PathDifference.Kind.CHANGED;
       if (kind != PathDifference.Kind.SAME) {
         FileStat stat = FromWire.stat(found.hasNow() ? found.getNow() : found.getBefore());
         entries.add(new Entry(found.getPath(), Kind.valueOf(kind.name()), stat));

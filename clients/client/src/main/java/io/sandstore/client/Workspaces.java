@@ -56,7 +56,7 @@ public final class Workspaces {
    * The result of a merge.
    *
    * @param snapshot the name of the source's snapshot from just before, which undoes the merge;
-   *     empty if a limit or a lack of space prevented it
+   *     empty if none was wanted, or if a limit prevented it at feature level 12
    */
   public record Merged(Optional<String> snapshot, List<MergePlan.Branch> branches) {}
 
@@ -183,10 +183,10 @@ public final class Workspaces {
   }
 
   /**
-   * Atomically applies a clone's changes to its source, and removes the clone with its snapshots.
-   * Unchanged files and directories of the source keep their inodes, owners, quotas and grants. The
-   * caller needs the permissions for each change. From feature level 12 the source gets a snapshot
-   * {@code before-promote-NUMBER} in the same step, as in every merge, unless a limit prevents it.
+   * Atomically applies a clone's changes to its source, and removes the clone. Unchanged files and
+   * directories of the source keep their inodes, owners, quotas and grants. The caller needs the
+   * permissions for each change. From feature level 12 the source gets a snapshot {@code
+   * before-promote-NUMBER} in the same step, as in every merge.
    *
    * @throws PosixException ESTALE if the source has changed since the clone was created; EPERM if a
    *     directory with a grant or quota would be moved or removed
@@ -249,6 +249,26 @@ public final class Workspaces {
   }
 
   /**
+   * As {@link #merge(MergePlan)}.
+   *
+   * @param inode fail with ESTALE unless the clone is this directory, and not a later one of the
+   *     same name; 0: any
+   */
+  public Merged merge(MergePlan plan, long inode, Undo.Mode mode) throws IOException {
+    requireInode(plan.workspace(), inode);
+    return new Promoter(client).with(inode, mode).merge(plan);
+  }
+
+  /** From feature level 13, the command checks this again. */
+  private void requireInode(String workspace, long inode) throws IOException {
+    if (inode != 0 && client.lstat(workspace).inode() != inode) {
+      throw new PosixException(
+          Errno.ESTALE,
+          workspace + " is another clone than the expected one: it was created again");
+    }
+  }
+
+  /**
    * Takes a snapshot of the source, which expires after seven days, and promotes the clone over any
    * changes. Either both happen or neither.
    *
@@ -260,22 +280,39 @@ public final class Workspaces {
   }
 
   /**
-   * Removes a clone of any size with its snapshots. This is atomic, except for a clone that one
-   * command cannot check: above 100,000 entries below feature level 11, and otherwise above 500,000
-   * entries in directories with subdirectories, unless the caller is root.
+   * Removes a clone of any size, after saving it in a snapshot. Its snapshots move to its parent.
+   * This is atomic, except for a clone that one command cannot check: above 100,000 entries below
+   * feature level 11, and otherwise above 500,000 entries in directories with subdirectories,
+   * unless the caller is root.
    *
    * @throws PosixException EINVAL if the directory is not a clone
    */
   public void discard(String workspace) throws IOException {
-    var command =
-        Command.newBuilder()
-            .setDiscardClone(DiscardClone.newBuilder().setWorkspace(location(workspace)));
-    if (!Attempts.run(() -> metadata.mutate(command), Errno.E2BIG)) {
-      Snapshots snapshots = new Snapshots(client);
-      for (Snapshots.Snapshot snapshot : snapshots.list(workspace)) {
-        snapshots.delete(workspace, snapshot.name());
-      }
-      new TreeDelete(client, Protection.none(client)).remove(workspace);
+    var _ = discard(workspace, 0, Undo.Mode.SNAPSHOT);
+  }
+
+  /**
+   * As {@link #discard(String)}.
+   *
+   * @param inode fail with ESTALE unless the clone is this directory, and not a later one of the
+   *     same name; 0: any
+   * @return the way back, which restores the files as a plain directory; empty if none was wanted,
+   *     and below feature level 13
+   */
+  public Optional<Undo> discard(String workspace, long inode, Undo.Mode mode) throws IOException {
+    requireInode(workspace, inode);
+    DiscardClone.Builder op = DiscardClone.newBuilder().setWorkspace(location(workspace));
+    boolean lasting = client.level.includes(ClusterLevel.RELEASE_0_6);
+    if (lasting) {
+      // The snapshot must be of the clone that is removed.
+      long top = inode != 0 ? inode : client.lstat(workspace).inode();
+      op.setInode(top).setPurge(mode == Undo.Mode.NO_SNAPSHOT);
     }
+    Protection protection = new Protection(client, lasting ? mode : Undo.Mode.NO_SNAPSHOT);
+    Attempts.Task discard = () -> metadata.mutate(Command.newBuilder().setDiscardClone(op));
+    if (!Attempts.run(() -> protection.aroundRemoval(workspace, discard), Errno.E2BIG)) {
+      new TreeDelete(client, protection).remove(workspace);
+    }
+    return protection.undos().stream().findFirst();
   }
 }

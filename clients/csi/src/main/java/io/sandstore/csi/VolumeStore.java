@@ -149,27 +149,26 @@ final class VolumeStore {
 
   private void delete(String path, Protection protection) throws IOException {
     String trash = layout.trash(path);
-    purge(trash);
+    purge(trash, protection);
     if (!exists(path)) {
       return;
     }
-    // Its own schedules end unsaved: a snapshot of the parent would hold the data of all volumes.
-    var _ = new TreeDelete(client, Protection.none(client)).check(path);
-    protection.before(path.substring(0, path.lastIndexOf('/')), path);
+    var _ = new TreeDelete(client, protection).check(path);
     createParent(trash);
     client.rename(path, trash, true);
-    purge(trash);
+    purge(trash, protection);
     LOG.info("deleted {}", path);
   }
 
-  /** Takes no snapshot: every pod that ends would use up one of those that a schedule allows. */
+  /** Takes no snapshot, because the pod has asked for a volume that ends with it. */
   void deleteEphemeral(String path) throws IOException {
     delete(path, Protection.none(client));
   }
 
-  private void purge(String trash) throws IOException {
+  private void purge(String trash, Protection protection) throws IOException {
     if (exists(trash)) {
-      new TreeDelete(client, Protection.none(client)).remove(trash);
+      new TreeDelete(client, protection).remove(trash);
+      protection.undos().forEach(undo -> LOG.info("to undo the deletion: {}", undo.command()));
     }
   }
 

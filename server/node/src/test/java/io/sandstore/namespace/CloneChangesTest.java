@@ -45,7 +45,11 @@ class CloneChangesTest {
 
   @BeforeEach
   void createSource() {
-    trees = new TestTrees();
+    createSource(FeatureLevel.newest());
+  }
+
+  private void createSource(FeatureLevel level) {
+    trees = new TestTrees(level);
     trees.ok(set("/", "mode: 0777"), mkdir("/t"), mkdir("/t/d"), mkdir("/t/d/e"));
     trees.ok(put("/t/a", "a"), put("/t/b", "b"), put("/t/d/a", "da"), put("/t/d/e/a", "dea"));
   }
@@ -234,7 +238,9 @@ class CloneChangesTest {
   @Test
   void directiveCannotTakeTheNameOfTheUndoSnapshots() {
     trees.ok(cloneOf("/t", "/w"));
-    trees.ok(merge("undoable: true directives { path: '.snapshots' action: WRITE in_clone: 'a' }"));
+    String directives = "directives { path: '.snapshots' action: WRITE in_clone: 'a' }";
+    trees.fails(Errno.EEXIST, merge("undoable: true " + directives));
+    trees.ok(merge(directives));
     assertThat(trees.inode("/t/.snapshots").isRegular()).isTrue();
     assertThat(trees.state.copies.size()).isZero();
   }
@@ -290,7 +296,8 @@ class CloneChangesTest {
   }
 
   @Test
-  void directoryKeepsTheLastSixteenUndoSnapshots() {
+  void directoryKeepsTheLastSixteenUndoSnapshotsAtLevel12() {
+    createSource(FeatureLevel.RELEASE_0_5);
     for (int i = 0; i < 17; i++) {
       trees.ok(cloneOf("/t", "/w"), promoteUndoably("/t"));
     }
@@ -308,17 +315,19 @@ class CloneChangesTest {
             List.of(TestTrees.restore("/u", "empty")));
     trees.ok(as(7, snapshot("/u", "empty")));
     for (List<Command> removal : removals) {
+      long before = trees.state.copies.size();
       trees.ok(
           as(7, mkdir("/u/s")), cloneOf("/u/s", "/w"), put("/w/f", ""), promoteUndoably("/u/s"));
       trees.fails(Errno.ENOTEMPTY, rmdir("/u/s"));
       assertThat(snapshotsOf("/u/s")).isOne();
       removal.forEach(command -> trees.ok(as(7, command)));
-      assertThat(trees.state.copies.size()).isOne();
+      assertThat(trees.state.copies.size()).isEqualTo(before + 1);
     }
   }
 
   @Test
-  void undoSnapshotsUseNoAllowanceOfOtherSnapshotsAndStopNoPromotion() {
+  void undoSnapshotsUseNoAllowanceOfOtherSnapshotsAndStopNoPromotionAtLevel12() {
+    createSource(FeatureLevel.RELEASE_0_5);
     trees.ok(as(7, mkdir("/u")), quota("/u", 0, 2));
     int saved = 0;
     for (int i = 0; i < 20; i++) {

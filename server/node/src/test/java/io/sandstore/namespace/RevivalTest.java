@@ -72,10 +72,8 @@ class RevivalTest {
       long before = trees.state.liveBytes();
       trees.ok(deleteTree("/t/d"));
       assertThat(trees.state.liveBytes()).isLessThan(before * 100 / 80);
-      if (round % 2 == 0) {
-        trees.reap();
-        assertThat(trees.state.liveBytes()).isLessThan(before);
-      }
+      trees.reap();
+      assertThat(trees.state.liveBytes()).isLessThan(before);
       trees.ok(snapshot("/t", "empty" + round), restore("/t", "full" + round));
       assertThat(trees.state.liveBytes()).isLessThan(before + 3000);
       assertThat(trees.diff("/t/.snapshots/full0", "/t")).isEmpty();
@@ -84,8 +82,19 @@ class RevivalTest {
   }
 
   @Test
+  void undeleteOfManyFilesThatMayBeOpenWaitsInsteadOfCopying() {
+    addFiles(30);
+    trees.ok(snapshot("/t", "s"), deleteTree("/t/d"));
+    trees.state.tree.walkLimit = 200;
+    assertThat(trees.apply(part("s", "d", "")).getPostponed()).isTrue();
+    trees.reap();
+    undelete("s", "d");
+  }
+
+  @Test
   void snapshotOfTheEmptiedDirectoryStaysEmptyWithoutSavedNames() {
     trees.ok(snapshot("/t", "s"), unlink("/t/d/f"), snapshot("/t", "emptied"));
+    trees.reap();
     long emptied = trees.inode("/t/.snapshots/emptied/d").id();
     undelete("s", "d");
     assertThat(trees.state.history.saved.rows.all().keySet())
@@ -210,6 +219,7 @@ class RevivalTest {
     long file = trees.inode("/t/d/f").id();
     trees.ok(xattr(marked, "user.sandstore.cache", "ttl=60"));
     trees.ok(snapshot("/t", "s"), deleteTree("/t/d"));
+    trees.reap();
     undelete("s", "d");
     assertThat(trees.inode("/t/d/f").id()).isEqualTo(file);
     assertThat(trees.inode("/t/d/f").ctimeMs()).isEqualTo(trees.state.time.dateMs());

@@ -229,7 +229,6 @@ class TreeAttributesTest {
             "g [links]",
             "h []",
             "i [mtime]",
-            "other [xattr:user.sandstore.cache]",
             "ref [xattr:trusted.s3.policy]",
             "ref/f [xattr:security.capability]",
             "ref/in [group, owner]",
@@ -340,7 +339,9 @@ class TreeAttributesTest {
   }
 
   @Test
-  void forcedPromotionsKeepOnlyTheCallersLatestSnapshots() {
+  void forcedPromotionsKeepOnlyTheCallersLatestSnapshotsAtLevel12() {
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_5);
+    trees.ok(set("/", "mode: 0777"), mkdir("/t"), mkdir("/t/other"));
     String source = "/t/other";
     trees.ok(
         quota(source, 4, 0),

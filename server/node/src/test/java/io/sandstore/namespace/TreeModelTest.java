@@ -175,7 +175,11 @@ class TreeModelTest {
         yield promote(
             clone, pick(all, inode -> origin != null && inode.id() == origin.getSource()), n < 4);
       }
-      case 27, 28 -> snapshot(directory, name());
+      case 27 -> snapshot(directory, name());
+      case 28 ->
+          command(
+              "create_snapshot { directory { path: '%s' } name: '%s' purpose: %s }",
+              directory, name(), n < 8 ? "BEFORE_DELETE" : "NAMED");
       default -> cloneOf(pick(all, inode -> inode.isDirectory() && inode.mode() != 0555), place);
     };
   }
@@ -267,6 +271,11 @@ class TreeModelTest {
     Map<QuotaRecord, Usage> usage = new HashMap<>();
     trees.state.quotas.records.live.forEach(
         (id, quota) -> usage.put(quota, trees.state.quotas.usage(id)));
+    List<Long> snapshots =
+        trees.state.copies.live.values().stream()
+            .filter(copy -> !copy.getName().isEmpty())
+            .map(TreeRecord::getRoot)
+            .toList();
     Touched touched = trees.namespace.leases().touched(command);
     long promoted = trees.inode(command.getPromoteClone().getWorkspace().getPath()).id();
 
@@ -294,6 +303,9 @@ class TreeModelTest {
     if (!command.hasRetainOrphans()) {
       usage.forEach(this::assertNoGrowthBeyond);
     }
+    if (!command.hasDeleteSnapshot()) {
+      assertThat(trees.state.copies.live.keySet()).containsAll(snapshots);
+    }
     assertSnapshotsAndDiffs();
     assertCounts();
   }
@@ -306,6 +318,13 @@ class TreeModelTest {
       case RESTORE_SNAPSHOT -> {
         var op = command.getRestoreSnapshot();
         Inode saved = trees.inode(op.getDirectory().getPath() + "/.snapshots/" + op.getName());
+        String removed = removedPath(saved);
+        if (!removed.isEmpty()) {
+          String path = op.getDirectory().getPath() + "/" + removed;
+          replace(model, TestNamespace.at(path), originals.get(saved.id()));
+          model.put(path, describe(saved));
+          return;
+        }
         replace(model, op.getDirectory(), originals.get(saved.id()));
         int uid = command.getCredentials().getUid();
         if (uid == 0 || uid == trees.inode(op.getDirectory().getPath()).uid()) {
@@ -330,6 +349,10 @@ class TreeModelTest {
       case DISCARD_CLONE -> remove(model, command.getDiscardClone().getWorkspace());
       default -> {}
     }
+  }
+
+  private String removedPath(Inode snapshot) {
+    return Objects.requireNonNull(trees.state.copies.get(snapshot.id())).getRemovedPath();
   }
 
   // --- Invariants ---
@@ -373,6 +396,9 @@ class TreeModelTest {
               if (path.matches(".*/\\.snapshots/[^/]+")) {
                 assertThat(contents(inode)).isEqualTo(originals.get(inode.id()));
                 assertOnlyItsInodesAreVisible(inode);
+                if (!removedPath(inode).isEmpty()) {
+                  return;
+                }
                 Map<String, String> saved = withOwnersAndTop(inode);
                 String source = path.substring(0, path.lastIndexOf("/.snapshots"));
                 Map<String, String> now = withOwnersAndTop(trees.inode(source));

@@ -17,6 +17,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.client.internal.tree.Protection;
@@ -122,7 +123,7 @@ class TreeDeleteTest extends WriteBackFixture {
   }
 
   @ParameterizedTest
-  @CsvSource({"raft, 4, 1", "large, 4, 1", "11, 91, 2"})
+  @CsvSource({"raft, 4, 2", "large, 4, 2", "12, 5, 1", "11, 91, 2"})
   void usersTreeTakesFewRequestsAndFreesItsQuota(String kind, int queriesMax, int commits)
       throws Exception {
     runOn(
@@ -168,7 +169,7 @@ class TreeDeleteTest extends WriteBackFixture {
           chmod("/d", 0755);
           assertRejected(ann, Errno.EACCES);
           chmod("/d", 0777);
-          other.mkdirs("/d/t/z/theirs");
+          other.mkdirs("/d/t/z/theirs", 0755);
           chmod("/d/t/z", 01777);
           assertRejected(ann, Errno.EPERM);
           chmod("/d/t/z", 0777);
@@ -177,8 +178,10 @@ class TreeDeleteTest extends WriteBackFixture {
           new Snapshots(ann).delete("/d/t/1", "s");
           String admins =
               new AutomaticSnapshots(other).take("/d/t/1", SnapshotPurpose.BEFORE_TOOL_CALL, DAY);
-          assertRejected(ann, Errno.EPERM);
-          new Snapshots(other).delete("/d/t/1", admins);
+          if (!kind.equals("raft")) { // From feature level 13 it outlives the tree.
+            assertRejected(ann, Errno.EPERM);
+            new Snapshots(other).delete("/d/t/1", admins);
+          }
           new AutomaticSnapshots(ann).take("/d/t/1", SnapshotPurpose.BEFORE_TOOL_CALL, DAY);
           assertRemoved(ann);
         });
@@ -196,8 +199,10 @@ class TreeDeleteTest extends WriteBackFixture {
           assertRejected(ann, Errno.EPERM);
           assertThat(new Snapshots(other).list("/d")).isEmpty();
           assertRemoved(other);
-          String saved = new Snapshots(other).list("/d").getFirst().name();
-          assertThat(other.readAll(Snapshots.path("/d", saved) + "/t/late")).hasSize(3);
+          String saved = new Snapshots(other).list("/d").getLast().name();
+          String late = kind.equals("11") ? "/t/late" : "/late";
+          assertThat(other.readAll(Snapshots.path("/d", saved) + late)).hasSize(3);
+          assertThat(new Snapshots(other).list("/d")).hasSize(kind.equals("11") ? 1 : 2);
           assertThat(new Schedules(other).list()).isEmpty();
         });
   }
@@ -213,6 +218,54 @@ class TreeDeleteTest extends WriteBackFixture {
           overwrite("/f", "x");
           TreeRemoval.remove(other, "/");
           assertThat(other.readdir("/")).isEmpty();
+        });
+  }
+
+  @Test
+  void deleteDiscardAndRestoreEachReturnTheirWayBack() throws Exception {
+    runOn(
+        "raft",
+        () -> {
+          SandstoreClient ann = user();
+          Snapshots snapshots = new Snapshots(ann);
+          String file = fill(ann, 1, 1).getFirst();
+          new Workspaces(ann).clone("/d/t", "/d/w");
+          Undo discard = new Workspaces(ann).discard("/d/w", 0, Undo.Mode.SNAPSHOT).orElseThrow();
+          Undo delete = TreeRemoval.remove(ann, "/d/t", Undo.Mode.SNAPSHOT).getFirst();
+          assertThat(snapshots.restore("/d", delete.snapshot(), Undo.Mode.SNAPSHOT)).isEmpty();
+          assertThat(other.readdir("/d")).hasSize(1);
+          snapshots.restore(discard.directory(), discard.snapshot());
+          assertThat(other.readAll("/d/w/0/0")).hasSize(1);
+
+          overwrite(file, "later");
+          Undo restore =
+              snapshots.restore("/d", delete.snapshot(), Undo.Mode.SNAPSHOT).orElseThrow();
+          assertThat(other.readAll(file)).hasSize(1);
+          snapshots.restore(restore.directory(), restore.snapshot());
+          assertThat(other.readAll(file)).hasSize(5);
+
+          assertThat(TreeRemoval.remove(ann, "/d/t", Undo.Mode.NO_SNAPSHOT)).isEmpty();
+          assertThat(snapshots.list("/d")).hasSize(2);
+        });
+  }
+
+  @Test
+  void fullAllowanceStopsADeleteAndNamesTheWayOut() throws Exception {
+    runOn(
+        "raft",
+        () -> {
+          new Quotas(other).setForDirectory("/d", Quotas.UNLIMITED, 4);
+          SandstoreClient ann = user();
+          assertThatThrownBy(
+                  () -> {
+                    for (int round = 0; round < 40; round++) {
+                      fill(ann, 1, 1);
+                      TreeRemoval.remove(ann, "/d/t");
+                    }
+                  })
+              .hasMessageContainingAll("was not changed", "--no-snapshot");
+          TreeRemoval.remove(ann, "/d/t", Undo.Mode.NO_SNAPSHOT);
+          assertThat(other.readdir("/d")).isEmpty();
         });
   }
 
@@ -269,7 +322,7 @@ class TreeDeleteTest extends WriteBackFixture {
           try (AuditEvents audit = new AuditEvents("ann");
               SandFile open = other.open(path, Set.of(OpenFlag.O_RDONLY), 0)) {
             assertRemoved(ann);
-            assertThat(audit.all()).singleElement().asString().startsWith("delete_tree [/d/t,");
+            assertThat(audit.all()).hasSize(2).last().asString().startsWith("delete_tree [/d/t,");
             assertThat(above.next(LEASE)).extracting(FileChange::path).containsExactly("t");
             assertThatThrownBy(() -> inside.next(LEASE)).isInstanceOf(PosixException.class);
             sleep(90);
@@ -293,12 +346,12 @@ class TreeDeleteTest extends WriteBackFixture {
           sync();
           assertThat(warnings).isEmpty();
           String saved = new Snapshots(other).list("/d").getLast().name();
-          assertThat(other.readAll(Snapshots.path("/d", saved) + "/t/u/f")).hasSize(3);
+          assertThat(other.readAll(Snapshots.path("/d", saved) + "/u/f")).hasSize(3);
         });
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "11"})
+  @ValueSource(strings = {"12", "11"})
   void snapshotsThatUndoAnEarlierDeleteGoOnlyOnRequest(String kind) throws Exception {
     runOn(
         kind,

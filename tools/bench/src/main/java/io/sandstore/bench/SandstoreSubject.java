@@ -4,6 +4,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Undo;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -249,7 +250,7 @@ public final class SandstoreSubject implements Bench.Subject {
   @Override
   public void close() throws IOException {
     Bench.progress("deleting the benchmark files");
-    TreeRemoval.remove(client, directory);
+    var _ = TreeRemoval.remove(client, directory, Undo.Mode.NO_SNAPSHOT);
     Bench.progress("");
   }
 }

@@ -4,6 +4,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Undo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -72,7 +73,7 @@ public final class Failover {
       failover.running = false;
       writer.join();
     }
-    TreeRemoval.remove(client, directory);
+    var _ = TreeRemoval.remove(client, directory, Undo.Mode.NO_SNAPSHOT);
     return new Outcome(
         failover.longest / 1_000_000,
         failover.acknowledged.size(),

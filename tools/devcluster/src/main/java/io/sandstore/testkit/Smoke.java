@@ -6,6 +6,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
@@ -69,7 +70,7 @@ public final class Smoke {
     try {
       allSteps();
     } finally {
-      TreeRemoval.remove(client, dir);
+      var _ = TreeRemoval.remove(client, dir, Undo.Mode.NO_SNAPSHOT);
     }
     return List.copyOf(steps);
   }

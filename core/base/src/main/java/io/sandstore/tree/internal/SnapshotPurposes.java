@@ -4,6 +4,7 @@ import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
+import java.time.Duration;
 import java.util.List;
 
 /** The names and rules of automatic snapshots, which nodes and clients share. */
@@ -15,6 +16,9 @@ public final class SnapshotPurposes {
           SnapshotPurpose.BEFORE_TOOL_CALL,
           SnapshotPurpose.BACKUP);
 
+  /** The lifetime of every snapshot that undoes a command. Replicated commands depend on it. */
+  public static final Duration UNDO_LIFETIME = Duration.ofDays(7);
+
   private SnapshotPurposes() {}
 
   /** Returns how the names of such snapshots start. Replicated commands depend on these. */
@@ -23,6 +27,7 @@ public final class SnapshotPurposes {
       case SCHEDULED -> "auto-";
       case BEFORE_DELETE -> "before-delete-";
       case BEFORE_PROMOTION, UNDO_PROMOTION -> "before-promote-";
+      case BEFORE_RESTORE -> "before-restore-";
       case BEFORE_TOOL_CALL -> "mcp-auto-";
       case BACKUP, BACKUP_BASE -> "backup-";
       case NAMED, PURPOSE_UNRECORDED, UNRECOGNIZED -> "";
@@ -48,18 +53,32 @@ public final class SnapshotPurposes {
         .orElse(SnapshotPurpose.NAMED);
   }
 
-  /** Returns true if a recursive delete removes the snapshot with its directory. */
+  /** Returns true if the snapshot is automatic, and so does not prevent a recursive delete. */
   public static boolean isDisposable(TreeRecord snapshot) {
     return switch (of(snapshot)) {
       case SCHEDULED, BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_TOOL_CALL, BACKUP_BASE -> true;
-      case UNDO_PROMOTION -> true;
+      case UNDO_PROMOTION, BEFORE_RESTORE -> true;
       case NAMED, BACKUP, PURPOSE_UNRECORDED, UNRECOGNIZED -> false;
     };
   }
 
+  /** Returns true if the snapshot was taken to undo a command (decision 124). */
+  public static boolean isUndo(TreeRecord snapshot) {
+    return switch (of(snapshot)) {
+      case BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_RESTORE, BEFORE_TOOL_CALL, UNDO_PROMOTION ->
+          true;
+      case SCHEDULED, NAMED, BACKUP, BACKUP_BASE, PURPOSE_UNRECORDED, UNRECOGNIZED -> false;
+    };
+  }
+
+  /** Returns true if the snapshot has outlived the directory that it was taken of. */
+  public static boolean isRelocated(TreeRecord snapshot) {
+    return !snapshot.getRemovedPath().isEmpty();
+  }
+
   /**
-   * Returns true if no user has asked for the snapshot, so it must make nothing fail. Anyone who
-   * may remove its directory deletes it with that, and the cluster does so when space is short.
+   * Returns true if, at feature level 12, anyone who may remove the snapshot's directory deletes it
+   * with that, and the cluster does so when space is short.
    */
   public static boolean yields(TreeRecord snapshot) {
     return snapshot.getPurpose() == SnapshotPurpose.UNDO_PROMOTION;

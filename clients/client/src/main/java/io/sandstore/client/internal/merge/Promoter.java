@@ -5,6 +5,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.Workspaces.Merged;
 import io.sandstore.client.internal.Attempts;
@@ -35,6 +36,8 @@ public final class Promoter {
   private final SandstoreClient client;
   private final ChangeListing.Limits limits;
   private final Consumer<String> notes;
+  private final long inode;
+  private final Undo.Mode mode;
 
   public Promoter(SandstoreClient client) {
     this(client, _ -> {});
@@ -48,9 +51,33 @@ public final class Promoter {
   }
 
   Promoter(SandstoreClient client, Consumer<String> notes, ChangeListing.Limits limits) {
+    this(client, notes, limits, 0, Undo.Mode.SNAPSHOT);
+  }
+
+  private Promoter(
+      SandstoreClient client,
+      Consumer<String> notes,
+      ChangeListing.Limits limits,
+      long inode,
+      Undo.Mode mode) {
+    this.inode = inode;
+    this.mode = mode;
     this.notes = notes;
     this.client = client;
     this.limits = limits;
+  }
+
+  /**
+   * Returns a promoter with other options.
+   *
+   * @param expectedInode the clone's top directory; 0: any
+   */
+  public Promoter with(long expectedInode, Undo.Mode newMode) {
+    return new Promoter(client, notes, limits, expectedInode, newMode);
+  }
+
+  private PromotionSender sender(String workspace, String source) {
+    return new PromotionSender(client, workspace, source, inode, mode);
   }
 
   /** Returns true if a directory has {@code .git} at its top, so its clones should keep a base. */
@@ -106,7 +133,7 @@ public final class Promoter {
     Optional<String> ofTree = treeVersion(workspace, version);
     Optional<PlannedMerge> planned = plannedIfSupported(workspace, source);
     if (planned.isEmpty()) {
-      PromotionSender sender = new PromotionSender(client, workspace, source);
+      PromotionSender sender = sender(workspace, source);
       return new Merged(sender.merge().ifTreeVersion(version).send(), List.of());
     }
     if (version.isEmpty() || ofTree.isPresent()) {
@@ -130,7 +157,7 @@ public final class Promoter {
       Directives directives = new Directives(plan.listing, plan.result());
       try {
         Optional<String> snapshot =
-            new PromotionSender(client, request.workspace(), request.source())
+            sender(request.workspace(), request.source())
                 .ifTreeVersion(treeVersion)
                 .send(plan, directives);
         plan.notes().forEach(notes);
@@ -164,7 +191,7 @@ public final class Promoter {
   /** Makes the source equal to the clone. Returns the name of the source's snapshot. */
   public Optional<String> promote(
       String workspace, String source, boolean force, Optional<String> version) throws IOException {
-    PromotionSender sender = new PromotionSender(client, workspace, source).force(force);
+    PromotionSender sender = sender(workspace, source).force(force);
     Optional<PlannedMerge> planned =
         version.isEmpty() || treeVersion(workspace, version).isPresent()
             ? Optional.empty()

@@ -5,9 +5,11 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.QueryWindow;
 import io.sandstore.client.internal.tree.SteppedCopy;
 import io.sandstore.rpc.PosixException;
@@ -22,11 +24,14 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** Sends one promotion, with whatever it needs first: staged files and a prepared copy. */
@@ -40,11 +45,16 @@ final class PromotionSender {
 
   private final SandstoreClient client;
   private final PromoteClone.Builder op;
+  private final long inode;
+  private final Undo.Mode mode;
   private @Nullable PlannedMerge planned;
   private Set<String> skipped = Set.of();
 
-  PromotionSender(SandstoreClient client, String workspace, String source) {
+  PromotionSender(
+      SandstoreClient client, String workspace, String source, long inode, Undo.Mode mode) {
     this.client = client;
+    this.inode = inode;
+    this.mode = mode;
     this.op =
         PromoteClone.newBuilder().setWorkspace(location(workspace)).setSource(location(source));
   }
@@ -95,7 +105,7 @@ final class PromotionSender {
     skipped = plan.result().unchecked();
     op.setMerge(true)
         .addAllDirectives(directives.all)
-        .setOnlyUndoably(plan.result().replacesIgnored());
+        .setOnlyUndoably(mode == Undo.Mode.SNAPSHOT && plan.result().replacesIgnored());
     Map<String, byte[]> contents = new HashMap<>(directives.contents);
     for (CommitTransfer.RefFile ref : plan.transfer.stage()) {
       contents.put(ref.path(), ref.contents().getBytes(StandardCharsets.UTF_8));
@@ -108,7 +118,14 @@ final class PromotionSender {
     Queue<SandFile> staged = new ConcurrentLinkedQueue<>();
     try {
       stage(contents, staged);
-      return send();
+      if (directives.all.isEmpty()) {
+        return send();
+      }
+      // Files of the clone that are ignored, or lose a conflict, would be gone with it.
+      AtomicReference<Optional<String>> snapshot = new AtomicReference<>(Optional.empty());
+      new Protection(client, mode)
+          .aroundRemoval(plan.request.workspace(), () -> snapshot.set(send()));
+      return Objects.requireNonNull(snapshot.get());
     } finally {
       staged.forEach(PromotionSender::release);
     }
@@ -146,7 +163,11 @@ final class PromotionSender {
   /** Returns the name of the source's snapshot. */
   Optional<String> send() throws IOException {
     ClusterLevel level = client.parts().level();
-    op.setUndoable(!op.getForce() && level.includes(ClusterLevel.RELEASE_0_5));
+    boolean saves = mode == Undo.Mode.SNAPSHOT;
+    op.setUndoable(saves && !op.getForce() && level.includes(ClusterLevel.RELEASE_0_5));
+    if (level.includes(ClusterLevel.RELEASE_0_6)) {
+      op.setWithoutSnapshot(!saves).setWorkspaceInode(inode);
+    }
     if (planned != null) {
       op.setChangesDigest(planned.listing.digest(skipped, true));
     }
@@ -193,8 +214,24 @@ final class PromotionSender {
         });
   }
 
-  /** The snapshot takes heap, which must not fail a promotion that fits without it. */
+  /** Below feature level 13, a promotion that only fits without its snapshot goes without. */
   private Outcome sendSavingIfPossible(Errno... noRoom) throws IOException {
+    if (client.parts().level().includes(ClusterLevel.RELEASE_0_6)) {
+      try {
+        return sendOnce();
+      } catch (PosixException e) {
+        boolean limit =
+            List.of(noRoom).contains(e.errno())
+                || String.valueOf(e.getMessage()).contains("would undo");
+        if (!limit || mode == Undo.Mode.NO_SNAPSHOT) {
+          throw e;
+        }
+        throw new PosixException(
+            e.errno(),
+            e.getMessage()
+                + "; on the command line, --no-snapshot goes without the snapshot that undoes it");
+      }
+    }
     if (op.getUndoable() && !op.getOnlyUndoably()) {
       Optional<Outcome> outcome = Attempts.get(this::sendOnce, noRoom);
       if (outcome.isPresent()) {

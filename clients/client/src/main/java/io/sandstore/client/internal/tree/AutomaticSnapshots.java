@@ -4,7 +4,6 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.ClusterLevel;
@@ -17,10 +16,12 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.ListSnapshots;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.RemoveSchedule;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -33,6 +34,9 @@ public final class AutomaticSnapshots {
   /** A snapshot of a directory that a walk has reached. */
   public record Found(TreeEntry directory, TreeRecord snapshot) {}
 
+  /** A snapshot that was just taken. */
+  record Taken(String name, Instant time) {}
+
   private final SandstoreClient client;
   private final ClientParts parts;
 
@@ -43,11 +47,21 @@ public final class AutomaticSnapshots {
 
   /** Takes a snapshot under a new name, and returns that name. */
   public String take(String directory, SnapshotPurpose purpose, Duration ttl) throws IOException {
-    String suffix =
-        parts.host().clock().millis()
-            + "-"
-            + HexFormat.of().toHexDigits(parts.host().random().nextInt());
-    return take(directory, purpose, suffix, ttl);
+    return take(directory, purpose, newSuffix(), ttl);
+  }
+
+  private String newSuffix() {
+    return parts.host().clock().millis()
+        + "-"
+        + HexFormat.of().toHexDigits(parts.host().random().nextInt());
+  }
+
+  /** Takes the snapshot that undoes a command. Needs feature level 13, which returns the time. */
+  Taken takeUndo(String directory, SnapshotPurpose purpose) throws IOException {
+    long ttlMs = SnapshotPurposes.UNDO_LIFETIME.toMillis();
+    CreateSnapshot op = SnapshotPurposes.request(location(directory), purpose, newSuffix(), ttlMs);
+    long timeMs = parts.metadata().copyTree(Command.newBuilder().setCreateSnapshot(op)).getValue();
+    return new Taken(op.getName(), Instant.ofEpochMilli(timeMs));
   }
 
   /** Takes a snapshot, and returns its name: the prefix of the purpose, and the suffix. */
@@ -105,21 +119,47 @@ public final class AutomaticSnapshots {
         .toList();
   }
 
-  /** Returns true if removing a directory deletes all its snapshots. */
+  /** Returns true if none of a directory's snapshots prevents its removal. */
   public boolean allYield(String directory) throws IOException {
-    return all(location(directory)).stream().allMatch(SnapshotPurposes::yields);
+    boolean lasting = parts.level().includes(ClusterLevel.RELEASE_0_6);
+    return all(location(directory)).stream().allMatch(snapshot -> givesWay(snapshot, lasting));
   }
 
-  /** Ends the schedules in a tree, and deletes its automatic snapshots. */
-  void deleteInside(String path, FileStat top) throws IOException {
-    Set<Long> purged = new HashSet<>();
+  /**
+   * @param lasting the cluster has feature level 13
+   */
+  static boolean givesWay(TreeRecord snapshot, boolean lasting) {
+    return lasting
+        ? SnapshotPurposes.isUndo(snapshot) || SnapshotPurposes.isRelocated(snapshot)
+        : SnapshotPurposes.yields(snapshot);
+  }
+
+  /**
+   * Ends the schedules in a tree, and deletes the automatic snapshots that would prevent its
+   * removal in steps.
+   *
+   * @param purge also deletes those that would outlive it, as far as the caller may
+   */
+  void releaseInside(String path, FileStat top, boolean purge) throws IOException {
+    boolean lasting = parts.level().includes(ClusterLevel.RELEASE_0_6);
+    Set<Long> ended = new HashSet<>();
     for (Found found : inside(path, top)) {
       TreeRecord snapshot = found.snapshot;
-      if (snapshot.getScheduled()) {
-        if (purged.add(snapshot.getSource())) {
-          new Schedules(client).purge(client.directory(snapshot.getSource()));
+      if (snapshot.getScheduled() && ended.add(snapshot.getSource())) {
+        var op = RemoveSchedule.newBuilder().setDirectory(location(snapshot.getSource()));
+        Command.Builder command = Command.newBuilder().setRemoveSchedule(op);
+        Attempts.run(() -> parts.metadata().mutate(command), Errno.ENOENT);
+      }
+      if (!SnapshotPurposes.isDisposable(snapshot)) {
+        continue;
+      }
+      if (lasting
+          && snapshot.getInodes() != 0
+          && snapshot.getPurpose() != SnapshotPurpose.BACKUP_BASE) {
+        if (purge) {
+          Attempts.run(() -> delete(snapshot), Errno.EPERM);
         }
-      } else if (SnapshotPurposes.isDisposable(snapshot) && !SnapshotPurposes.yields(snapshot)) {
+      } else if (!SnapshotPurposes.yields(snapshot)) {
         delete(snapshot);
       }
     }

@@ -19,12 +19,13 @@ import java.util.Set;
  * @param scheduledTtlMs the longest remaining lifetime of one that serves undelete; 0 if there is
  *     none
  * @param byCluster one query sufficed, so one command may suffice for the removal
+ * @param expendable the directory is empty or a cache, and so needs no snapshot
  */
-record DeletionCheck(int snapshots, long scheduledTtlMs, boolean byCluster) {
+record DeletionCheck(int snapshots, long scheduledTtlMs, boolean byCluster, boolean expendable) {
 
   static DeletionCheck of(SandstoreClient client, NamedEntry entry) throws IOException {
     if (!entry.stat().isDirectory()) {
-      return new DeletionCheck(0, 0, false); // A single unlink cannot stop halfway.
+      return new DeletionCheck(0, 0, false, false); // A single unlink cannot stop halfway.
     }
     if (Set.of("", ".", "..").contains(entry.name())) {
       throw new PosixException(Errno.EINVAL, "the path must end with the name of the directory");
@@ -37,6 +38,7 @@ record DeletionCheck(int snapshots, long scheduledTtlMs, boolean byCluster) {
             : Optional.empty();
     CheckedDeletion found =
         answer.isPresent() ? answer.get() : new WalkedCheck(client, entry).run();
-    return new DeletionCheck(found.getSnapshots(), found.getScheduledTtlMs(), answer.isPresent());
+    return new DeletionCheck(
+        found.getSnapshots(), found.getScheduledTtlMs(), answer.isPresent(), found.getExpendable());
   }
 }

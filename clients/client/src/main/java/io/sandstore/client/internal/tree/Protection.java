@@ -1,188 +1,216 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.Schedules;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.SnapshotPurpose;
-import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
-import java.util.Collections;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
- * The rule for the snapshot before a recursive delete or a restore: files that a schedule covers
- * are saved first, in a snapshot that outlives the change. Other files are not, so that deleting
- * them frees their space.
+ * Takes the snapshot that undoes a recursive delete, a discard, a restore or a sync (decision 124).
+ * If it cannot be taken, the caller must change nothing. A promotion takes its own, atomically.
  *
- * <p>One instance takes at most one snapshot for each schedule. Not thread-safe.
+ * <p>Use one instance for one command of a user. Not thread-safe.
  */
 public final class Protection {
-  private static final Duration TTL_MIN = Duration.ofHours(1);
-
   /** Receives what a front end should show to its user. */
   public interface Listener {
-    /** Reports that a snapshot of this time has the previous state of the path. */
-    default void saved(String path, Instant time) {}
+    default void saved(Undo undo) {}
 
     default void warn(String message) {}
   }
 
-  private enum Mode {
-    REQUIRED,
-    IF_SPACE,
-    NONE
-  }
+  private static final Listener SILENT = new Listener() {};
 
   private final SandstoreClient client;
   private final Listener listener;
-  private final Mode mode;
+  private final Undo.Mode mode;
+  private final ScheduledProtection scheduled;
+  private final List<Undo> undos = new ArrayList<>();
 
-  /** By the inode of the scheduled directory. */
-  private final Map<Long, Instant> taken = new HashMap<>();
+  /** The snapshots of {@link #before}, by directory. */
+  private final Map<String, AutomaticSnapshots.Taken> taken = new HashMap<>();
 
-  /** For callers whose users cannot opt out: without space, the regular snapshots must suffice. */
   public Protection(SandstoreClient client) {
-    this(client, new Listener() {}, Mode.IF_SPACE);
+    this(client, Undo.Mode.SNAPSHOT);
   }
 
-  public Protection(SandstoreClient client, Listener listener) {
-    this(client, listener, Mode.REQUIRED);
+  public Protection(SandstoreClient client, Undo.Mode mode) {
+    this(client, SILENT, mode);
   }
 
-  private Protection(SandstoreClient client, Listener listener, Mode mode) {
+  public Protection(SandstoreClient client, Listener listener, Undo.Mode mode) {
     this.client = client;
     this.listener = listener;
     this.mode = mode;
+    this.scheduled = new ScheduledProtection(client, listener, listener.equals(SILENT));
   }
 
-  /** Returns a protection that takes no snapshots. */
+  /** Returns a protection that takes no snapshots, and lets a delete destroy the automatic ones. */
   public static Protection none(SandstoreClient client) {
-    return none(client, new Listener() {});
+    return new Protection(client, Undo.Mode.NO_SNAPSHOT);
   }
 
-  public static Protection none(SandstoreClient client, Listener listener) {
-    return new Protection(client, listener, Mode.NONE);
+  /** Returns the ways back so far, oldest first. Empty below feature level 13. */
+  public List<Undo> undos() {
+    return List.copyOf(undos);
+  }
+
+  boolean isWaived() {
+    return mode == Undo.Mode.NO_SNAPSHOT;
+  }
+
+  /** Returns true if the cluster's snapshots outlive their directories. */
+  boolean isLasting() throws IOException {
+    return client.parts().level().includes(ClusterLevel.RELEASE_0_6);
   }
 
   /**
-   * Has the nearest schedule at or above a directory take an additional snapshot.
+   * Saves a directory, once, before entries below it are deleted.
    *
-   * @param changed the directory below which entries will be deleted or replaced
+   * @param changed that directory; for anything else, its parent is saved
    * @param subject the path to report: that directory or one of its entries
-   * @throws PosixException if the snapshot fails; the caller must then change nothing
    */
   public void before(String changed, String subject) throws IOException {
-    if (mode == Mode.NONE) {
+    if (isWaived()) {
       return;
     }
-    Set<Long> scheduled =
-        new Schedules(client)
-            .covering(changed).stream()
-                .map(Schedules.Schedule::directory)
-                .collect(Collectors.toSet());
-    if (scheduled.isEmpty()) {
+    if (!isLasting()) {
+      scheduled.before(changed, subject);
       return;
     }
-    long directory = nearest(changed, scheduled);
-    if (!taken.containsKey(directory)) {
-      trigger(directory, changed, subject).ifPresent(time -> taken.put(directory, time));
+    String directory = directoryAt(changed);
+    AutomaticSnapshots.Taken snapshot = taken.get(directory);
+    if (snapshot == null) {
+      snapshot = take(directory, SnapshotPurpose.BEFORE_DELETE, subject);
+      taken.put(directory, snapshot);
     }
-    Optional.ofNullable(taken.get(directory)).ifPresent(time -> listener.saved(subject, time));
+    report(new Undo(directory, snapshot.name(), subject, snapshot.time(), true));
   }
 
-  /** Saves the parent of a tree whose own scheduled snapshots will be deleted with it. */
-  void beforeScheduledTree(String parent, String subject, Duration ttl) throws IOException {
-    if (mode == Mode.NONE) {
-      return;
+  /** Saves a directory before files in it are overwritten. */
+  public void beforeReplacing(String directory) throws IOException {
+    replacing(directory).ifPresent(this::report);
+  }
+
+  /** As {@link #beforeReplacing}, but the caller must {@link #report} or {@link #drop} it. */
+  Optional<Undo> replacing(String path) throws IOException {
+    if (isWaived()) {
+      return Optional.empty();
     }
-    AutomaticSnapshots snapshots = new AutomaticSnapshots(client);
-    Duration kept = Collections.max(List.of(ttl, TTL_MIN));
+    if (!isLasting()) {
+      scheduled.before(path, path);
+      return Optional.empty();
+    }
+    String directory = directoryAt(path);
+    AutomaticSnapshots.Taken snapshot = take(directory, SnapshotPurpose.BEFORE_RESTORE, path);
+    return Optional.of(new Undo(directory, snapshot.name(), path, snapshot.time(), false));
+  }
+
+  /**
+   * Runs a command that removes a tree or changes nothing, after a snapshot of that tree. The
+   * cluster moves the snapshot to the tree's parent.
+   */
+  public void aroundRemoval(String tree, Attempts.Task removal) throws IOException {
+    Optional<Undo> undo = isWaived() || !isLasting() ? Optional.empty() : Optional.of(ofTree(tree));
     try {
-      String name = snapshots.take(parent, SnapshotPurpose.BEFORE_DELETE, kept);
-      snapshots.list(parent, SnapshotPurpose.BEFORE_DELETE).stream()
-          .filter(snapshot -> snapshot.getName().equals(name))
-          .forEach(
-              snapshot -> listener.saved(subject, Instant.ofEpochMilli(snapshot.getCreatedMs())));
+      removal.run();
+    } catch (PosixException e) {
+      if (undo.isPresent() && e.errno() != Errno.ETIMEDOUT) {
+        drop(undo.get(), e);
+      }
+      throw e;
+    }
+    undo.ifPresent(this::report);
+  }
+
+  /** Saves a tree that will be removed, perhaps in steps. Needs feature level 13. */
+  void beforeRemoval(String tree) throws IOException {
+    if (!isWaived()) {
+      report(ofTree(tree));
+    }
+  }
+
+  private Undo ofTree(String tree) throws IOException {
+    String parent = NamedEntry.directoryOf(tree.replaceFirst("(?<=[^/])/+\\z", ""));
+    AutomaticSnapshots.Taken snapshot;
+    try {
+      snapshot = take(tree, SnapshotPurpose.BEFORE_DELETE, tree);
+    } catch (PosixException e) {
+      // It has an ordinary entry named .snapshots, or it is read-only.
+      if (e.errno() != Errno.EEXIST && e.errno() != Errno.EACCES) {
+        throw e;
+      }
+      snapshot = take(parent, SnapshotPurpose.BEFORE_DELETE, tree);
+    }
+    return new Undo(parent, snapshot.name(), tree, snapshot.time(), true);
+  }
+
+  private String directoryAt(String path) throws IOException {
+    return client.stat(path).isDirectory() ? path : NamedEntry.directoryOf(path);
+  }
+
+  private AutomaticSnapshots.Taken take(String directory, SnapshotPurpose purpose, String subject)
+      throws IOException {
+    try {
+      return new AutomaticSnapshots(client).takeUndo(directory, purpose);
     } catch (PosixException e) {
       throw failed(subject, e);
     }
   }
 
-  /**
-   * Rejects a tree whose snapshots undo an earlier recursive delete. A new one cannot replace them.
-   */
+  void report(Undo undo) {
+    if (!undos.contains(undo)) {
+      undos.add(undo);
+      listener.saved(undo);
+    }
+  }
+
+  /** Deletes the snapshot of a command that has changed nothing. */
+  void drop(Undo undo, PosixException failure) {
+    Snapshots snapshots = new Snapshots(client);
+    try {
+      Attempts.run(() -> snapshots.delete(undo.path(), undo.snapshot()), Errno.ENOENT);
+    } catch (IOException e) {
+      failure.addSuppressed(e); // It expires.
+    }
+  }
+
+  /** Below feature level 13: saves the parent of a tree whose schedule ends with it. */
+  void beforeScheduledTree(String parent, String subject, Duration ttl) throws IOException {
+    if (!isWaived() && !isLasting()) {
+      scheduled.beforeScheduledTree(parent, subject, ttl);
+    }
+  }
+
+  /** Below feature level 13: rejects a tree whose snapshots undo an earlier delete. */
   void requireNoDeletedTrees(NamedEntry tree) throws IOException {
-    if (mode == Mode.NONE) {
-      return;
-    }
-    Map<Long, Boolean> empty = new HashMap<>();
-    for (AutomaticSnapshots.Found found :
-        new AutomaticSnapshots(client).inside(tree.path(), tree.stat())) {
-      TreeRecord snapshot = found.snapshot();
-      if (!empty.containsKey(snapshot.getSource())) {
-        empty.put(snapshot.getSource(), isEmpty(snapshot.getSource()));
-      }
-      if (SnapshotPurposes.of(snapshot) == SnapshotPurpose.BEFORE_DELETE
-          || (snapshot.getScheduled()
-              && empty.getOrDefault(snapshot.getSource(), false)
-              && !isEmpty(snapshot.getRoot()))) {
-        throw new PosixException(
-            Errno.ENOTEMPTY,
-            "the snapshots of %s hold files that were deleted earlier: to destroy those too, use 'sandstore rm -r --no-snapshot'"
-                .formatted(found.directory().below(tree.path())));
-      }
+    if (!isWaived() && !isLasting()) {
+      scheduled.requireNoDeletedTrees(tree);
     }
   }
 
-  private boolean isEmpty(long directory) throws IOException {
-    return client.directory(directory).readdir("", 1).entries().isEmpty();
-  }
-
-  void reportDeleted(String path, int snapshots) {
-    if (snapshots > 0) {
+  void reportDeleted(String path, int snapshots) throws IOException {
+    if (snapshots > 0 && !isLasting()) {
       listener.warn("deleted %d automatic snapshot(s) with %s".formatted(snapshots, path));
     }
   }
 
-  private long nearest(String directory, Set<Long> scheduled) throws IOException {
-    for (String at = directory;
-        scheduled.size() > 1 && !at.equals("/");
-        at = NamedEntry.directoryOf(at)) {
-      long inode = client.stat(at).inode();
-      if (scheduled.contains(inode)) {
-        return inode;
-      }
+  /** Returns the error of a command whose snapshot has failed, with the way out. */
+  public static PosixException failed(String subject, PosixException cause) {
+    if (cause.errno() == Errno.ETIMEDOUT || cause.errno() == Errno.ENOENT) {
+      return cause;
     }
-    return Collections.max(scheduled);
-  }
-
-  /** Returns empty if the schedule has ended, or has reached its limit. */
-  private Optional<Instant> trigger(long directory, String changed, String subject)
-      throws IOException {
-    try {
-      return Attempts.get(() -> new Schedules(client).trigger(directory, changed), Errno.ENOENT);
-    } catch (PosixException e) {
-      boolean full = e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT;
-      if (e.errno() != Errno.EMLINK && !(full && mode == Mode.IF_SPACE)) {
-        throw failed(subject, e);
-      }
-      // A script that deletes often would otherwise fail until the snapshots expire.
-      listener.warn("changing %s without a snapshot: %s".formatted(subject, e.getMessage()));
-      return Optional.empty();
-    }
-  }
-
-  private static PosixException failed(String subject, PosixException cause) {
     return new PosixException(
         cause.errno(),
         "%s was not changed, because its snapshot failed: %s; on the command line, use --no-snapshot to go without"

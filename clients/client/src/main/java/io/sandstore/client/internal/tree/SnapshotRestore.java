@@ -2,8 +2,11 @@ package io.sandstore.client.internal.tree;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Undo;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
@@ -14,6 +17,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.RestoreSnapshot;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /** Restores a snapshot, or the deleted entries of one, on the server. For one operation. */
@@ -53,7 +57,7 @@ public final class SnapshotRestore {
   /**
    * Adds the entries that are missing on and below a path. Replaces nothing.
    *
-   * @param path relative to the directory; empty for all of it
+   * @param path relative to the snapshot's top; empty for all of it
    */
   public void undelete(String directory, String name, String path) throws IOException {
     restoreInParts(request(directory, name).setUndelete(path));
@@ -61,16 +65,51 @@ public final class SnapshotRestore {
 
   /** Returns a directory to a snapshot, under the same protection as a delete. */
   public void run(String directory, String name, Protection protection) throws IOException {
-    // The command reports a wrong name, which is no reason for a snapshot.
-    if (new Snapshots(client)
-        .listWithoutSizes(directory).stream().anyMatch(each -> each.name().equals(name))) {
-      try {
-        protection.before(directory, directory);
-      } catch (PosixException e) {
-        throw warnedIfFull(e, name);
-      }
+    Optional<Undo> undo;
+    try {
+      Optional<String> replaced = replacedDirectory(directory, name);
+      undo = replaced.isEmpty() ? Optional.empty() : protection.replacing(replaced.get());
+    } catch (PosixException e) {
+      throw warnedIfFull(e, name);
     }
     RestoreSnapshot.Builder op = request(directory, name);
+    try {
+      restore(op);
+    } catch (PosixException e) {
+      if (undo.isEmpty()) {
+        throw e;
+      }
+      if (op.getAfter().isEmpty() && e.errno() != Errno.ETIMEDOUT) {
+        protection.drop(undo.get(), e);
+        throw e;
+      }
+      throw extended(e, "to return to the previous state: " + undo.get().command());
+    }
+    undo.ifPresent(protection::report);
+  }
+
+  /** Returns empty if nothing is replaced. The command itself reports a wrong name. */
+  private Optional<String> replacedDirectory(String directory, String name) throws IOException {
+    Optional<String> removed =
+        new Snapshots(client)
+            .listWithoutSizes(directory).stream()
+                .filter(each -> each.name().equals(name))
+                .map(Snapshots.Details::removedPath)
+                .findFirst();
+    if (removed.isEmpty() || removed.get().isEmpty()) {
+      return removed.map(_ -> directory);
+    }
+    String path = directory + (directory.endsWith("/") ? "" : "/") + removed.get();
+    if (removed.get().contains("/")) {
+      client.access(Snapshots.path(directory, name), SandstoreClient.READ);
+      client.mkdirs(NamedEntry.directoryOf(path), 0700); // Their former modes are unknown.
+    }
+    return Attempts.get(() -> client.lstat(path), Errno.ENOENT, Errno.ENOTDIR)
+        .filter(FileStat::isDirectory)
+        .map(_ -> path);
+  }
+
+  private void restore(RestoreSnapshot.Builder op) throws IOException {
     try {
       var _ = send(op);
     } catch (PosixException e) {

@@ -17,7 +17,7 @@ import java.util.Set;
 
 /**
  * Deletes files and trees for every front end (decision 97). It checks a whole tree, applies the
- * {@link Protection}, and only then removes the tree together with its automatic snapshots.
+ * {@link Protection}, and only then removes the tree.
  *
  * <p>From feature level 12 the removal is one atomic command. Otherwise, and if the cluster cannot
  * afford that command, it is a {@link SteppedDelete}. Symbolic links are not followed. Use one
@@ -30,6 +30,9 @@ public final class TreeDelete {
   }
 
   private record Checked(NamedEntry entry, DeletionCheck check) {}
+
+  /** With more trees in one directory, a snapshot of that replaces one of each. */
+  private static final int SAVED_SEPARATELY_MAX = 8;
 
   private static final Failures STOP =
       cause -> {
@@ -53,7 +56,7 @@ public final class TreeDelete {
   /**
    * Checks that a tree can be removed, and changes nothing.
    *
-   * @return the number of automatic snapshots that would be deleted with it
+   * @return the number of automatic snapshots in it
    * @throws PosixException EACCES, EPERM or EROFS for an entry or snapshot that the caller may not
    *     remove; ENOTEMPTY for a named snapshot, or that of an unfinished backup
    */
@@ -75,7 +78,7 @@ public final class TreeDelete {
   public void remove(NamedEntry entry, StepBatch steps, Failures failures) throws IOException {
     try {
       Checked checked = checked(entry);
-      if (checked.check.scheduledTtlMs() != 0) {
+      if (checked.check.scheduledTtlMs() != 0 && !protection.isLasting()) {
         protect(List.of(checked));
       }
       remove(checked, steps, failures);
@@ -99,7 +102,8 @@ public final class TreeDelete {
     try {
       if (!checked.check.byCluster() || !removeAtomically(entry)) {
         if (checked.check.snapshots() > 0) {
-          new AutomaticSnapshots(client).deleteInside(entry.path(), entry.stat());
+          new AutomaticSnapshots(client)
+              .releaseInside(entry.path(), entry.stat(), protection.isWaived());
         }
         SteppedDelete.remove(parts, entry);
       }
@@ -207,6 +211,10 @@ public final class TreeDelete {
   private void protect(List<Checked> siblings) throws IOException {
     NamedEntry first = siblings.getFirst().entry;
     String subject = siblings.size() == 1 ? first.path() : first.directory();
+    if (protection.isLasting()) {
+      save(siblings, subject);
+      return;
+    }
     long ttlMs = siblings.stream().mapToLong(each -> each.check.scheduledTtlMs()).max().orElse(0);
 
     protection.before(first.directory(), subject);
@@ -215,9 +223,25 @@ public final class TreeDelete {
     }
   }
 
+  /** A single file is all that its removal names. Several may be the matches of a pattern. */
+  private void save(List<Checked> siblings, String subject) throws IOException {
+    List<NamedEntry> entries =
+        siblings.stream().filter(each -> !each.check.expendable()).map(Checked::entry).toList();
+    boolean onlyTrees = entries.stream().allMatch(entry -> entry.stat().isDirectory());
+    if (onlyTrees && entries.size() <= SAVED_SEPARATELY_MAX) {
+      for (NamedEntry tree : entries) {
+        protection.beforeRemoval(tree.path());
+      }
+    } else if (siblings.size() > 1) {
+      protection.before(entries.getFirst().directory(), subject);
+    }
+  }
+
   /** Returns false, with nothing removed, if the tree is too large for one command. */
   private boolean removeAtomically(NamedEntry entry) throws IOException {
-    Command.Builder command = Command.newBuilder().setDeleteTree(entry.toDeletion());
+    boolean purge = protection.isWaived() && protection.isLasting();
+    Command.Builder command =
+        Command.newBuilder().setDeleteTree(entry.toDeletion().toBuilder().setPurge(purge));
     return Attempts.run(() -> parts.metadata().mutate(command), Errno.E2BIG, Errno.ENOSPC);
   }
 }

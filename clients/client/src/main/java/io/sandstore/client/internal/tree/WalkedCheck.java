@@ -6,6 +6,7 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Access;
@@ -32,6 +33,7 @@ final class WalkedCheck {
   private final ClientParts client;
   private final AutomaticSnapshots snapshots;
   private final NamedEntry top;
+  private final boolean lasting;
   private final CheckedDeletion.Builder result = CheckedDeletion.newBuilder();
 
   /** Also 0 if nodes before release 0.4.0 do not report it. Only the removal checks owners then. */
@@ -41,6 +43,7 @@ final class WalkedCheck {
     this.client = client.parts();
     this.snapshots = new AutomaticSnapshots(client);
     this.top = top;
+    this.lasting = client.parts().level().includes(ClusterLevel.RELEASE_0_6);
     MetadataClient metadata = client.parts().metadata();
     Answer answer = metadata.query(Query.newBuilder().setStatFs(StatFs.getDefaultInstance()));
     this.uid =
@@ -123,6 +126,9 @@ final class WalkedCheck {
 
   private void requireDisposable(TreeEntry directory, TreeRecord snapshot) throws PosixException {
     String path = Snapshots.path(directory.below(top.path()), snapshot.getName());
+    if (AutomaticSnapshots.givesWay(snapshot, lasting)) {
+      return;
+    }
     SnapshotPurpose purpose = SnapshotPurposes.of(snapshot);
     if (purpose == SnapshotPurpose.BACKUP) {
       throw new PosixException(
@@ -138,8 +144,7 @@ final class WalkedCheck {
     if (uid != 0
         && uid != snapshot.getCreator()
         && !byOwner
-        && purpose != SnapshotPurpose.BACKUP_BASE
-        && !SnapshotPurposes.yields(snapshot)) {
+        && purpose != SnapshotPurpose.BACKUP_BASE) {
       throw new PosixException(Errno.EPERM, "another user created the snapshot " + path);
     }
   }

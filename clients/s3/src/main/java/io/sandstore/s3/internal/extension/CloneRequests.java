@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.Promoter;
@@ -167,7 +168,8 @@ final class CloneRequests {
     if (request.flag("merge") && request.flag("force")) {
       throw new PosixException(Errno.EINVAL, "merge and force exclude each other");
     }
-    Promoter promoter = new Promoter(store.client(), result.putArray("notes")::add);
+    Promoter promoter =
+        new Promoter(store.client(), result.putArray("notes")::add).with(0, request.undoMode());
     Optional<String> snapshot =
         request.flag("merge")
             ? promoter.merge(path, source, version).snapshot()
@@ -176,9 +178,12 @@ final class CloneRequests {
     pruneParents();
   }
 
-  void discard() throws IOException {
-    workspaces.discard(request.path());
+  void discard(ObjectNode result) throws IOException {
+    Optional<Undo> undo = workspaces.discard(request.path(), 0, request.undoMode());
     pruneParents();
+    if (undo.isPresent()) {
+      request.describe(undo.get(), result);
+    }
   }
 
   private void pruneParents() throws IOException {

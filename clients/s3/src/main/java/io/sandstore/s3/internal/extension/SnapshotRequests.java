@@ -3,11 +3,13 @@ package io.sandstore.s3.internal.extension;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Undo;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.Xml;
 import io.sandstore.s3.internal.store.KeyNames;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Optional;
 
 /** Handles one request about the snapshots of a directory. */
 final class SnapshotRequests {
@@ -40,19 +42,24 @@ final class SnapshotRequests {
 
   void list(ObjectNode result) throws IOException {
     ArrayNode all = result.putArray("snapshots");
-    for (Snapshots.Snapshot snapshot : snapshots.list(request.path())) {
+    for (Snapshots.Details snapshot : snapshots.details(request.path())) {
       all.addObject()
           .put("name", snapshot.name())
           .put("created", Xml.time(snapshot.created()))
           .put("expires", snapshot.expires().map(Xml::time).orElse(null))
           .put("creator", Integer.toUnsignedLong(snapshot.creator()))
           .put("bytes", snapshot.bytes())
-          .put("files", snapshot.files());
+          .put("files", snapshot.files())
+          .put("removed_path", snapshot.removedPath().isEmpty() ? null : snapshot.removedPath());
     }
   }
 
-  void restore() throws IOException {
-    snapshots.restore(request.path(), request.text("name"));
+  void restore(ObjectNode result) throws IOException {
+    Optional<Undo> undo =
+        snapshots.restore(request.path(), request.text("name"), request.undoMode());
+    if (undo.isPresent()) {
+      request.describe(undo.get(), result);
+    }
   }
 
   void delete() throws IOException {

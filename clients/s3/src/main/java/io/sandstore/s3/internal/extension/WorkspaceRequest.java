@@ -1,5 +1,7 @@
 package io.sandstore.s3.internal.extension;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.client.Undo;
 import io.sandstore.s3.internal.origin.AttachedBuckets;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -37,6 +39,24 @@ record WorkspaceRequest(Exchange exchange, ObjectStore store, AttachedBuckets at
       case "false" -> false;
       default -> throw S3Error.INVALID_ARGUMENT.with(name + " must be true or false");
     };
+  }
+
+  Undo.Mode undoMode() throws S3Exception {
+    return flag("no-snapshot") ? Undo.Mode.NO_SNAPSHOT : Undo.Mode.SNAPSHOT;
+  }
+
+  /** Adds the way back to a response. The snapshot of a removed bucket is outside all buckets. */
+  void describe(Undo undo, ObjectNode result) throws IOException {
+    BucketDirectory holder = BucketDirectory.at(store, undo.directory()).orElse(null);
+    if (holder != null) {
+      // The snapshot has moved up from any prefix that was left empty.
+      holder = holder.ancestor(Math.max(0, holder.inodes(store).size() - 1));
+    }
+    result
+        .putObject("undo")
+        .put("directory", holder == null ? null : holder.toString())
+        .put("snapshot", undo.snapshot())
+        .put("command", undo.command());
   }
 
   /** Looks up a user, which only admins may do. */

@@ -36,13 +36,13 @@ public final class WorkspaceRoutes {
     RENEW_SNAPSHOT("RenewSnapshot", "PUT snapshots", "directory name ttl-ms"),
     LIST_SNAPSHOTS("ListSnapshots", "GET snapshots", "directory"),
     DELETE_SNAPSHOT("DeleteSnapshot", "DELETE snapshots", "directory name"),
-    RESTORE_SNAPSHOT("RestoreSnapshot", "POST restore", "directory name"),
+    RESTORE_SNAPSHOT("RestoreSnapshot", "POST restore", "directory name no-snapshot"),
     CLONE("CreateClone", "POST clone", "directory source owner"),
     ORIGIN("GetOrigin", "GET origin", "directory"),
     VERSION("GetVersion", "GET version", "directory"),
     DIFF("GetDiff", "GET diff", "directory base max-entries continuation-token"),
-    PROMOTE("PromoteClone", "POST promote", "directory source force merge version"),
-    DISCARD("DiscardClone", "POST discard", "directory"),
+    PROMOTE("PromoteClone", "POST promote", "directory source force merge version no-snapshot"),
+    DISCARD("DiscardClone", "POST discard", "directory no-snapshot"),
     GET_QUOTAS("GetQuotas", "GET quota", "directory"),
     PUT_QUOTA("PutQuota", "PUT quota", "directory max-bytes max-files"),
     GET_USER_QUOTA("GetUserQuota", "GET user-quota", "user"),
@@ -126,13 +126,13 @@ public final class WorkspaceRoutes {
       case RENEW_SNAPSHOT -> new SnapshotRequests(request).renew();
       case LIST_SNAPSHOTS -> new SnapshotRequests(request).list(result);
       case DELETE_SNAPSHOT -> new SnapshotRequests(request).delete();
-      case RESTORE_SNAPSHOT -> new SnapshotRequests(request).restore();
+      case RESTORE_SNAPSHOT -> new SnapshotRequests(request).restore(result);
       case CLONE -> new CloneRequests(request).create(bucketMode);
       case ORIGIN -> new CloneRequests(request).origin(result);
       case VERSION -> new CloneRequests(request).version(result);
       case DIFF -> new CloneRequests(request).diff(result);
       case PROMOTE -> new CloneRequests(request).promote(result);
-      case DISCARD -> new CloneRequests(request).discard();
+      case DISCARD -> new CloneRequests(request).discard(result);
       case GET_QUOTAS -> new QuotaRequests(request).get(result);
       case PUT_QUOTA -> new QuotaRequests(request).set();
       case GET_USER_QUOTA -> new QuotaRequests(request).getOfUser(result);

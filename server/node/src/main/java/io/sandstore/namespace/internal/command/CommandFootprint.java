@@ -2,6 +2,7 @@ package io.sandstore.namespace.internal.command;
 
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.Touched.Name;
+import io.sandstore.namespace.internal.effect.SnapshotRelocation;
 import io.sandstore.namespace.internal.effect.TreeReaper;
 import io.sandstore.namespace.internal.effect.TreeWalk;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -73,11 +74,35 @@ final class CommandFootprint {
             });
   }
 
+  /** Adds the directory that gets the snapshots of a removed one. */
+  private void holderAbove(Inode removed) {
+    if (state.semantics().keepsUndo() && tree.inodes.get(removed.parent()) != null) {
+      Inode holder = SnapshotRelocation.holder(tree, removed.parent());
+      changed.add(new Name(holder.id(), Tree.SNAPSHOTS));
+      tree.snapshotsOf(holder)
+          .ifPresent(
+              hidden -> {
+                inode(hidden.id());
+                changed.add(new Name(hidden.id(), ""));
+              });
+    }
+  }
+
+  /** Adds a directory whose name may go. */
+  private void removedName(Inode directory) {
+    changed.add(new Name(directory.id(), ".."));
+    if (state.semantics().keepsUndo() && tree.snapshotsOf(directory).isPresent()) {
+      snapshotsOf(directory);
+      holderAbove(directory);
+    }
+  }
+
   /** Adds a tree. One that is too large to list stands for the whole namespace. */
   void subtree(Location location) {
     try {
       Inode top = tree.find(location, true, Access.unchecked());
       wholeDirectory(top);
+      holderAbove(top);
       List<Long> entries = new ArrayList<>();
       List<Inode> directories = new ArrayList<>();
       if (everything
@@ -125,7 +150,7 @@ final class CommandFootprint {
         inode(id);
       }
       if (known != null && known.isDirectory() && !CompoundCommands.names(step).isEmpty()) {
-        changed.add(new Name(id, ".."));
+        removedName(known);
       }
     }
     for (Location location : CompoundCommands.names(step)) {
@@ -188,7 +213,7 @@ final class CommandFootprint {
               inode -> {
                 inode(inode.id());
                 if (names && inode.isDirectory()) {
-                  changed.add(new Name(inode.id(), ".."));
+                  removedName(inode);
                 }
               });
       if (names) {

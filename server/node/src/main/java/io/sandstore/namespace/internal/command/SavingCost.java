@@ -1,9 +1,12 @@
 package io.sandstore.namespace.internal.command;
 
 import io.sandstore.namespace.Touched;
+import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.OrphanReaper;
 import io.sandstore.namespace.internal.effect.SavedWeights;
 import io.sandstore.namespace.internal.effect.TreeReaper;
+import io.sandstore.namespace.internal.fault.Refused;
+import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.Moments;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
@@ -30,6 +33,9 @@ public final class SavingCost {
   /** The pin of an inode that enters a snapshot's directory from outside. */
   private static final long ARRIVAL_BYTES = 256;
 
+  /** The growth of the record of a snapshot that outlives its directory. */
+  private static final long RELOCATION_BYTES = 1024;
+
   private SavingCost() {}
 
   public static long heapBytes(NamespaceState state, Command command) {
@@ -50,14 +56,20 @@ public final class SavingCost {
       changed.add(command.getMerge().getInode());
     }
     SavedWeights saving = new SavedWeights(state);
+    boolean purge = command.getDiscardClone().getPurge() || command.getDeleteTree().getPurge();
     if (command.hasDiscardClone() || command.hasDeleteTree()) {
+      Access caller = callerOf(state, command);
       changed.stream()
-          .filter(id -> isDiscarded(state, id, touched))
-          .forEach(saving::ignoreSnapshotsOf);
+          .filter(id -> isDiscarded(state, id, touched, purge))
+          .forEach(id -> saving.ignoreSnapshotsOf(id, caller, purge));
     }
     long bytes = 0;
     for (long inode : changed) {
-      bytes += inode < Moments.FIRST_INODE ? saving.ofLink(inode) : 0;
+      if (inode < Moments.FIRST_INODE) {
+        bytes += saving.ofLink(inode);
+      } else if (state.semantics().keepsUndo() && !purge && state.copies.get(inode) != null) {
+        bytes += RELOCATION_BYTES;
+      }
     }
     if (bytes == 0) {
       return 0;
@@ -71,8 +83,18 @@ public final class SavingCost {
         + AffectedRows.heapBytes(state, true, command, operation.affectedRows(true), () -> {});
   }
 
-  private static boolean isDiscarded(NamespaceState state, long id, Touched touched) {
-    return state.copies.get(id) != null && touched.changed().contains(new Touched.Name(id, ""));
+  private static Access callerOf(NamespaceState state, Command command) {
+    try {
+      return Callers.identify(state, command.hasCredentials(), command.getCredentials());
+    } catch (Refused unknown) {
+      return Access.unchecked(); // The command is refused as well.
+    }
+  }
+
+  private static boolean isDiscarded(
+      NamespaceState state, long id, Touched touched, boolean purge) {
+    return (purge || state.copies.get(id) != null)
+        && touched.changed().contains(new Touched.Name(id, ""));
   }
 
   private static long ofReaping(NamespaceState state, ReapOrphans op) {

@@ -21,6 +21,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Limits;
 import io.sandstore.tree.internal.ChangeDigest;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CopyTree;
@@ -38,6 +39,7 @@ import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalLong;
 
 /** The commands for snapshots, clones, quotas and tree copies. */
@@ -71,6 +73,8 @@ final class WorkspaceOperations {
       // Not in validate: below level 12 the field must be ignored, as older members ignore it.
       if (effects.state().semantics().recordsPurposes()
           && (op.getPurpose() == SnapshotPurpose.UNRECOGNIZED
+              || (op.getPurpose() == SnapshotPurpose.BEFORE_RESTORE
+                  && !effects.state().semantics().keepsUndo())
               || op.getPurpose() == SnapshotPurpose.SCHEDULED
               || op.getPurpose() == SnapshotPurpose.UNDO_PROMOTION)) {
         throw new Refused(Errno.EINVAL, Reason.SNAPSHOT_PURPOSE_INVALID, op.getPurposeValue());
@@ -126,8 +130,15 @@ final class WorkspaceOperations {
 
     @Override
     void footprint(CommandFootprint footprint) {
-      addTrees(footprint, List.of());
       NamespaceState state = footprint.state;
+      Optional<Location> removed = removedDirectory(state);
+      if (removed.isPresent()) {
+        footprint.content(0, op.getDirectory());
+        footprint.name(removed.get());
+        footprint.subtree(removed.get());
+      } else {
+        addTrees(footprint, List.of());
+      }
       if (state.semantics().revivesInodes() && maySucceed(state)) {
         Inode top = state.tree.find(op.getDirectory(), true, Access.unchecked());
         long root = new SnapshotDirectories(state).find(top, op.getName()).orElseThrow().getRoot();
@@ -135,6 +146,25 @@ final class WorkspaceOperations {
             .filter(id -> state.history.inSnapshot(root, id) != 0)
             .forEach(footprint::inode);
       }
+    }
+
+    /** Returns the path that a relocated snapshot restores. */
+    private Optional<Location> removedDirectory(NamespaceState state) {
+      if (!maySucceed(state)) {
+        return Optional.empty();
+      }
+      Inode holder = state.tree.find(op.getDirectory(), true, Access.unchecked());
+      return new SnapshotDirectories(state)
+          .find(holder, op.getName())
+          .filter(SnapshotPurposes::isRelocated)
+          .map(RestoreSnapshotOp::removedDirectory);
+    }
+
+    private static Location removedDirectory(TreeRecord snapshot) {
+      return Location.newBuilder()
+          .setBase(snapshot.getSource())
+          .setPath(snapshot.getRemovedPath())
+          .build();
     }
 
     @Override
@@ -160,6 +190,9 @@ final class WorkspaceOperations {
       Inode live = rows.find(op.getDirectory());
       TreeRecord snapshot =
           new SnapshotDirectories(rows.state).find(live, op.getName()).orElseThrow();
+      if (SnapshotPurposes.isRelocated(snapshot)) {
+        return rows.ofDiscardedTree(removedDirectory(snapshot));
+      }
       return snapshot.getInodes() == 0
           ? super.deletedRows(rows)
           : rows.ofChanges(rows.state.tree.inode(snapshot.getRoot()), live, live);
@@ -208,6 +241,9 @@ final class WorkspaceOperations {
           || op.getDirectivesCount() > 0) {
         level = FeatureLevel.RELEASE_0_5;
       }
+      if (op.getWithoutSnapshot() || op.getWorkspaceInode() != 0) {
+        level = FeatureLevel.RELEASE_0_6;
+      }
       super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
@@ -254,7 +290,9 @@ final class WorkspaceOperations {
 
   static final class DiscardCloneOp extends TreeOperation.Replacing<DiscardClone> {
     DiscardCloneOp(Command command, DiscardClone op) {
-      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, FREES, List.of(op.getWorkspace()));
+      FeatureLevel level =
+          op.getPurge() || op.getInode() != 0 ? FeatureLevel.RELEASE_0_6 : FeatureLevel.RELEASE_0_3;
+      super(command, op, level, WRITERS, FREES, List.of(op.getWorkspace()));
     }
 
     @Override
@@ -284,7 +322,8 @@ final class WorkspaceOperations {
     private static final int DETACHED_BYTES = 512;
 
     DeleteTreeOp(Command command, DeleteTree op) {
-      super(command, op, FeatureLevel.RELEASE_0_5, WRITERS, FREES, List.of(op.getLocation()));
+      FeatureLevel level = op.getPurge() ? FeatureLevel.RELEASE_0_6 : FeatureLevel.RELEASE_0_5;
+      super(command, op, level, WRITERS, FREES, List.of(op.getLocation()));
     }
 
     @Override

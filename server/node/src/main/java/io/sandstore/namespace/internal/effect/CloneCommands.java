@@ -8,6 +8,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Weights;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.DiscardClone;
 import io.sandstore.wire.Errno;
@@ -65,7 +66,7 @@ public final class CloneCommands {
   }
 
   private Outcome copy(CloneTree op, Inode source, Tree.Place place, long heapBytesMax) {
-    CopyRules rules = CopyRules.ofClone(op, state.caller);
+    CopyRules rules = CopyRules.ofClone(state.semantics(), op, state.caller);
     TreeSync sync = new TreeSync(state, names, rules, heapBytesMax, tree.nextInode);
     TreeRecord clone =
         sync.planCopy(source, place.directory(), place.name())
@@ -80,6 +81,13 @@ public final class CloneCommands {
       bases.requireRoom(place.directory());
     }
     sync.apply();
+    if (state.semantics().narrowsClones()) {
+      Inode top = tree.inode(clone.getRoot());
+      tree.inodes.put(top.id(), CloneModes.narrowed(tree, source, place.directory(), top));
+      if (sync.opensToGroup()) {
+        CloneModes.close(tree, top.id());
+      }
+    }
     state
         .xattrs
         .matching(clone.getRoot(), (name, _) -> !CopyRules.isKeptOnTopOfClone(name))
@@ -93,6 +101,13 @@ public final class CloneCommands {
   private TreeRecord origin(Inode source, Location location) {
     TreeRecord snapshot = source.has(Inode.READ_ONLY) ? state.copies.get(source.id()) : null;
     TreeRecord.Builder origin = TreeRecord.newBuilder();
+    if (snapshot != null && SnapshotPurposes.isRelocated(snapshot)) {
+      return origin
+          .setSource(state.history.original(source.id()))
+          .setSourcePath(snapshot.getSourcePath() + "/" + snapshot.getRemovedPath())
+          .setSourceMs(snapshot.getCreatedMs())
+          .build();
+    }
     return snapshot == null
         ? origin.setSourcePath(location.getPath()).build()
         : origin
@@ -105,12 +120,18 @@ public final class CloneCommands {
 
   public Outcome discard(DiscardClone op) {
     Tree.Place place = tree.resolve(op.getWorkspace(), false, state.caller);
-    var _ = cloneAt(place);
-    planDeletion(place, new QuotaDemand(state.quotas)).apply();
+    var _ = cloneAt(place, op.getInode());
+    planDeletion(place, new QuotaDemand(state.quotas), op.getPurge()).apply();
     return Outcome.getDefaultInstance();
   }
 
-  TreeRecord cloneAt(Tree.Place place) {
+  /**
+   * @param inode the expected top directory; 0: any
+   */
+  TreeRecord cloneAt(Tree.Place place, long inode) {
+    if (inode != 0 && inode != place.require().id()) {
+      throw new Refused(Errno.ESTALE, Reason.CLONE_REPLACED, place.name());
+    }
     TreeRecord clone = state.copies.get(place.require().id());
     if (place.isBase() || clone == null || !clone.getName().isEmpty()) {
       throw new Refused(
@@ -119,9 +140,10 @@ public final class CloneCommands {
     return clone;
   }
 
-  TreeDeletion planDeletion(Tree.Place place, QuotaDemand demand) {
+  TreeDeletion planDeletion(Tree.Place place, QuotaDemand demand, boolean purge) {
     TreeDeletion deletion =
-        new TreeDeletion(state, names, demand, new TreeWalk(tree, state.caller), true);
+        new TreeDeletion(state, names, demand, new TreeWalk(tree, state.caller), true)
+            .purging(purge);
     deletion.add(place.directory(), new TreeWalk.Entry(place.key(), place.require()));
     return deletion;
   }

@@ -80,7 +80,7 @@ final class CloneStep {
     this.root = clone.getRoot();
     this.progress = clone.getClone().toBuilder();
     this.record = progress.getRecord().toBuilder();
-    this.rules = CopyRules.ofClone(progress.getRequest(), state.caller);
+    this.rules = CopyRules.ofClone(state.semantics(), progress.getRequest(), state.caller);
     this.target = tree.inode(clone.getDirectory());
     this.originalOwners = new OwnerRuns(record.getOwners());
     this.promotion =
@@ -249,6 +249,11 @@ final class CloneStep {
                 .tagged(Inode.CLONED, target.project()));
     state.requireQuota(null, result);
     tree.add(result);
+    if (state.semantics().narrowsClones()
+        && progress.getSince() == 0
+        && CloneModes.opensToGroup(source, result)) {
+      CloneModes.close(tree, root);
+    }
     if (progress.getSince() == 0 && !record.getOwners().isEmpty()) {
       originalOwners.add(result.id(), source, true);
     }

@@ -23,8 +23,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param user the owner of the copies, unless owners are preserved or those of the destination
  * @param top for the top directory of a restore, whose configuration stays
+ * @param cacheMarks copies that preserve owners also keep the marks that allow eviction
  */
-public record CopyRules(Owner owner, Access.Checked user, boolean top) {
+public record CopyRules(Owner owner, Access.Checked user, boolean top, boolean cacheMarks) {
   public enum Owner {
     /** Each copy keeps its owner. */
     PRESERVED,
@@ -52,17 +53,22 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
       List.of("trusted.s3.", "user.s3.origin", "user.sandstore.restore", CacheDirectories.BUCKETS);
 
   CopyRules(Owner owner, Access.Checked user) {
-    this(owner, user, false);
+    this(owner, user, false, true);
   }
 
   static CopyRules of(Access caller) {
     return caller.isRoot() ? PRESERVE : new CopyRules(Owner.USER, Callers.ids(caller));
   }
 
-  static CopyRules ofClone(CloneTree op, Access caller) {
+  static CopyRules ofClone(TreeSemantics semantics, CloneTree op, Access caller) {
     return op.hasUid()
         ? new CopyRules(Owner.USER, new Access.Checked(op.getUid(), op.getGid(), List.of()))
-        : of(caller);
+        : of(caller).forClone(semantics);
+  }
+
+  /** A clone is no cache, and its promotion leaves the marks of the source as they are. */
+  private CopyRules forClone(TreeSemantics semantics) {
+    return preserves() && semantics.narrowsClones() ? new CopyRules(owner, user, top, false) : this;
   }
 
   /** Returns false for an attribute that configures the source, such as the policy of a bucket. */
@@ -77,7 +83,7 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
   public static CopyRules ofPromotion(TreeSemantics semantics, Access caller, TreeRecord clone) {
     return caller.isRoot() && clone.getReowned()
         ? ADOPT
-        : replacing(semantics, caller, Owner.PROMOTER);
+        : replacing(semantics, caller, Owner.PROMOTER).forClone(semantics);
   }
 
   private static CopyRules replacing(TreeSemantics semantics, Access caller, Owner owner) {
@@ -87,7 +93,7 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
   }
 
   public CopyRules forTop() {
-    return new CopyRules(owner, user, true);
+    return new CopyRules(owner, user, true, cacheMarks);
   }
 
   /** Limits the group and the others to what both may do, which is safe with any group. */
@@ -144,7 +150,8 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top) {
   }
 
   public boolean copies(String name, ByteString value) {
-    return (preserves() || isPortable(name, value))
+    boolean preserved = preserves() && (cacheMarks || !name.equals(Keys.CACHE_MARK));
+    return (preserved || isPortable(name, value))
         && !(top && CONFIGURATION.stream().anyMatch(name::startsWith));
   }
 

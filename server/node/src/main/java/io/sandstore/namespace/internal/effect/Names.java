@@ -11,7 +11,6 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.tree.internal.NewModes;
-import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Change;
 import io.sandstore.wire.Create;
 import io.sandstore.wire.CreateUnnamed;
@@ -28,8 +27,10 @@ import io.sandstore.wire.Publish;
 import io.sandstore.wire.Rename;
 import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.Symlink;
+import io.sandstore.wire.TreeRecord;
 import io.sandstore.wire.Unlink;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 
@@ -544,13 +545,20 @@ public final class Names {
   private void removeDirectory(Tree.Place place, Inode inode) {
     if (!tree.isEmpty(inode)) {
       SnapshotDirectories snapshots = new SnapshotDirectories(namespace);
-      if (!snapshots.of(inode, "").allMatch(SnapshotPurposes::yields)) {
+      if (!snapshots.of(inode, "").allMatch(snapshots::givesWay)) {
         throw SnapshotDirectories.inTheWay(place.name());
       }
       if (TreeWalk.count(tree, inode, 0) > 0) {
         throw notEmpty(place);
       }
-      snapshots.of(inode, "").toList().forEach(snapshots::delete);
+      List<TreeRecord> all = snapshots.of(inode, "").toList();
+      if (namespace.semantics().keepsUndo()) {
+        SnapshotRelocation relocation = new SnapshotRelocation(namespace);
+        all.forEach(snapshot -> relocation.add(place.key(), snapshot));
+        relocation.apply();
+      } else {
+        all.forEach(snapshots::delete);
+      }
     }
     unlink(place, inode);
     namespace.remove(inode.id());

@@ -23,9 +23,12 @@ public final class Promotions {
   private static final String SAVED_PREFIX =
       SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_PROMOTION);
 
-  private static final long SAVED_TTL_MS = 7 * 86_400_000L;
+  private static final long SAVED_TTL_MS = SnapshotPurposes.UNDO_LIFETIME.toMillis();
 
-  /** Per directory and user. Well below {@link SnapshotCommands#QUOTA_MULTIPLE}. */
+  /**
+   * Per directory and user, below feature level 13. Well below {@link
+   * SnapshotCommands#QUOTA_MULTIPLE}.
+   */
   private static final int SAVED_MAX = 3;
 
   /** Likewise for the snapshots that yield, which count toward no limit of other snapshots. */
@@ -50,7 +53,7 @@ public final class Promotions {
 
   public Outcome promote(PromoteClone op, long heapBytesMax) {
     Tree.Place place = tree.resolve(op.getWorkspace(), false, state.caller);
-    TreeRecord clone = clones.cloneAt(place);
+    TreeRecord clone = clones.cloneAt(place, op.getWorkspaceInode());
     Inode workspace = place.require();
     Inode source = TreeWalk.directoryToChange(state, op.getSource(), state.caller);
     if (source.id() != clone.getSource()) {
@@ -83,7 +86,8 @@ public final class Promotions {
     }
 
     CopyRules rules = CopyRules.ofPromotion(state.semantics(), state.caller, clone);
-    boolean mustSave = op.getForce() && state.semantics().savesBeforeForcedPromotion();
+    boolean mustSave =
+        op.getForce() && state.semantics().savesBeforeForcedPromotion() && !op.getWithoutSnapshot();
     long number = mustSave || op.getUndoable() ? unusedNumber(source) : 0;
     SnapshotCommands.Planned saved = null;
     if (mustSave) {
@@ -108,13 +112,15 @@ public final class Promotions {
     } else {
       sync.planOnto(clone, source);
     }
-    TreeDeletion deletion = clones.planDeletion(place, sync.demand);
+    TreeDeletion deletion = clones.planDeletion(place, sync.demand, false);
     sync.reserve(deletion.savedBytes());
     sync.demand.require();
 
     if (saved != null) {
       snapshots.apply(saved);
-      deleteOldestSaved(source, saved.snapshot());
+      if (!state.semantics().keepsUndo()) {
+        deleteOldestSaved(source, saved.snapshot());
+      }
     }
     sync.apply();
     deletion.apply();
@@ -180,12 +186,15 @@ public final class Promotions {
     return number;
   }
 
-  /** Returns null if a limit or a name is in the way, which must not stop the promotion. */
+  /** Below feature level 13, returns null if a limit or a name is in the way. */
   private SnapshotCommands.@Nullable Planned planUndoSnapshot(
       PromoteClone op, Inode workspace, long number, long heapBytesMax) {
     try {
       return planSnapshot(op, workspace, SnapshotPurpose.UNDO_PROMOTION, number, heapBytesMax);
     } catch (Refused refused) {
+      if (state.semantics().keepsUndo()) {
+        throw refused;
+      }
       if (op.getOnlyUndoably()) {
         throw new Refused(Errno.ESTALE, Reason.MERGE_NOT_UNDOABLE, refused.fault().getMessage());
       }
@@ -205,7 +214,10 @@ public final class Promotions {
           SnapshotPurposes.request(op.getSource(), purpose, Long.toString(number), SAVED_TTL_MS),
           heapBytesMax);
     } catch (Refused e) {
-      throw e.causing(Reason.PROMOTE_SNAPSHOT_FAILED);
+      throw e.causing(
+          state.semantics().keepsUndo()
+              ? Reason.UNDO_SNAPSHOT_FAILED
+              : Reason.PROMOTE_SNAPSHOT_FAILED);
     }
   }
 

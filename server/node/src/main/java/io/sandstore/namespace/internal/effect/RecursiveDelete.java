@@ -21,11 +21,13 @@ public final class RecursiveDelete {
   private final Access caller;
   private final Tree.Place place;
   private final TreeWalk.Entry top;
+  private final boolean purge;
 
   /** Resolves the top, and throws {@link Refused} unless the caller may remove its name. */
   public RecursiveDelete(NamespaceState state, Access caller, DeleteTree op) {
     this.state = state;
     this.caller = caller;
+    this.purge = op.getPurge();
     this.place = state.tree.resolve(op.getLocation(), false, caller);
     if (place.isBase()) {
       throw new Refused(Errno.EINVAL, Reason.DIRECTORY_NOT_REMOVABLE);
@@ -57,9 +59,11 @@ public final class RecursiveDelete {
     long ttlMs = 0;
     for (TreeWalk.Entry directory : trees.directoriesWithRecords(top)) {
       List<TreeRecord> all = snapshots.of(directory.inode(), "").toList();
-      all.forEach(snapshot -> requireDisposable(directory, snapshot));
+      all.stream()
+          .filter(snapshot -> !snapshots.givesWay(snapshot))
+          .forEach(snapshot -> requireDisposable(directory, snapshot));
       for (TreeRecord snapshot : all) {
-        if (!SnapshotPurposes.yields(snapshot)) {
+        if (!snapshots.givesWay(snapshot)) {
           snapshots.requireDelete(caller, directory.inode(), snapshot);
         }
         count++;
@@ -68,7 +72,17 @@ public final class RecursiveDelete {
         }
       }
     }
-    return CheckedDeletion.newBuilder().setSnapshots(count).setScheduledTtlMs(ttlMs).build();
+    return CheckedDeletion.newBuilder()
+        .setSnapshots(count)
+        .setScheduledTtlMs(ttlMs)
+        .setExpendable(state.semantics().keepsUndo() && isExpendable())
+        .build();
+  }
+
+  /** A snapshot of a cache would hold the space that eviction is meant to free. */
+  private boolean isExpendable() {
+    return TreeWalk.count(state.tree, top.inode(), 0) == 0
+        || new CacheRules(state).inDirectory(top.inode().id()).evictable();
   }
 
   private void requireDisposable(TreeWalk.Entry directory, TreeRecord snapshot) {
@@ -84,7 +98,7 @@ public final class RecursiveDelete {
 
   public void apply(Names names) {
     var _ = check();
-    TreeDeletion deletion = TreeDeletion.unchecked(state, names);
+    TreeDeletion deletion = TreeDeletion.unchecked(state, names).purging(purge);
     deletion.add(place.directory(), top);
     if (deletion.isDeferred() && TreeWalk.mayCountTowardOuterQuota(state, top.inode())) {
       throw new Refused(Errno.E2BIG, Reason.DELETE_UNDER_QUOTA, place.name());

@@ -46,7 +46,11 @@ final class RestorePart {
       LongPredicate skipped = sync.skipped(source, target);
       // The depth is the number of levels so far.
       String only = levels.size() < scope.size() ? scope.get(levels.size()) : "";
-      this.wanted = new Listing(source, entries(source, after, only), skipped);
+      Map<Keys.Dentry, Long> entries =
+          levels.isEmpty() && !removedName.isEmpty()
+              ? removedEntry(source, after)
+              : entries(source, after, only);
+      this.wanted = new Listing(source, entries, skipped);
       this.present = new Listing(target, entries(target, after, only), skipped);
     }
   }
@@ -99,18 +103,29 @@ final class RestorePart {
   /** The finished directories above that path. */
   private final List<Level> ancestors = new ArrayList<>();
 
+  private final String removedName;
+  private long root;
   private String position = "";
 
-  RestorePart(NamespaceState state, TreeSync sync, RestoreSnapshot op) {
+  /**
+   * @param removedName for a relocated snapshot, the name that its top gets; otherwise empty
+   */
+  RestorePart(NamespaceState state, TreeSync sync, RestoreSnapshot op, String removedName) {
     this.state = state;
     this.tree = state.tree;
     this.sync = sync;
     this.op = op;
-    this.scope = scopeOf(op);
+    this.removedName = removedName;
+    this.scope = names(removedName + "/" + op.getUndelete());
   }
 
-  static List<String> scopeOf(RestoreSnapshot op) {
-    return Stream.of(op.getUndelete().split("/", -1)).filter(name -> !name.isEmpty()).toList();
+  static List<String> names(String path) {
+    return Stream.of(path.split("/", -1)).filter(name -> !name.isEmpty()).toList();
+  }
+
+  /** Lists the directory above a relocated snapshot as if that were its only entry. */
+  private Map<Keys.Dentry, Long> removedEntry(Inode hidden, String after) {
+    return after.isEmpty() ? Map.of(new Keys.Dentry(hidden.id(), removedName), root) : Map.of();
   }
 
   /** Returns the entries after a name, limited to one name unless that is empty. */
@@ -125,7 +140,17 @@ final class RestorePart {
 
   /** Restores the names after the position. Returns the last one, or "" if no more follow. */
   String run(TreeRecord snapshot, Inode directory) {
-    seek(tree.inode(snapshot.getRoot()), directory, op.getAfter());
+    root = snapshot.getRoot();
+    Inode top = tree.inode(root);
+    seek(removedName.isEmpty() ? top : tree.inode(top.parent()), directory, op.getAfter());
+    if (state.semantics().linksAcrossParts() && !op.getAfter().isEmpty()) {
+      Inode live = removedName.isEmpty() ? directory : subdirectory(directory, removedName);
+      if (live != null) {
+        List<String> passed =
+            names(op.getAfter()).stream().skip(removedName.isEmpty() ? 0 : 1).toList();
+        sync.linkTo(new EarlierLinks(state, root, live, passed));
+      }
+    }
     List<Level> resumed = levels.stream().skip(1).toList();
     sync.planChanges(snapshot, this::plan);
     if (sync.awaitsDeletion()) {
@@ -147,7 +172,11 @@ final class RestorePart {
     Inode target = directory;
     for (String name : (after + "/").split("/", -1)) {
       levels.add(new Level(own, source, target, name));
-      source = subdirectory(source, name);
+      if (levels.size() == 1 && !removedName.isEmpty()) {
+        source = name.equals(removedName) ? tree.inode(root) : null;
+      } else {
+        source = subdirectory(source, name);
+      }
       target = subdirectory(target, name);
       if (source == null || target == null) {
         return;

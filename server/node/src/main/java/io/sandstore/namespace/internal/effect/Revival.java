@@ -51,6 +51,9 @@ final class Revival {
 
   private boolean postponed;
 
+  /** The files that are copied although they could be revived once they are reaped. */
+  private int orphans;
+
   Revival(NamespaceState state, CopyRules rules, RestoreSnapshot op, TreeRecord snapshot) {
     this.state = state;
     this.tree = state.tree;
@@ -185,6 +188,12 @@ final class Revival {
     Inode live = tree.inodes.get(id);
     if (state.orphans.get(id) == null) {
       return live == null && state.deleted.isFinal(source.id());
+    }
+    if (state.semantics().copiesOrphans()) {
+      // Clients report their open files only periodically, and a descriptor would write to it.
+      orphans += live != null && live.has(Inode.DELETED) ? 1 : 0;
+      postponed |= op.getAwaitDeletion() && op.hasAfter() && orphans > tree.walkLimit / 10;
+      return false;
     }
     return live != null
         && live.has(Inode.DELETED)

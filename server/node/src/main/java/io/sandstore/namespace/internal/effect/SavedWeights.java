@@ -1,14 +1,17 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Cover;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.namespace.internal.table.Weights;
 import io.sandstore.wire.TreeRecord;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * Bounds the heap that snapshots take for the changes of one command. Each method returns 0 outside
@@ -32,16 +35,20 @@ public final class SavedWeights {
     this.state = state;
   }
 
-  /** Says that the command deletes the snapshots of a directory before it changes anything. */
-  public void ignoreSnapshotsOf(long directory) {
+  /** Says that the command removes a directory, and first deletes the snapshots that go with it. */
+  public void ignoreSnapshotsOf(long directory, Access caller, boolean purge) {
     TreeRecord clone = state.copies.get(directory);
     long start = clone == null ? 0 : clone.getStart();
-    // The hidden snapshots of other clones stay.
-    if (state
-        .history
-        .moments
-        .takenOf(directory)
-        .allMatch(each -> each.parent() != 0 || each.root() == start)) {
+    SnapshotDirectories snapshots = new SnapshotDirectories(state);
+    Predicate<Moment> deleted =
+        moment -> {
+          TreeRecord named = state.copies.get(moment.root());
+          return named == null
+              ? moment.root() == start // The hidden snapshots of other clones stay.
+              : named.getSource() == directory
+                  && !snapshots.outlivesDirectory(named, caller, purge);
+        };
+    if (state.history.moments.takenOf(directory).allMatch(deleted)) {
       ignored.add(directory);
     }
   }

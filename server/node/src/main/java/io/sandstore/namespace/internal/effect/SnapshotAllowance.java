@@ -6,7 +6,6 @@ import io.sandstore.namespace.internal.state.QuotaDemand;
 import io.sandstore.namespace.internal.state.Usage;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Moment;
-import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
@@ -15,9 +14,9 @@ import java.util.List;
  * Limits what users' snapshots hold under a quota. They do not count as usage, or a full directory
  * could not be saved before a cleanup.
  */
-record SnapshotAllowance(NamespaceState state, boolean countsYielding) {
+record SnapshotAllowance(NamespaceState state, boolean countsUndo) {
 
-  /** Snapshots that yield only limit each other. */
+  /** Snapshots that undo a command only limit each other. */
   SnapshotAllowance(NamespaceState state) {
     this(state, false);
   }
@@ -47,12 +46,13 @@ record SnapshotAllowance(NamespaceState state, boolean countsYielding) {
   private void require(QuotaRecord quota, long wantedBytes, long wantedFiles) {
     long bytes = 0;
     long files = 0;
+    SnapshotDirectories directories = new SnapshotDirectories(state);
     for (TreeRecord other : state.copies.live.values()) {
       boolean isClone = other.getName().isEmpty();
       Moment moment = state.history.moments.of(isClone ? other.getStart() : other.getRoot());
       if ((moment != null || !isClone)
           && other.getCreator() != 0
-          && (countsYielding || !SnapshotPurposes.yields(other))
+          && (countsUndo || !directories.isExempt(other))
           && state.quotas.limits(chargedProject(other), other.getCreator()).contains(quota)) {
         bytes = Usage.saturate(bytes + (moment == null ? other.getBytes() : moment.heldBytes()));
         files += moment == null ? other.getFiles() : Math.max(1, moment.heldFiles());

@@ -14,13 +14,13 @@ import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.CreateSnapshot;
 import io.sandstore.wire.DeleteSnapshot;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.FileType;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.RestoreSnapshot;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -64,22 +64,27 @@ public final class SnapshotCommands {
 
   Planned plan(CreateSnapshot op, long heapBytesMax, int countMax) {
     Inode directory = TreeWalk.directoryToChange(state, op.getDirectory(), state.caller);
-    Inode hidden = hiddenDirectoryFor(directory, op.getName(), countMax);
+    TreeRecord.Builder described = described(op, directory);
+    boolean undo = state.semantics().keepsUndo() && SnapshotPurposes.isUndo(described.build());
+    Inode hidden = hiddenDirectoryFor(directory, op.getName(), undo ? Integer.MAX_VALUE : countMax);
     TreeWalk.requireRead(state.caller, directory, op.getName());
     state.history.requireNumbers(tree);
     TreeRecord snapshot =
-        described(op, directory).addAllBindings(new Bindings(state).below(directory)).build();
+        described
+            .setReaders(undo ? TreeRecord.Readers.CREATOR_AND_OWNER : TreeRecord.Readers.BY_MODE)
+            .addAllBindings(new Bindings(state).below(directory))
+            .build();
     Planned planned = new Planned(snapshot, hidden);
     if (planned.heapBytes() > heapBytesMax) {
       throw new Refused(Errno.E2BIG, Reason.TREE_TOO_LARGE, heapBytesMax);
     }
-    new SnapshotAllowance(state, SnapshotPurposes.yields(snapshot)).requireCopyOnWrite(directory);
+    new SnapshotAllowance(state, snapshots.isExempt(snapshot)).requireCopyOnWrite(directory);
     return planned;
   }
 
   Outcome apply(Planned planned) {
     Inode hidden = planned.hidden;
-    addHiddenDirectory(hidden);
+    snapshots.addHidden(hidden);
     tree.nextInode = Math.max(tree.nextInode, hidden.id() + 1);
     Moment moment = state.history.take(tree, planned.snapshot.getSource(), hidden.id(), true);
     TreeRecord.Builder snapshot =
@@ -88,7 +93,10 @@ public final class SnapshotCommands {
     tree.link(new Keys.Dentry(hidden.id(), snapshot.getName()), moment.root());
     tree.touch(hidden.id(), 1, state.time.dateMs());
     state.copies.put(moment.root(), snapshot.build());
-    return Outcomes.attributes(tree.inode(moment.root()));
+    return Outcome.newBuilder()
+        .setAttributes(tree.inode(moment.root()).attributes())
+        .setValue(state.semantics().keepsUndo() ? snapshot.getCreatedMs() : 0)
+        .build();
   }
 
   /**
@@ -133,27 +141,13 @@ public final class SnapshotCommands {
     if (snapshots.find(directory, name).isPresent()) {
       throw new Refused(Errno.EEXIST, Reason.SNAPSHOT_EXISTS, name);
     }
-    Inode hidden = present.orElseGet(() -> newHiddenDirectory(directory));
+    Inode hidden = present.orElseGet(() -> snapshots.draftHidden(directory));
     if (hidden.links() - 2 >= countMax
-        && snapshots.of(directory, "").filter(each -> !SnapshotPurposes.yields(each)).count()
+        && snapshots.of(directory, "").filter(each -> !snapshots.isExempt(each)).count()
             >= countMax) {
       throw new Refused(Errno.EMLINK, Reason.TOO_MANY_SNAPSHOTS, countMax);
     }
     return hidden;
-  }
-
-  void addHiddenDirectory(Inode hidden) {
-    if (tree.inodes.get(hidden.id()) == null) {
-      tree.inodes.put(hidden.id(), hidden);
-      tree.link(new Keys.Dentry(hidden.parent(), Tree.SNAPSHOTS), hidden.id());
-      tree.directories++;
-    }
-  }
-
-  private Inode newHiddenDirectory(Inode directory) {
-    Inode.Draft draft = new Inode.Draft(FileType.DIRECTORY, 0555, 0, 0);
-    return Inode.create(tree.nextInode, draft, directory.id(), state.time.dateMs())
-        .tagged(Inode.SNAPSHOT, 0);
   }
 
   /**
@@ -164,7 +158,12 @@ public final class SnapshotCommands {
     Inode top = TreeWalk.directory(state, op.getDirectory(), caller);
     Inode changed = top;
     String path = op.getDirectory().getPath();
-    for (String name : RestorePart.scopeOf(op)) {
+    List<String> names = new ArrayList<>();
+    new SnapshotDirectories(state)
+        .find(top, op.getName())
+        .ifPresent(snapshot -> names.addAll(RestorePart.names(snapshot.getRemovedPath())));
+    names.addAll(RestorePart.names(op.getUndelete()));
+    for (String name : names) {
       TreeWalk.requireRead(caller, changed, path);
       Inode next = state.tree.child(changed.id(), name).orElse(null);
       if (next == null || !next.isDirectory()) {
@@ -187,6 +186,12 @@ public final class SnapshotCommands {
       sync.revive(new Revival(state, rules, op, snapshot));
     }
     Inode top = tree.inode(snapshot.getRoot());
+    if (top.isRestricted()) {
+      TreeWalk.requireRead(state.caller, top, op.getName());
+    }
+    if (SnapshotPurposes.isRelocated(snapshot)) {
+      return restoreRemoved(op, snapshot, directory, sync);
+    }
     // A non-owner restores the contents alone, unless that would expose them.
     if (state.semantics().restoresTop()
         && !op.hasUndelete()
@@ -194,12 +199,47 @@ public final class SnapshotCommands {
       sync.planTop(top, directory);
     }
     if (op.hasAfter() || op.hasUndelete()) {
-      String last = new RestorePart(state, sync, op).run(snapshot, directory);
-      return sync.awaitsDeletion()
-          ? postponed()
-          : Outcome.newBuilder().setResumeAfter(last).build();
+      return outcomeOfPart(sync, new RestorePart(state, sync, op, "").run(snapshot, directory));
     }
     sync.planOnto(snapshot, directory);
+    return applyWhole(sync);
+  }
+
+  /** Restores the removed directory that a relocated snapshot was taken of, at its former path. */
+  private Outcome restoreRemoved(
+      RestoreSnapshot op, TreeRecord snapshot, Inode holder, TreeSync sync) {
+    List<String> path = RestorePart.names(snapshot.getRemovedPath());
+    Inode at = holder;
+    for (String name : path.subList(0, path.size() - 1)) {
+      at = tree.visibleChild(at, name);
+      if (at == null || !at.isDirectory()) {
+        throw new Refused(
+            Errno.ENOENT, Reason.SNAPSHOT_HOME_MISSING, op.getName(), snapshot.getRemovedPath());
+      }
+    }
+    Inode parent = at;
+    Keys.Dentry name = new Keys.Dentry(parent.id(), path.getLast());
+    Inode present = tree.child(parent.id(), name.name()).orElse(null);
+    if (present != null && (!present.isDirectory() || present.isHiddenIn(parent))) {
+      throw new Refused(Errno.EEXIST, Reason.EXISTS, name.name());
+    }
+    if (op.hasAfter() || op.hasUndelete()) {
+      return outcomeOfPart(
+          sync, new RestorePart(state, sync, op, name.name()).run(snapshot, parent));
+    }
+    TreeWalk.Entry wanted = new TreeWalk.Entry(name, tree.inode(snapshot.getRoot()));
+    sync.planChanges(
+        snapshot,
+        () ->
+            sync.plan(wanted, parent, present == null ? null : new TreeWalk.Entry(name, present)));
+    return applyWhole(sync);
+  }
+
+  private Outcome outcomeOfPart(TreeSync sync, String last) {
+    return sync.awaitsDeletion() ? postponed() : Outcome.newBuilder().setResumeAfter(last).build();
+  }
+
+  private Outcome applyWhole(TreeSync sync) {
     if (sync.awaitsDeletion()) {
       return postponed();
     }
@@ -269,8 +309,11 @@ public final class SnapshotCommands {
         .toList();
   }
 
-  /** Likewise, for the snapshots that must go when space is short, oldest first. */
+  /** Likewise, for those that go at feature level 12 when space is short, oldest first. */
   public static List<DeleteSnapshot> yielding(NamespaceState state, boolean onlyWithData) {
+    if (state.semantics().keepsUndo()) {
+      return List.of();
+    }
     return state.copies.live.values().stream()
         .filter(SnapshotPurposes::yields)
         .filter(

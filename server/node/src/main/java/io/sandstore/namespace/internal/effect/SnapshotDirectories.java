@@ -11,6 +11,7 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.FileType;
 import io.sandstore.wire.SnapshotPurpose;
 import io.sandstore.wire.TreeRecord;
 import java.util.List;
@@ -49,6 +50,62 @@ public final class SnapshotDirectories {
         .map(state.copies::get);
   }
 
+  /** Returns true if a snapshot never prevents the removal of the directory that holds it. */
+  boolean givesWay(TreeRecord snapshot) {
+    if (!state.semantics().keepsUndo()) {
+      return SnapshotPurposes.yields(snapshot);
+    }
+    return snapshot.getInodes() != 0
+        && (SnapshotPurposes.isUndo(snapshot)
+            || SnapshotPurposes.isRelocated(snapshot)
+            || (snapshot.getScheduled() && state.schedules.of(snapshot.getSource()).isEmpty()));
+  }
+
+  /** Returns true if a snapshot counts toward no limit of other snapshots. */
+  boolean isExempt(TreeRecord snapshot) {
+    return state.semantics().keepsUndo()
+        ? SnapshotPurposes.isUndo(snapshot)
+        : SnapshotPurposes.yields(snapshot);
+  }
+
+  /**
+   * Returns true if the removal of its directory relocates a snapshot, and false if it deletes it.
+   *
+   * @param purge the caller wants the automatic snapshots deleted
+   */
+  public boolean outlivesDirectory(TreeRecord snapshot, Access caller, boolean purge) {
+    if (!state.semantics().keepsUndo()
+        || snapshot.getInodes() == 0
+        || snapshot.getPurpose() == SnapshotPurpose.BACKUP_BASE) {
+      return false;
+    }
+    return !purge
+        || !SnapshotPurposes.isDisposable(snapshot)
+        || !isDeletableBy(caller, tree.inode(snapshot.getSource()), snapshot);
+  }
+
+  private static boolean isDeletableBy(Access caller, Inode directory, TreeRecord snapshot) {
+    return caller.isRoot()
+        || (caller.owns(directory) && snapshot.getCreator() != 0)
+        || Callers.ids(caller).uid() == snapshot.getCreator();
+  }
+
+  /** Returns a hidden directory with the next inode number, without storing it. */
+  Inode draftHidden(Inode directory) {
+    Inode.Draft draft = new Inode.Draft(FileType.DIRECTORY, 0555, 0, 0);
+    return Inode.create(tree.nextInode, draft, directory.id(), state.time.dateMs())
+        .tagged(Inode.SNAPSHOT, 0);
+  }
+
+  /** Stores a hidden directory, unless it exists. */
+  void addHidden(Inode hidden) {
+    if (tree.inodes.get(hidden.id()) == null) {
+      tree.inodes.put(hidden.id(), hidden);
+      tree.link(new Keys.Dentry(hidden.parent(), Tree.SNAPSHOTS), hidden.id());
+      tree.directories++;
+    }
+  }
+
   /**
    * The owner of a directory cannot destroy the snapshot that an admin took to undo its changes.
    */
@@ -62,8 +119,7 @@ public final class SnapshotDirectories {
             .noneMatch(other -> SnapshotPurposes.of(other) == SnapshotPurpose.BACKUP)) {
       return; // The repository has its contents, and no backup is comparing with it.
     }
-    boolean byOwner = caller.owns(directory) && snapshot.getCreator() != 0;
-    if (!caller.isRoot() && !byOwner && Callers.ids(caller).uid() != snapshot.getCreator()) {
+    if (!isDeletableBy(caller, directory, snapshot)) {
       throw new Refused(Errno.EPERM, Reason.SNAPSHOT_NOT_OWNED, snapshot.getName());
     }
   }
@@ -91,8 +147,12 @@ public final class SnapshotDirectories {
       state.orphans.put(root.id(), 0L);
     }
     state.copies.remove(root.id());
+    removeIfEmpty(hidden, snapshot.getSource());
+  }
+
+  void removeIfEmpty(long hidden, long directory) {
     if (tree.isEmpty(tree.inode(hidden))) {
-      tree.dentries.remove(new Keys.Dentry(snapshot.getSource(), Tree.SNAPSHOTS));
+      tree.dentries.remove(new Keys.Dentry(directory, Tree.SNAPSHOTS));
       state.remove(hidden);
       tree.directories--;
     }

@@ -41,8 +41,12 @@ public record SteppedClones(NamespaceState state, Names names) {
     Tree tree = state.tree;
     long nowMs = state.time.dateMs();
     TreeWalk.requireRead(state.caller, source, op.getSource().getPath());
-    CopyRules rules = CopyRules.ofClone(op, state.caller);
+    CopyRules rules = CopyRules.ofClone(state.semantics(), op, state.caller);
     Inode draft = rules.owned(source, parent, null, nowMs).tagged(Inode.CLONED, parent.project());
+    if (state.semantics().narrowsClones() && op.hasTarget()) {
+      draft = CloneModes.narrowed(tree, source, parent, draft);
+      draft = CloneModes.opensToGroup(source, draft) ? draft.withMode(draft.mode() & ~077) : draft;
+    }
     TreeRecord.Builder record =
         TreeRecord.newBuilder()
             .setSource(source.id())

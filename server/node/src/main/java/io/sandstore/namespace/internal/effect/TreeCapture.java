@@ -48,7 +48,7 @@ public sealed interface TreeCapture {
               .build();
       sync.reserve(Weights.message(0L, snapshot));
       new SnapshotAllowance(state).requireCopy(directory, snapshot);
-      snapshots.addHiddenDirectory(hidden);
+      new SnapshotDirectories(state).addHidden(hidden);
       sync.apply();
       state.copies.put(snapshot.getRoot(), snapshot);
       return Outcomes.attributes(state.tree.inode(snapshot.getRoot()));

@@ -39,7 +39,9 @@ final class TreeDeletion {
   private final TreeWalk walk;
   private final LargeTrees large;
   private final SnapshotDirectories snapshots;
+  private final SnapshotRelocation relocation;
   private final boolean withSnapshots;
+  private boolean purges;
 
   private final List<TreeWalk.Entry> tops = new ArrayList<>();
   private final List<TreeWalk.Entry> descendants = new ArrayList<>();
@@ -62,7 +64,7 @@ final class TreeDeletion {
    * Starts an empty plan.
    *
    * @param walk bounds the size of the trees below feature level 11
-   * @param withSnapshots delete the snapshots of removed directories, instead of rejecting them
+   * @param withSnapshots accept the snapshots of removed directories, instead of rejecting them
    */
   TreeDeletion(
       NamespaceState state, Names names, QuotaDemand demand, TreeWalk walk, boolean withSnapshots) {
@@ -87,7 +89,19 @@ final class TreeDeletion {
     this.saving = new SavedWeights(state);
     this.budget = tree.walkLimit;
     this.snapshots = new SnapshotDirectories(state);
+    this.relocation = new SnapshotRelocation(state);
     this.withSnapshots = withSnapshots;
+  }
+
+  /** Makes the plan delete the automatic snapshots that the caller may delete. */
+  TreeDeletion purging(boolean purge) {
+    purges = purge;
+    return this;
+  }
+
+  /** Returns true if snapshots of removed directories move into a directory. */
+  boolean relocatesInto(long directory) {
+    return relocation.fills(directory);
   }
 
   /** Starts a plan for a tree whose permissions and snapshots have been checked. */
@@ -105,7 +119,7 @@ final class TreeDeletion {
   void add(Inode directory, TreeWalk.Entry top) {
     parents.add(directory.id());
     boolean isDirectory = top.inode().isDirectory();
-    saving.ignoreSnapshotsOf(top.inode().id());
+    saving.ignoreSnapshotsOf(top.inode().id(), state.caller, purges);
     if (isDirectory && detaches && !takeFromBudget(top.inode())) {
       countSaved(top);
       requireRemove(directory, top);
@@ -113,14 +127,14 @@ final class TreeDeletion {
       credit(top.inode());
       detached.add(top);
       for (TreeWalk.Entry inside : large.directoriesWithRecords(top)) {
-        planSnapshots(inside);
+        planSnapshots(top, inside);
         directoriesOfDetached.add(inside);
       }
       return;
     }
-    tops.add(checked(directory, top));
+    tops.add(checked(top, directory, top));
     if (isDirectory) {
-      walk.forEach(top.inode(), (parent, entry) -> descendants.add(checked(parent, entry)));
+      walk.forEach(top.inode(), (parent, entry) -> descendants.add(checked(top, parent, entry)));
     }
   }
 
@@ -164,13 +178,13 @@ final class TreeDeletion {
     }
   }
 
-  private TreeWalk.Entry checked(Inode directory, TreeWalk.Entry entry) {
+  private TreeWalk.Entry checked(TreeWalk.Entry top, Inode directory, TreeWalk.Entry entry) {
     Inode inode = linked.getOrDefault(entry.inode().id(), entry.inode());
     requireRemove(directory, entry);
     demand.unlink(inode);
     countSaved(entry);
     if (inode.isDirectory()) {
-      planSnapshots(entry);
+      planSnapshots(top, entry);
     } else if (inode.links() > 1) {
       linked.put(inode.id(), inode.withLinks(inode.links() - 1, inode.ctimeMs()));
     }
@@ -187,10 +201,16 @@ final class TreeDeletion {
     return savedBytes;
   }
 
-  private void planSnapshots(TreeWalk.Entry directory) {
+  private void planSnapshots(TreeWalk.Entry top, TreeWalk.Entry directory) {
     for (TreeRecord snapshot : snapshots.of(directory.inode(), "").toList()) {
-      deletedSnapshots.add(snapshot);
-      if (SnapshotPurposes.yields(snapshot)) {
+      if (snapshots.outlivesDirectory(snapshot, state.caller, purges)) {
+        relocation.add(top.key(), snapshot);
+      } else if (state.semantics().keepsUndo() && !SnapshotPurposes.isDisposable(snapshot)) {
+        throw SnapshotDirectories.inTheWay(directory.name()); // A copy from feature level 10.
+      } else {
+        deletedSnapshots.add(snapshot);
+      }
+      if (snapshots.givesWay(snapshot)) {
         continue;
       }
       boolean overrules = caller.isRoot() && snapshot.getCreator() != 0;
@@ -215,6 +235,7 @@ final class TreeDeletion {
   /** Watchers see only the top of each tree go, as in a rename. */
   void apply() {
     deletedSnapshots.forEach(snapshots::delete);
+    relocation.apply();
     directories().forEach(entry -> state.forgetCopy(entry.inode().id()));
     long ageMs = state.time.ageMs();
     descendants.reversed().forEach(entry -> names.removeInTree(entry, ageMs));

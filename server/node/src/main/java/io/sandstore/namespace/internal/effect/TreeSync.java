@@ -89,9 +89,13 @@ public final class TreeSync {
   /** Hard links to files that a skipped part of the target may have. */
   private final List<Wanted> postponed = new ArrayList<>();
 
+  /** Existing directories that get an ordinary entry named {@code .snapshots}. */
+  private final List<Long> gainingSnapshotsName = new ArrayList<>();
+
   private @Nullable PreparedCopy prepared;
   private OwnerTracking owners = OwnerTracking.NONE;
   private @Nullable Revival revival;
+  private @Nullable EarlierLinks earlier;
   private long numbersUsed;
   private long heapBytes;
   private long fileBytes;
@@ -138,6 +142,11 @@ public final class TreeSync {
         .setFiles((long) copies.size() + hardLinks.size());
   }
 
+  /** Returns true if a planned copy lets a group read what its original does not. */
+  boolean opensToGroup() {
+    return copies.stream().anyMatch(copy -> CloneModes.opensToGroup(copy.source, copy.result));
+  }
+
   private ByteString originalOwners() {
     OwnerRuns runs = new OwnerRuns(ByteString.EMPTY);
     if (!rules.preserves() && state.semantics().recordsOwners()) {
@@ -180,6 +189,9 @@ public final class TreeSync {
     if (state.semantics().rebindsDirectories()) {
       rebinding.finish(deletion.directories(), this::reserve);
       reserve(deletion.savedBytes());
+    }
+    if (gainingSnapshotsName.stream().anyMatch(deletion::relocatesInto)) {
+      throw SnapshotDirectories.nameTaken();
     }
   }
 
@@ -250,6 +262,11 @@ public final class TreeSync {
     revival = selection;
   }
 
+  /** Lets the plan add hard links to the files that earlier commands have restored. */
+  void linkTo(EarlierLinks files) {
+    earlier = files;
+  }
+
   /** Returns true if the plan must not be applied, and the client should send it again later. */
   boolean awaitsDeletion() {
     return revival != null && revival.isPostponed();
@@ -291,6 +308,12 @@ public final class TreeSync {
     if (counterpart == null && revival != null && source.links() > 1 && !source.isDirectory()) {
       counterpart = revival.linkTarget(source, directory);
     }
+    if (counterpart == null && earlier != null && source.links() > 1 && !source.isDirectory()) {
+      counterpart = earlier.find(source, file -> canBeLinked(source, file, directory));
+      if (counterpart != null) {
+        counterparts.put(linked(source, directory), counterpart);
+      }
+    }
     if (counterpart == null) {
       copy(wanted, directory, present == null ? null : present.inode());
     } else {
@@ -302,6 +325,21 @@ public final class TreeSync {
           counterpart.has(Inode.EXEMPT) ? Usage.NONE : Usage.ONE_NAME);
       hardLinks.add(new HardLink(name, counterpart.id()));
     }
+  }
+
+  private boolean canBeLinked(Inode source, Inode file, Inode directory) {
+    return file.links() < source.links()
+        && state.caller.owns(file)
+        && linked(source, file).equals(linked(source, directory))
+        && isSameFile(source, file);
+  }
+
+  private boolean isSameFile(Inode source, Inode present) {
+    return source.hasShapeOf(present)
+        && source.mtimeMs() == present.mtimeMs()
+        && source.mtimeNs() == present.mtimeNs()
+        && rules.haveSameAttributes(state.xattrs, source, present)
+        && state.extents.areEqual(source.id(), present.id());
   }
 
   /** Plans a new directory like one of the source, and returns it. The caller plans its entries. */
@@ -359,8 +397,11 @@ public final class TreeSync {
     if (!state.caller.owns(directory)) {
       state.caller.require(directory, Access.WRITE | Access.EXECUTE, "the directory of " + name);
     }
-    if (name.equals(Tree.SNAPSHOTS) && tree.snapshotsOf(directory).isPresent()) {
-      throw SnapshotDirectories.nameTaken();
+    if (name.equals(Tree.SNAPSHOTS)) {
+      if (tree.snapshotsOf(directory).isPresent()) {
+        throw SnapshotDirectories.nameTaken();
+      }
+      gainingSnapshotsName.add(directory.id());
     }
   }
 

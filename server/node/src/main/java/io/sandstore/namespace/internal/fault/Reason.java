@@ -215,6 +215,10 @@ public enum Reason {
   SNAPSHOTS_NAME_TAKEN(
       125,
       "a directory cannot have both snapshots and an ordinary entry named .snapshots: rename that"),
+  SNAPSHOT_HOME_MISSING(
+      400, "snapshot {} is of the removed directory {}: restore the directories above that first"),
+  UNDO_SNAPSHOT_FAILED(401, "cannot take the snapshot that would undo the promotion"),
+  CLONE_REPLACED(402, "{} is another clone than the expected one: it was created again"),
   SNAPSHOT_EXISTS(126, "snapshot {} exists"),
   SNAPSHOT_NAME_INVALID(127, "a snapshot's name must not be empty or contain '/'"),
   SNAPSHOT_NOT_OWNED(128, "cannot delete snapshot {}: another user created it"),

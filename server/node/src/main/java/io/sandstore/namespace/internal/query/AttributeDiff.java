@@ -66,7 +66,10 @@ final class AttributeDiff {
 
   private long original(Inode top) {
     TreeRecord snapshot = top.has(Inode.READ_ONLY) ? state.copies.get(top.id()) : null;
-    return snapshot == null ? top.id() : snapshot.getSource();
+    if (snapshot == null) {
+      return top.id();
+    }
+    return snapshot.getInodes() == 0 ? snapshot.getSource() : state.history.original(top.id());
   }
 
   /** Returns the number of directories that were searched for hard links. */

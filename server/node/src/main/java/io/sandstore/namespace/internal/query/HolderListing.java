@@ -152,7 +152,8 @@ final class HolderListing {
   private static String kind(TreeRecord snapshot) {
     return switch (SnapshotPurposes.of(snapshot)) {
       case SCHEDULED -> "scheduled_snapshot";
-      case BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_TOOL_CALL, UNDO_PROMOTION -> "undo_snapshot";
+      case BEFORE_DELETE, BEFORE_PROMOTION, BEFORE_RESTORE, BEFORE_TOOL_CALL, UNDO_PROMOTION ->
+          "undo_snapshot";
       case BACKUP -> "unfinished_backup";
       case BACKUP_BASE -> "backup_base";
       case NAMED, PURPOSE_UNRECORDED, UNRECOGNIZED -> "snapshot";

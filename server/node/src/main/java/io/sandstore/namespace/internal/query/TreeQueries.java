@@ -11,6 +11,7 @@ import io.sandstore.namespace.internal.state.DirectoryPaths;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Moment;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DescribeTree;
 import io.sandstore.wire.ListSnapshots;
@@ -53,6 +54,11 @@ public final class TreeQueries {
         return page.setMore(true).build();
       }
       TreeRecord.Builder shown = forClients(state, snapshot);
+      if (SnapshotPurposes.isRelocated(snapshot)
+          && !caller.may(state.tree.inode(snapshot.getRoot()), Access.EXECUTE)) {
+        // Only the first name was an entry of this directory.
+        shown.setRemovedPath(snapshot.getRemovedPath().split("/", 2)[0]);
+      }
       walked += op.getWithoutSizes() || snapshot.getScheduled() ? 0 : sizes.fillIn(state, shown);
       page.addTrees(shown);
     }

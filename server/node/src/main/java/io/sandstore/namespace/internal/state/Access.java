@@ -251,7 +251,7 @@ public interface Access {
       } else if (isIn(inode.gid())) {
         shift = 3;
       }
-      return (inode.mode() >> shift & mask) == mask;
+      return (inode.mode() >> shift & mask) == mask && (mask == 0 || inode.admits(uid));
     }
 
     @Override

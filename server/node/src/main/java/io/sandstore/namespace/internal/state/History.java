@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +43,7 @@ public final class History {
   private final Blocks blocks;
   private final Covers covers;
 
-  History(Tables live, Blocks blocks) {
+  History(Tables live, Blocks blocks, LongFunction<@Nullable TreeRecord> records) {
     this.inodes = live.inodes();
     this.blocks = blocks;
     this.saved = new SavedRows(live, moments);
@@ -53,7 +54,7 @@ public final class History {
     this.covers = new Covers(inodes, linked, moments, saved);
     this.tables =
         new Tables(
-            new VersionedTable<>(inodes, RowMapping.inodes(inodes), shared),
+            new VersionedTable<>(inodes, RowMapping.inodes(inodes, records), shared),
             new VersionedTable<>(live.dentries(), RowMapping.entries(inodes, covers), shared),
             new VersionedTable<>(live.extents(), RowMapping.extents(), shared),
             live.blocks(),
@@ -86,6 +87,12 @@ public final class History {
     moments.add(moment);
     covers.snapshotsChanged();
     return moment;
+  }
+
+  /** Records that another {@code .snapshots} directory names a snapshot. */
+  public void relocate(long root, long parent) {
+    Moment moment = Objects.requireNonNull(moments.of(root));
+    moments.all.put(moment.number(), moment.namedIn(parent));
   }
 
   /** Deletes the snapshot with this top directory, if it exists. {@link #trim} frees its rows. */

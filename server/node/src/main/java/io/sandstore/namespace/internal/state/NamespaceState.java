@@ -66,7 +66,7 @@ public final class NamespaceState {
   public NamespaceState(
       Tables tables, Whereabouts whereabouts, FeatureLevel known, FeatureLevel founded) {
     this.blocks = new Blocks(tables, whereabouts);
-    this.history = new History(tables, blocks);
+    this.history = new History(tables, blocks, copies::get);
     this.deleted = new DeletedInodes(tables, history, blocks);
     this.linked = history.linked;
     this.tree = new Tree(history.tables);

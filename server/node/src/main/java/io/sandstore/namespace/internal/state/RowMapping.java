@@ -6,6 +6,9 @@ import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.namespace.internal.table.Saved;
 import io.sandstore.namespace.internal.table.Table;
+import io.sandstore.wire.TreeRecord;
+import java.util.Objects;
+import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -47,7 +50,8 @@ abstract class RowMapping<K, V> {
     return false;
   }
 
-  static RowMapping<Long, Inode> inodes(Table<Long, Inode> live) {
+  static RowMapping<Long, Inode> inodes(
+      Table<Long, Inode> live, LongFunction<@Nullable TreeRecord> records) {
     return new RowMapping<>(Saved.Kind.INODE, Inode.class) {
       @Override
       long inode(Long key) {
@@ -75,7 +79,15 @@ abstract class RowMapping<K, V> {
         // Without its directory, a hidden snapshot would be reachable from the root.
         return live.get(parent) == null
             ? frozen.withOwner(0, 0, 0, value.ctimeMs()).copied(id, value.links(), Inode.ROOT)
-            : frozen.copied(id, value.links(), parent);
+            : restricted(frozen.copied(id, value.links(), parent), records.apply(id));
+      }
+
+      private static Inode restricted(Inode top, @Nullable TreeRecord snapshot) {
+        return switch (snapshot == null ? TreeRecord.Readers.BY_MODE : snapshot.getReaders()) {
+          case BY_MODE -> top;
+          case CREATOR_AND_OWNER -> top.restrictedTo(Objects.requireNonNull(snapshot).getCreator());
+          case ROOT, UNRECOGNIZED -> top.restrictedToRoot();
+        };
       }
 
       // A change of flags or project alone. An equal inode still counts, as after a rename.

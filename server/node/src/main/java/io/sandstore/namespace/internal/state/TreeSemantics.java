@@ -15,7 +15,9 @@ public enum TreeSemantics {
   /** Level 11. */
   COPY_ON_WRITE,
   /** Level 12. */
-  RECORDED_OWNERS;
+  RECORDED_OWNERS,
+  /** Level 13. */
+  LASTING_UNDO;
 
   public static TreeSemantics of(FeatureLevel level) {
     return switch (level) {
@@ -32,7 +34,8 @@ public enum TreeSemantics {
           UNNAMED_COPIES;
       case RELEASE_0_3 -> COPIED_SNAPSHOTS;
       case RELEASE_0_4 -> COPY_ON_WRITE;
-      case RELEASE_0_5, RELEASE_0_6 -> RECORDED_OWNERS;
+      case RELEASE_0_5 -> RECORDED_OWNERS;
+      case RELEASE_0_6 -> LASTING_UNDO;
     };
   }
 
@@ -119,6 +122,29 @@ public enum TreeSemantics {
   /** A restore brings deleted inodes back under their own numbers. */
   public boolean revivesInodes() {
     return since(RECORDED_OWNERS);
+  }
+
+  /**
+   * Snapshots outlive their directories. One that undoes a command is private, and is neither
+   * skipped nor deleted early.
+   */
+  public boolean keepsUndo() {
+    return since(LASTING_UNDO);
+  }
+
+  /** A clone is no more open than its source and the directories above that, and is no cache. */
+  public boolean narrowsClones() {
+    return since(LASTING_UNDO);
+  }
+
+  /** A restore copies a deleted file that a client may still have open. */
+  public boolean copiesOrphans() {
+    return since(LASTING_UNDO);
+  }
+
+  /** A restore in parts keeps the hard links between them. */
+  public boolean linksAcrossParts() {
+    return since(LASTING_UNDO);
   }
 
   /** A snapshot records why it was taken. */

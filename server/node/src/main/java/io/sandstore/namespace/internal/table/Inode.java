@@ -57,6 +57,11 @@ public record Inode(
 
   public static final int SNAPSHOT = READ_ONLY | EXEMPT | CLONED;
 
+  /** The flags of a snapshot's top directory that {@link #restrictedTo} has marked. */
+  private static final int RESTRICTED = READ_ONLY | DELETED;
+
+  private static final long ONLY_ROOT = 1L << 32;
+
   private static final int FLAGS = SNAPSHOT | DELETED;
   private static final int PROJECT_SHIFT = 16;
 
@@ -148,6 +153,28 @@ public record Inode(
     }
   }
 
+  /**
+   * Returns the top directory of a snapshot as it is shown if only its owner and one more user may
+   * enter it. The result is never stored.
+   */
+  public Inode restrictedTo(int user) {
+    return with(RESTRICTED, true).withDevice(Integer.toUnsignedLong(user) | revivalBits());
+  }
+
+  /** As {@link #restrictedTo}, but keeps out the owner too. */
+  public Inode restrictedToRoot() {
+    return with(RESTRICTED, true).withDevice(ONLY_ROOT | revivalBits());
+  }
+
+  public boolean isRestricted() {
+    return (bits & RESTRICTED) == RESTRICTED && isDirectory();
+  }
+
+  /** Returns false if {@link #restrictedTo} keeps out a user other than root. */
+  public boolean admits(int user) {
+    return !isRestricted() || ((device & ONLY_ROOT) == 0 && (user == uid || user == (int) device));
+  }
+
   /** Returns true for the entry that holds the snapshots of a directory. */
   public boolean isHiddenIn(Inode directory) {
     return has(READ_ONLY) && !directory.has(READ_ONLY);
@@ -226,7 +253,7 @@ public record Inode(
    */
   public long arrivedMs() {
     if (isDirectory()) {
-      return device & ~REVIVALS;
+      return isRestricted() ? 0 : device & ~REVIVALS;
     }
     return isRegular() && (device & ARRIVED_LATER) == 0 ? mtimeMs : ctimeMs;
   }
@@ -310,7 +337,7 @@ public record Inode(
     return Attributes.newBuilder()
         .setInode(id)
         .setType(type)
-        .setMode(mode())
+        .setMode(isRestricted() ? mode() & ~077 : mode()) // A kernel may check only the mode.
         .setUid(uid)
         .setGid(gid)
         .setSize(size)

@@ -47,6 +47,11 @@ public record Moment(
         trimmedTo);
   }
 
+  public Moment namedIn(long newParent) {
+    return new Moment(
+        number, base, directory, newParent, keepsData, heldBytes, heldFiles, trimmedTo);
+  }
+
   public Moment trimmed(long inode) {
     return new Moment(number, base, directory, parent, keepsData, heldBytes, heldFiles, inode);
   }

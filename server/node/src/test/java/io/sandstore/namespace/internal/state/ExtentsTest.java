@@ -13,7 +13,7 @@ class ExtentsTest {
   private static final int PIECES = Limits.COPIED_EXTENTS_MAX + 10;
 
   private final Blocks blocks = new Blocks(HeapTables.create(), new HolderMask());
-  private final History history = new History(HeapTables.create(), blocks);
+  private final History history = new History(HeapTables.create(), blocks, _ -> null);
   private final Extents extents =
       new Extents(history.tables, blocks, new ExtentGenerations(history, () -> true));
 

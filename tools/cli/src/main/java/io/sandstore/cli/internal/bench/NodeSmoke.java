@@ -4,6 +4,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.Diagnostics;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Undo;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
@@ -176,7 +177,7 @@ final class NodeSmoke {
 
   private void remove(String path) {
     try {
-      TreeRemoval.remove(client, path);
+      var _ = TreeRemoval.remove(client, path, Undo.Mode.NO_SNAPSHOT);
     } catch (IOException e) {
       if (!(e instanceof PosixException posix && posix.errno() == Errno.ENOENT)) {
         System.out.printf("NOTE  cannot remove %s: %s%n", path, ErrorText.of(e));

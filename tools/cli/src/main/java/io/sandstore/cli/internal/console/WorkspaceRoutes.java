@@ -7,6 +7,7 @@ import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.Errno;
@@ -48,7 +49,8 @@ record WorkspaceRoutes(SandstoreClient client) {
     routes.get("workspaces/patch", this::patch);
     routes.post("workspaces/create", this::create);
     routes.change("workspaces/promote", this::promote);
-    routes.change("workspaces/discard", call -> lifecycle().discard(call.path()));
+    routes.change(
+        "workspaces/discard", call -> lifecycle().discard(call.path(), 0, Undo.Mode.SNAPSHOT));
   }
 
   /** Returns the name for {@code sandstore workspace}, if the workspace has its own user. */

@@ -1,7 +1,9 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.Errno;
@@ -27,7 +29,7 @@ public final class FileHistory {
       if (!before.stat().isDirectory() || !after.stat().isDirectory()) {
         return UNKNOWN;
       }
-      TreeDiff diff = new TreeDiff(client, before.path(), after.path(), "");
+      TreeDiff diff = TreeDiff.withoutReading(client, before.path(), after.path());
       return Attempts.get(() -> count(diff), Errno.EACCES, Errno.ENOENT).orElse(UNKNOWN);
     }
 
@@ -111,6 +113,38 @@ public final class FileHistory {
         break;
       }
     }
+    addRemovedTrees(client, directory, found, limit);
     return List.copyOf(found.values());
+  }
+
+  /** Adds the directories of which only their own snapshots are left, newest first. */
+  private static void addRemovedTrees(
+      SandstoreClient client, String directory, Map<String, Deleted> found, int limit)
+      throws IOException {
+    List<Snapshots.Details> snapshots =
+        Attempts.get(
+                () -> new Snapshots(client).listWithoutSizes(directory),
+                Errno.ENOENT,
+                Errno.ENOTDIR,
+                Errno.EACCES)
+            .orElse(List.of());
+    for (Snapshots.Details snapshot : snapshots.reversed()) {
+      String path = ClusterFiles.join(directory, snapshot.removedPath());
+      Deleted known = found.get(path);
+      if (snapshot.removedPath().isEmpty()
+          || snapshot.removedPath().contains("/")
+          || (known == null
+              ? found.size() >= limit
+              : known.version.time().isAfter(snapshot.created()))
+          || ClusterFiles.find(client, path, false).isPresent()) {
+        continue;
+      }
+      String source = Snapshots.path(directory, snapshot.name());
+      if (Attempts.run(
+          () -> client.access(source, SandstoreClient.READ), Errno.EACCES, Errno.ENOENT)) {
+        found.put(
+            path, new Deleted(path, new Version(snapshot.created(), source, client.stat(source))));
+      }
+    }
   }
 }

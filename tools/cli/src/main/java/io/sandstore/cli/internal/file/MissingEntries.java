@@ -58,7 +58,7 @@ final class MissingEntries {
 
   private boolean diff(String source, String target) throws IOException {
     String handled = "/"; // The prefix of the paths below the last missing or conflicting entry.
-    TreeDiff diff = new TreeDiff(client, source, target, "");
+    TreeDiff diff = TreeDiff.withoutReading(client, source, target);
     while (diff.hasMore()) {
       for (TreeDiff.Entry entry : diff.nextPage()) {
         String path = entry.path();

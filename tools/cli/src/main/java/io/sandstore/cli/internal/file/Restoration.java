@@ -8,6 +8,7 @@ import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
@@ -122,10 +123,25 @@ public final class Restoration {
     String top = at == 0 ? "/" : source.substring(0, at);
     String[] rest = source.substring(at + SNAPSHOTS.length()).split("/", 2);
     String below = rest.length == 1 ? "" : rest[1];
-    String target = below.isEmpty() ? top : ClusterFiles.join(top, below);
+    String removed =
+        new Snapshots(client)
+            .listWithoutSizes(top).stream()
+                .filter(snapshot -> snapshot.name().equals(rest[0]))
+                .map(Snapshots.Details::removedPath)
+                .findFirst()
+                .orElse("");
+    String saved = removed.isEmpty() ? top : ClusterFiles.join(top, removed);
+    String target = below.isEmpty() ? saved : ClusterFiles.join(saved, below);
+    if (!removed.isEmpty() && target.equals(Version.withRealParent(client, live))) {
+      createParents(Snapshots.path(top, rest[0]), saved);
+    }
     return target.equals(Version.withRealParent(client, live))
         && Attempts.run(
-            () -> server.undelete(top, rest[0], below), Errno.EACCES, Errno.EPERM, Errno.E2BIG);
+            () -> server.undelete(top, rest[0], below),
+            Errno.EACCES,
+            Errno.EPERM,
+            Errno.E2BIG,
+            Errno.EEXIST);
   }
 
   /**
@@ -219,6 +235,10 @@ public final class Restoration {
   private void createParents(String source, String target) throws IOException {
     String parent = Version.parent(target);
     if (ClusterFiles.find(client, parent, true).isEmpty()) {
+      if (source.matches("(?s).*/\\.snapshots/[^/]+")) {
+        client.mkdirs(parent, 0700); // The snapshot does not have what was above its top.
+        return;
+      }
       createParents(Version.parent(source), parent);
       FileStat stat = client.stat(Version.parent(source));
       client.mkdir(parent, 0700);

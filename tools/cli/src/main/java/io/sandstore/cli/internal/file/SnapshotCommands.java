@@ -92,7 +92,10 @@ public final class SnapshotCommands {
             each.files() == 0 ? "-" : Text.bytes(each.bytes()),
             each.files() == 0 ? "-" : Long.toString(each.files()),
             Text.bytes(each.heldBytes()),
-            Escapes.value(each.name()));
+            Escapes.value(
+                each.removedPath().isEmpty()
+                    ? each.name()
+                    : "%s (of the removed %s)".formatted(each.name(), each.removedPath())));
       }
     }
 
@@ -114,6 +117,9 @@ public final class SnapshotCommands {
       fields.put("files", snapshot.files());
       fields.put("held_bytes", snapshot.heldBytes());
       fields.put("scheduled", snapshot.scheduled());
+      if (!snapshot.removedPath().isEmpty()) {
+        fields.put("removed_path", snapshot.removedPath());
+      }
       return fields;
     }
   }
@@ -122,7 +128,8 @@ public final class SnapshotCommands {
       name = "restore",
       description = {
         "Return a directory to the state of a snapshot, atomically up to 100,000 changes.",
-        "Under a schedule, later changes are saved in a snapshot first. Otherwise they are lost."
+        "Later changes are saved first, in a snapshot that lasts 7 days. The snapshot of a removed",
+        "directory restores only that directory."
       })
   static final class Restore extends OnSnapshot {
     @Mixin final UndoSnapshots undo = new UndoSnapshots();
@@ -135,7 +142,7 @@ public final class SnapshotCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException {
       new SnapshotRestore(client, Output::error)
-          .run(absolute(directory), name, undo.protectionOfRestore(client));
+          .run(absolute(directory), name, undo.protection(client));
     }
   }
 

@@ -40,7 +40,12 @@ public record Version(Instant time, String path, FileStat stat) {
     for (String top = path; ; top = parent(top)) {
       String below = path.substring(top.length()).replaceFirst("^/", "");
       for (Snapshots.Details snapshot : snapshots(client, top)) {
-        String inSnapshot = ClusterFiles.join(Snapshots.path(top, snapshot.name()), below);
+        String removed = snapshot.removedPath();
+        if (!removed.isEmpty() && !(below + "/").startsWith(removed + "/")) {
+          continue;
+        }
+        String inside = below.substring(removed.length()).replaceFirst("^/", "");
+        String inSnapshot = ClusterFiles.join(Snapshots.path(top, snapshot.name()), inside);
         lookups.add(
             () ->
                 find(client, inSnapshot)

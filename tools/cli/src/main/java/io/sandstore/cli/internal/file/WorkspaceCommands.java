@@ -2,11 +2,13 @@ package io.sandstore.cli.internal.file;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.Promoter;
@@ -69,7 +71,9 @@ public final class WorkspaceCommands {
         try {
           new Quotas(client).setForDirectory(clone, bytesMax, filesMax);
         } catch (PosixException e) {
-          workspaces.discard(clone); // It must not remain without its quota.
+          var _ =
+              workspaces.discard(
+                  clone, 0, Undo.Mode.NO_SNAPSHOT); // It must not remain without its quota.
           throw e;
         }
       }
@@ -260,6 +264,8 @@ public final class WorkspaceCommands {
             "fail if the changes differ from those for which 'sandstore diff' printed this")
     @Nullable String version;
 
+    @Mixin final UndoSnapshots undo = new UndoSnapshots();
+
     @Override
     protected boolean isDestructive() {
       return true;
@@ -272,7 +278,9 @@ public final class WorkspaceCommands {
       if (force && merge) {
         throw new PosixException(Errno.EINVAL, "--merge and --force exclude each other");
       }
-      Promoter promoter = new Promoter(client, note -> System.err.println(Escapes.value(note)));
+      Promoter promoter =
+          new Promoter(client, note -> System.err.println(Escapes.value(note)))
+              .with(0, undo.mode());
       Optional<String> reviewed = Optional.ofNullable(version);
       Workspaces.Merged result =
           merge
@@ -286,6 +294,10 @@ public final class WorkspaceCommands {
           .snapshot()
           .map(name -> "the previous state is in " + Snapshots.path(onto, name))
           .ifPresent(note -> System.err.println(Escapes.value(note)));
+      result
+          .snapshot()
+          .ifPresent(
+              name -> System.err.println("to return to it: " + Undo.restoreCommand(onto, name)));
       System.out.println(Escapes.value("promoted " + absolute(clone) + " to " + onto));
     }
   }
@@ -294,6 +306,8 @@ public final class WorkspaceCommands {
     @Parameters(paramLabel = "CLONE", description = "directory created by 'sandstore clone'")
     String clone = "";
 
+    @Mixin final UndoSnapshots undo = new UndoSnapshots();
+
     @Override
     protected boolean isDestructive() {
       return true;
@@ -301,7 +315,9 @@ public final class WorkspaceCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      new Workspaces(client).discard(absolute(clone));
+      new Workspaces(client)
+          .discard(absolute(clone), 0, undo.mode())
+          .ifPresent(UndoSnapshots::print);
     }
   }
 }

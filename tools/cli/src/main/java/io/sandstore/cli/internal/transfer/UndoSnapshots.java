@@ -1,25 +1,26 @@
 package io.sandstore.cli.internal.transfer;
 
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Undo;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.text.Escapes;
-import java.time.Instant;
 import picocli.CommandLine.Option;
 
 /** The option {@code --no-snapshot}, and the messages about the snapshot before a change. */
 public final class UndoSnapshots {
   @Option(
       names = "--no-snapshot",
-      description = "under a snapshot schedule, take no snapshot before deleting")
+      description =
+          "keep no way back: skip the snapshot that lasts 7 days, and delete the automatic"
+              + " snapshots of removed trees")
   boolean disabled;
 
-  /** Prints on standard error. The format takes the path and the time. */
-  private record Printer(String format) implements Protection.Listener {
+  /** Prints on standard error. */
+  private static final class Printer implements Protection.Listener {
     @Override
-    public void saved(String path, Instant time) {
-      warn(format.formatted(Text.shellWord(path), time));
+    public void saved(Undo undo) {
+      print(undo);
     }
 
     @Override
@@ -28,17 +29,17 @@ public final class UndoSnapshots {
     }
   }
 
+  /** Prints the way back on standard error. */
+  public static void print(Undo undo) {
+    Output.error(
+        "to undo the %s: %s".formatted(undo.deletion() ? "deletion" : "restore", undo.command()));
+  }
+
+  public Undo.Mode mode() {
+    return disabled ? Undo.Mode.NO_SNAPSHOT : Undo.Mode.SNAPSHOT;
+  }
+
   public Protection protection(SandstoreClient client) {
-    return printing(client, "to undo the deletion: sandstore undelete %s --at %s");
-  }
-
-  public Protection protectionOfRestore(SandstoreClient client) {
-    return printing(client, "to get the previous state: sandstore undelete %s --at %s --to NEW");
-  }
-
-  private Protection printing(SandstoreClient client, String format) {
-    return disabled
-        ? Protection.none(client, new Printer(format))
-        : new Protection(client, new Printer(format));
+    return new Protection(client, new Printer(), mode());
   }
 }

@@ -10,10 +10,12 @@ import io.sandstore.cli.internal.output.StandardOutput;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.cli.internal.output.VisibleText;
 import io.sandstore.cli.internal.serve.MountJournals;
+import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.Resolution;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -28,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The commands {@code workspace review} and {@code workspace merge}. */
@@ -186,6 +189,8 @@ final class MergeCommands {
         description = "resolve a conflict with a local file of up to 16 MiB; repeatable")
     List<String> edited = new ArrayList<>();
 
+    @Mixin final UndoSnapshots undo = new UndoSnapshots();
+
     @Override
     protected boolean isDestructive() {
       return true;
@@ -212,7 +217,7 @@ final class MergeCommands {
         throw needsReview("what would land has changed since version " + reviewed);
       }
       if (plan.conflicts().isEmpty()) {
-        report(plan, new WorkspaceLifecycle(client).merge(plan));
+        report(plan, new WorkspaceLifecycle(client).merge(plan, 0, undo.mode()));
       } else {
         reportConflicts(plan);
       }
@@ -302,9 +307,9 @@ final class MergeCommands {
           .ifPresentOrElse(
               snapshot ->
                   System.out.printf(
-                      "to undo this and all later changes: sandstore snapshot restore %s %s%n",
-                      VisibleText.line(Text.shellWord(plan.source())), snapshot),
-              () -> Output.warn("no snapshot of the source could be taken to undo this merge"));
+                      "to undo this within 7 days (later changes go into another snapshot): %s%n",
+                      VisibleText.line(Undo.restoreCommand(plan.source(), snapshot))),
+              () -> Output.warn("no snapshot of the source was taken to undo this merge"));
     }
   }
 }

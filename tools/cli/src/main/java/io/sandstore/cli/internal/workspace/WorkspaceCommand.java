@@ -4,6 +4,7 @@ import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.cli.internal.output.VisibleText;
+import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
@@ -13,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -102,9 +104,11 @@ public final class WorkspaceCommand {
   @Command(
       name = "discard",
       description =
-          "Remove a workspace with its changes, user, credentials and quota. Repeat it after an"
+          "Remove a workspace with its user, credentials and quota. A snapshot keeps its files for 7 days. Repeat it after an"
               + " interruption.")
   static final class Discard extends OnWorkspace {
+    @Mixin final UndoSnapshots undo = new UndoSnapshots();
+
     @Override
     protected boolean isDestructive() {
       return true;
@@ -112,7 +116,9 @@ public final class WorkspaceCommand {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      new WorkspaceLifecycle(client).discard(path());
+      new WorkspaceLifecycle(client)
+          .discard(path(), 0, undo.mode())
+          .ifPresent(UndoSnapshots::print);
     }
   }
 }

@@ -10,6 +10,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.WorkspaceHome;
@@ -102,7 +103,7 @@ public final class WorkspaceLifecycle {
         Grants.add(client, owner.get(), path);
       }
     } catch (PosixException e) {
-      clones.discard(path);
+      var _ = clones.discard(path, 0, Undo.Mode.NO_SNAPSHOT);
       throw e;
     }
     return Optional.empty();
@@ -279,10 +280,15 @@ public final class WorkspaceLifecycle {
    *     killed one has left changes in its journal; as {@link Workspaces#merge(MergePlan)}
    */
   public Workspaces.Merged merge(MergePlan plan) throws IOException {
+    return merge(plan, 0, Undo.Mode.SNAPSHOT);
+  }
+
+  /** As {@link #merge(MergePlan)}, with the options of {@link Workspaces}. */
+  public Workspaces.Merged merge(MergePlan plan, long inode, Undo.Mode mode) throws IOException {
     try (LocalWorkspace local = LocalWorkspace.of(client, plan.workspace())) {
       local.lockIfPresent();
       local.requireNothingPending();
-      Workspaces.Merged merged = clones.merge(plan);
+      Workspaces.Merged merged = clones.merge(plan, inode, mode);
       try {
         cleanUp(plan.workspace(), local);
       } catch (IOException e) {
@@ -298,16 +304,20 @@ public final class WorkspaceLifecycle {
   /**
    * Removes any clone unless it is gone, drops its uncommitted changes, and calls {@link #cleanUp}.
    *
+   * @param inode as in {@link Workspaces#discard(String, long, Undo.Mode)}
    * @throws PosixException EAGAIN while a command runs in the workspace on this machine
    */
-  public void discard(String path) throws IOException {
+  public Optional<Undo> discard(String path, long inode, Undo.Mode mode) throws IOException {
     try (LocalWorkspace local = LocalWorkspace.of(client, path)) {
       local.lockIfPresent();
-      boolean found = Attempts.run(() -> clones.discard(path), Errno.ENOENT);
+      Optional<Optional<Undo>> undo =
+          Attempts.get(() -> clones.discard(path, inode, mode), Errno.ENOENT);
+      boolean found = undo.isPresent();
       found |= local.dropPending();
       if (!cleanUp(path, local) && !found) {
         throw missing(WorkspaceNames.argument(path));
       }
+      return undo.flatMap(each -> each);
     }
   }
 
