@@ -30,6 +30,12 @@ final class MockOrigin implements AutoCloseable {
 
   static final String MODIFIED = "Thu, 02 Jan 2020 03:04:05 GMT";
 
+  /** An object with this header gets a server error. */
+  static final String BROKEN = "broken";
+
+  private static final String TAGS =
+      "<Tagging><TagSet><Tag><Key>class</Key><Value>cat</Value></Tag></TagSet></Tagging>";
+
   private record Stored(ByteArrayOutputStream data, Map<String, String> headers) {}
 
   final AtomicInteger misdirected = new AtomicInteger();
@@ -63,6 +69,10 @@ final class MockOrigin implements AutoCloseable {
     ByteArrayOutputStream copy = new ByteArrayOutputStream();
     copy.writeBytes(data);
     objects.put(key, new Stored(copy, headers));
+  }
+
+  void delete(String key) {
+    objects.remove(key);
   }
 
   static String etag(byte[] data) {
@@ -99,6 +109,10 @@ final class MockOrigin implements AutoCloseable {
         list(exchange, path[1]);
       } else if (object == null) {
         fail(exchange, 404, "<Code>NoSuchKey</Code>");
+      } else if (object.headers.containsKey(BROKEN)) {
+        fail(exchange, 500, "<Code>InternalError</Code>");
+      } else if (String.valueOf(exchange.getRequestURI().getQuery()).startsWith("tagging")) {
+        send(exchange, 200, TAGS.getBytes(UTF_8), true);
       } else {
         serve(exchange, key, object);
       }

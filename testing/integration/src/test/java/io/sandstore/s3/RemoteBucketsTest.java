@@ -205,6 +205,50 @@ class RemoteBucketsTest {
   }
 
   @Test
+  void readsAgreeWithTheListingAfterTheOriginHasChanged() throws Exception {
+    List<String> keys = List.of("get", "batch", "copy", "deleted", "failing");
+    for (String key : keys) {
+      origin.put("changing/" + key, SMALL, Map.of());
+      assertThat(get("/cached/changing/" + key).body()).isEqualTo(SMALL);
+      origin.put("changing/" + key, LARGE, Map.of());
+    }
+    origin.delete("changing/deleted");
+    origin.put("changing/failing", LARGE, Map.of(MockOrigin.BROKEN, ""));
+    get("/cached?prefix=changing/");
+
+    assertThat(get("/cached/changing/get").body()).hasSameSizeAs(LARGE);
+    String batch = "{\"strm\": true, \"in\": [{\"objname\": \"changing/batch\"}]}";
+    assertThat(send("POST", "/v1/ml/moss/cached", batch).body()).hasSizeGreaterThan(LARGE.length);
+    client.mkdirs("/copies");
+    send("PUT", "/copies/changed", "", "x-amz-copy-source", "cached/changing/copy");
+    assertThat(client.stat("/copies/changed").size()).isEqualTo(LARGE.length);
+    assertThat(get("/cached/changing/deleted").statusCode()).isEqualTo(404);
+    assertThat(new ObjectStore(client, "/").find("cached", "changing/deleted")).isEmpty();
+    assertThat(get("/cached/changing/failing").statusCode()).isEqualTo(503);
+  }
+
+  @Test
+  void copiesHaveTheOriginsTags() throws Exception {
+    origin.put("tagged", SMALL, Map.of("x-amz-tagging-count", "1"));
+    assertThat(copy("tagged").copied()).isOne();
+    for (String path : List.of("/imported/tagged", "/cached/tagged")) {
+      assertThat(get(path + "?tagging").body()).asString(UTF_8).contains("class", "cat");
+    }
+  }
+
+  @Test
+  void importContinuesAfterManyCorruptObjectsInARow() throws Exception {
+    List<String> keys = new ArrayList<>();
+    for (int i = 0; i < 25; i++) {
+      keys.add("bad/" + i);
+      origin.put(keys.getLast(), SMALL, Map.of("ETag", OPAQUE));
+    }
+    keys.add("small");
+    assertThat(importer("data", "/after-bad").copyKeys(keys))
+        .isEqualTo(new BucketImport.Report(1, SMALL.length, 0, 25));
+  }
+
+  @Test
   void regionIsFollowedOnceOrNamed() throws Exception {
     for (String bucket : List.of("header-region", "body-region")) {
       origin.misdirected.set(0);

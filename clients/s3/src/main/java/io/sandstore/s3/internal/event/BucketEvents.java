@@ -227,7 +227,7 @@ public final class BucketEvents {
       Listing.Query rest = query.from(next.get());
       Optional<Listing> page =
           Errnos.of(Errno.EACCES)
-              .get(() -> Listing.of(store, bucket, rest, Attributes.xattrNames()));
+              .get(() -> Listing.ofReadable(store, bucket, rest, Attributes.xattrNames()));
       for (KeyStream.Found found : page.map(Listing::objects).orElse(List.of())) {
         if (filter.matches(found.from())) {
           StoredObject object = StoredObject.of(found.path(), found.file());

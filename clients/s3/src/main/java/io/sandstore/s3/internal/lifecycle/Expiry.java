@@ -128,7 +128,7 @@ final class Expiry {
     Optional<String> next = Optional.of("");
     while (next.isPresent()) {
       Listing.Query query = new Listing.Query(rule.filter().prefix(), next.get(), "", PAGE, false);
-      Listing page = Listing.of(author, bucket, query, Attributes.TAGS, WholeFiles.ARRIVED);
+      Listing page = Listing.ofReadable(author, bucket, query, Attributes.TAGS, WholeFiles.ARRIVED);
       for (KeyStream.Found found : page.objects()) {
         StoredObject object = StoredObject.of(found.path(), found.file());
         if (isDue(rule.expiry(found.from(), object))) {

@@ -122,7 +122,7 @@ public final class Parts {
     try (SandFile file = uploads.unnamed(exchange.bucket(), id)) {
       copies.copyRange(from, range.start(), length, file, 0);
       sums.putAll(ObjectCopies.digests(file, missing));
-      PrivateCopies.restrict(file, List.of(source.file()));
+      PrivateCopies.restrict(file, copies.limits(from, exchange));
       Uploads.Part part = uploads.put(exchange.bucket(), id, number, file, sums);
       Xml xml = Xml.document("CopyPartResult").version(part.file().mtime(), part.etag());
       part.attributes().checksums().add(xml);
@@ -140,7 +140,7 @@ public final class Parts {
     ObjectCopies.Source from = copies.source(exchange);
     try (SandFile file = uploads.unnamed(exchange.bucket(), upload.id())) {
       PartPatch.apply(exchange.body(), copies, from, file);
-      PrivateCopies.restrict(file, List.of(from.object().file()));
+      PrivateCopies.restrict(file, copies.limits(from, exchange));
       Uploads.Part part = uploads.put(exchange.bucket(), upload.id(), number, file, Map.of());
       exchange.set("ETag", '"' + part.etag() + '"');
     }

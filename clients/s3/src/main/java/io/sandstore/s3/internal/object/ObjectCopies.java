@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /** Handles CopyObject, and provides the source of UploadPartCopy. A copy shares blocks. */
 public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
@@ -78,7 +79,7 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
   private Source readable(Target name) throws IOException {
     try {
       StoredObject object = store.require(name.bucket(), name.key());
-      if (PrivateCopies.isPrivate(object.file())) {
+      if (object.file().isFile() && PrivateCopies.isPrivate(object.file())) {
         store.client().inode(object.file().inode()).access(SandstoreClient.READ);
       }
       return new Source(object, Optional.empty());
@@ -160,8 +161,15 @@ public record ObjectCopies(ObjectStore store, PublicSources publicSources) {
         attributes = attributes.withOnlyChecksums(digests(file, Set.of(added.get())));
       }
       return store.put(
-          exchange.bucket(), exchange.key(), file, attributes, conditions, List.of(source.file()));
+          exchange.bucket(), exchange.key(), file, attributes, conditions, limits(from, exchange));
     }
+  }
+
+  /** Returns the entries that limit who may read a copy at the request's key. */
+  public List<FileStat> limits(Source from, Exchange exchange) throws IOException {
+    return from.publisher.isPresent()
+        ? Stream.of(from.object.file()).filter(FileStat::isFile).toList()
+        : PrivateCopies.sources(store, from.object, exchange.bucket(), exchange.key());
   }
 
   /**

@@ -106,6 +106,11 @@ final class Dispatcher {
           || !publicReads.answer(operation, exchange)) {
         throw e;
       }
+    } catch (S3Exception e) {
+      boolean unlistable = operation == Operation.LIST_OBJECTS && e.error() == S3Error.ACCESS_DENIED;
+      if (!unlistable || !publicReads.answer(operation, exchange)) {
+        throw e;
+      }
     }
   }
 

@@ -172,15 +172,20 @@ public final class KeyDirectories {
     return defaults ? !implicit.hasOtherAttributes(directory) : implicit.isImplicit(directory);
   }
 
+  /** Removes an empty directory unless it has settings. */
+  void removeIfPlain(String path) throws IOException {
+    if (client.parts().level().includes(ClusterLevel.RELEASE_0_5)) {
+      implicit.removeIfPlain(path);
+    } else if (isPlain(client.lstat(path), client.stat(path.substring(0, path.lastIndexOf('/'))))) {
+      client.rmdir(path);
+    }
+  }
+
   /** Below feature level 12, removes the empty, {@link #isPlain plain} directory of a marker. */
   void removeAfterMarker(String path) throws IOException {
-    if (client.parts().level().includes(ClusterLevel.RELEASE_0_5)) {
-      return;
-    }
     try {
-      String parent = path.substring(0, path.lastIndexOf('/'));
-      if (isEmpty(path) && isPlain(client.lstat(path), client.stat(parent))) {
-        client.rmdir(path);
+      if (!client.parts().level().includes(ClusterLevel.RELEASE_0_5) && isEmpty(path)) {
+        removeIfPlain(path);
       }
     } catch (PosixException e) {
       // In use again, already removed, or not this caller's to remove.

@@ -4,7 +4,11 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.s3.internal.protocol.S3Error;
+import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.Comparator;
@@ -20,14 +24,13 @@ import java.util.stream.Stream;
  *
  * <p>A symbolic link to a file is an object. A link to a directory is never entered, so a recursive
  * copy or delete stays inside the bucket. A directory that is empty or has a folder marker is an
- * object whose key ends with a slash. Whatever disappears meanwhile is left out, and so is an
- * unreadable directory unless the prefix leads into it.
+ * object whose key ends with a slash. Whatever disappears meanwhile is left out.
  */
 public final class KeyStream {
 
   private static final int PAGE_MAX = 1000;
   private static final Errnos UNREACHABLE = Errnos.MISSING.or(Errno.ESTALE, Errno.ENAMETOOLONG);
-  private static final Errnos UNREADABLE = UNREACHABLE.or(Errno.EACCES);
+  private static final Errnos DENIED = Errnos.of(Errno.EACCES);
 
   /** Something whose keys are not lower than {@link #from}. */
   sealed interface Node {
@@ -53,17 +56,21 @@ public final class KeyStream {
           Comparator.comparing(Node::from, KeyNames.ORDER).thenComparingInt(KeyStream::rank));
   private final ObjectStore store;
   private final Listing.Query query;
+  private final boolean complete;
   private final int page;
   private final String[] xattrs;
 
   /**
    * @param query its start must begin with its prefix; keys beyond the prefix may still come
+   * @param complete whether an unreadable directory is an error. Otherwise it is left out, unless
+   *     the prefix leads into it
    * @param page how many are likely to be taken
    */
-  KeyStream(ObjectStore store, String bucket, Listing.Query query, int page, String... xattrs)
+  KeyStream(ObjectStore store, String bucket, Listing.Query query, boolean complete, int page, String... xattrs)
       throws IOException {
     this.store = store;
     this.query = query;
+    this.complete = complete;
     this.page = Math.clamp(page, 2, PAGE_MAX);
     this.xattrs = withMarker(store, xattrs);
     open(new Below("", store.path(bucket), Optional.empty()));
@@ -91,7 +98,7 @@ public final class KeyStream {
   Optional<Node> next() throws IOException {
     for (Node node; (node = nodes.poll()) != null; ) {
       if (node instanceof Rest rest) {
-        skipped(rest.directory).tolerate(() -> read(rest));
+        within(rest.directory, () -> read(rest));
       } else if (node instanceof Found found && found.file.stat().isSymlink()) {
         Optional<Node> target = follow(found);
         if (target.isPresent()) {
@@ -104,16 +111,40 @@ public final class KeyStream {
     return Optional.empty();
   }
 
+  /** A link whose target the caller cannot reach is listed, as an unreadable file is. */
   private Optional<Node> follow(Found link) throws IOException {
-    return UNREADABLE
-        .find(() -> store.files().find(link.path, xattrs))
-        .filter(target -> target.stat().isFile())
-        .map(target -> new Found(link.from, target, link.path));
+    try {
+      return UNREACHABLE
+          .find(() -> store.files().find(link.path, xattrs))
+          .filter(target -> target.stat().isFile())
+          .map(target -> new Found(link.from, target, link.path));
+    } catch (PosixException e) {
+      if (!DENIED.has(e)) {
+        throw e;
+      }
+      return complete ? Optional.of(link) : Optional.empty();
+    }
   }
 
-  /** Returns the errors of a directory after which the listing continues without it. */
-  private Errnos skipped(Below directory) {
-    return query.prefix().startsWith(directory.from) ? UNREACHABLE : UNREADABLE;
+  /**
+   * Reads from a directory, unless it has disappeared.
+   *
+   * @throws PosixException EACCES if it is unreadable and the prefix leads into it
+   * @throws S3Exception AccessDenied if it is unreadable and a complete listing includes it
+   */
+  private void within(Below directory, Attempts.Task read) throws IOException {
+    try {
+      UNREACHABLE.tolerate(read);
+    } catch (PosixException e) {
+      if (!DENIED.has(e) || query.prefix().startsWith(directory.from)) {
+        throw e;
+      }
+      if (complete && directory.from.startsWith(query.prefix())) {
+        throw S3Error.ACCESS_DENIED.with(
+            "cannot list %s: permission denied; use a prefix or a delimiter that excludes it"
+                .formatted(directory.from));
+      }
+    }
   }
 
   /** Goes on with what is in a directory. */
@@ -122,9 +153,9 @@ public final class KeyStream {
     if (KeyNames.ORDER.compare(directory.from, start) >= 0) {
       directory.marker.ifPresent(
           marker -> nodes.add(new Found(directory.from, marker, directory.path)));
-      skipped(directory).tolerate(() -> readFirst(directory));
+      within(directory, () -> readFirst(directory));
     } else if (start.startsWith(directory.from)) {
-      skipped(directory).tolerate(() -> seek(directory, start.substring(directory.from.length())));
+      within(directory, () -> seek(directory, start.substring(directory.from.length())));
     }
   }
 
@@ -229,7 +260,7 @@ public final class KeyStream {
   /**
    * @param mark what the name is read by; without one, names that have one are others' to read
    */
-  private void add(Below directory, String mark, Described entry) {
+  private void add(Below directory, String mark, Described entry) throws PosixException {
     if (!markOf(entry.name()).equals(mark)) {
       return;
     }
@@ -238,6 +269,9 @@ public final class KeyStream {
     boolean isObject = mark.isEmpty() || mark.equals(KeyNames.OBJECT);
     if ((entry.stat().isFile() || (query.links() && entry.stat().isSymlink())) && isObject) {
       boolean searchable = entry.stat().links() > 0; // otherwise only the type is known
+      if (!searchable && complete && key.startsWith(query.prefix())) {
+        throw new PosixException(Errno.EACCES, "cannot search " + directory.path);
+      }
       if (searchable && KeyNames.ORDER.compare(key, query.start()) >= 0) {
         nodes.add(new Found(key, entry, path));
       }

@@ -53,18 +53,31 @@ public record Listing(
   }
 
   /**
-   * @throws S3Exception NoSuchBucket
+   * Returns a page that omits no key, because a client may delete its copies of missing ones. It
+   * ends before a directory that the caller cannot read, and the next page fails.
+   *
+   * @throws S3Exception NoSuchBucket, AccessDenied
    */
   public static Listing of(ObjectStore store, String bucket, Query query, String... xattrs)
       throws IOException {
-    Listing page = read(store, bucket, query, xattrs);
+    return inBucket(store, bucket, read(store, bucket, query, true, xattrs));
+  }
+
+  /** As {@link #of}, but skips unreadable directories unless the prefix leads into one. */
+  public static Listing ofReadable(ObjectStore store, String bucket, Query query, String... xattrs)
+      throws IOException {
+    return inBucket(store, bucket, read(store, bucket, query, false, xattrs));
+  }
+
+  private static Listing inBucket(ObjectStore store, String bucket, Listing page)
+      throws IOException {
     if (page.objects.isEmpty() && page.prefixes.isEmpty()) {
       store.requireBucket(bucket);
     }
     return page;
   }
 
-  private static Listing read(ObjectStore store, String bucket, Query query, String[] xattrs)
+  private static Listing read(ObjectStore store, String bucket, Query query, boolean complete, String[] xattrs)
       throws IOException {
     List<KeyStream.Found> objects = new ArrayList<>();
     List<String> prefixes = new ArrayList<>();
@@ -74,17 +87,18 @@ public record Listing(
     if (!from.startsWith(query.prefix)) {
       return new Listing(objects, prefixes, Optional.empty(), last);
     }
-    KeyStream keys = new KeyStream(store, bucket, query.from(from), query.most + 1, xattrs);
+    KeyStream keys = new KeyStream(store, bucket, query.from(from), complete, query.most + 1, xattrs);
     while (query.most > 0) {
-      Optional<KeyStream.Node> node = keys.next();
-      String key = node.map(KeyStream.Node::from).orElse("");
-      if (node.isPresent()
-          && node.get() instanceof KeyStream.Below below
-          && (query.prefix.startsWith(key)
-              || (query.common(key).isEmpty() && key.startsWith(query.prefix)))) {
-        keys.open(below);
-        continue;
+      Optional<KeyStream.Node> node;
+      try {
+        node = nextToShow(keys, query);
+      } catch (S3Exception unreadable) {
+        if (last.isEmpty()) {
+          throw unreadable;
+        }
+        return new Listing(objects, prefixes, Optional.of(query.behind(last).start), last);
       }
+      String key = node.map(KeyStream.Node::from).orElse("");
       if (node.isEmpty() || !key.startsWith(query.prefix)) {
         break;
       }
@@ -105,12 +119,25 @@ public record Listing(
             break;
           }
           int left = query.most - objects.size() - prefixes.size();
-          keys = new KeyStream(store, bucket, query.from(behind), left + 1, xattrs);
+          keys = new KeyStream(store, bucket, query.from(behind), complete, left + 1, xattrs);
         }
       } else if (node.get() instanceof KeyStream.Found found) {
         objects.add(found);
       }
     }
     return new Listing(objects, prefixes, Optional.empty(), last);
+  }
+
+  /** Opens directories until an object, a common prefix or the end of the prefix comes. */
+  private static Optional<KeyStream.Node> nextToShow(KeyStream keys, Query query)
+      throws IOException {
+    Optional<KeyStream.Node> node = keys.next();
+    while (node.orElse(null) instanceof KeyStream.Below below
+        && (query.prefix.startsWith(below.from())
+            || (query.common(below.from()).isEmpty() && below.from().startsWith(query.prefix)))) {
+      keys.open(below);
+      node = keys.next();
+    }
+    return node;
   }
 }

@@ -1,7 +1,6 @@
 package io.sandstore.s3.internal.store;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.client.ImplicitDirectories;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.wire.Errno;
@@ -56,7 +55,7 @@ record ObjectRemoval(ObjectStore store, String bucket, String key, ObjectName na
     if (object.folder()) {
       new FolderMarkers(store).remove(object.file());
     } else {
-      new ImplicitDirectories(store.client()).removeUnlessBound(object.path());
+      store.directories().removeIfPlain(object.path());
     }
     removeEmptied(name.directories());
   }

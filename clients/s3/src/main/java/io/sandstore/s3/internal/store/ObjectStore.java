@@ -246,7 +246,7 @@ public record ObjectStore(
   }
 
   /**
-   * @param sources the files whose bytes the object has; it is no more readable than they are
+   * @param sources the object is no more readable than these {@link PrivateCopies#sources}
    */
   public StoredObject put(
       String bucket,
@@ -258,8 +258,13 @@ public record ObjectStore(
       throws IOException {
     int keptBits = 0777;
     if (sources.stream().anyMatch(PrivateCopies::isPrivate)) {
+      Optional<FileStat> replaced = find(bucket, key).map(StoredObject::file).filter(FileStat::isFile);
+      // A file that appears meanwhile passes on no access for a group or others.
+      keptBits =
+          replaced.isEmpty()
+              ? 0700
+              : PrivateCopies.keptBits(this, sources, replaced.get(), file.stat().uid());
       PrivateCopies.restrict(file, sources);
-      keptBits = PrivateCopies.keptBits(sources, find(bucket, key).map(StoredObject::file));
     } else if (key.endsWith("/") && isEmpty(file)) {
       var marker = new FolderMarkers(this).put(bucket, key, attributes, conditions);
       if (marker.isPresent()) {

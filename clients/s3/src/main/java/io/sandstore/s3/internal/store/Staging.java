@@ -37,7 +37,10 @@ public record Staging(ObjectStore store, String bucket, String key) {
   private boolean replacesPrivateFile() throws IOException {
     for (List<String> names : ObjectName.of(key).candidates()) {
       Optional<FileStat> file =
-          store.directories().lstat(store.path(bucket, names)).filter(FileStat::isFile);
+          Errnos.MISSING
+              .or(Errno.EACCES)
+              .get(() -> store.client().stat(store.path(bucket, names)))
+              .filter(FileStat::isFile);
       if (file.isPresent()) {
         return PrivateCopies.isPrivate(file.get());
       }

@@ -101,6 +101,7 @@ final class PrefixRules {
         && !wasGivenOwnMode(directory, parent)
         && !restricts(directory, parent)
         && !admitsWriters(directory, parent)
+        && !keepsOutWriters(directory, parent)
         && !isNeededByClone(directory)
         && !new Bindings(state).isGranted(directory.id());
   }
@@ -149,6 +150,22 @@ final class PrefixRules {
         || (addedToGroup & Access.SET_GID) != 0
         || groupWrites
         || !ownerMay(directory, directory.gid(), parent, Access.WRITE);
+  }
+
+  /**
+   * Returns true, from feature level 13 on, if a new prefix would give a user control that this
+   * directory withholds. In a shared parent, whoever comes first owns a prefix.
+   */
+  private boolean keepsOutWriters(Inode directory, Inode parent) {
+    if (!state.level.includes(FeatureLevel.RELEASE_0_6)) {
+      return false;
+    }
+    if (!isShared(parent)) {
+      return directory.uid() != parent.uid();
+    }
+    int withheld = parent.mode() & ~directory.mode();
+    return (withheld & (GROUP_WRITE | OTHER_WRITE | Access.STICKY)) != 0
+        || (directory.gid() != parent.gid() && (parent.mode() & OTHER_WRITE) == 0);
   }
 
   /** A promotion also fails without the copy of a directory that has a grant or a quota. */

@@ -14,6 +14,7 @@ import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.protocol.Documents;
 import io.sandstore.s3.internal.protocol.Xml;
 import io.sandstore.s3.internal.store.Attributes;
+import io.sandstore.s3.internal.store.PrivateCopies;
 import io.sandstore.s3.internal.store.TestBucket;
 import java.io.IOException;
 import java.time.Duration;
@@ -27,9 +28,10 @@ import org.junit.jupiter.params.provider.EnumSource;
 class ObjectPermissionsTest {
 
   private static void copy(TestBucket bucket, String from, String to) throws IOException {
-    FileStat source = bucket.store().require(NAME, from).file();
+    List<FileStat> sources =
+        PrivateCopies.sources(bucket.store(), bucket.store().require(NAME, from), NAME, to);
     try (SandFile file = bucket.store().unnamed()) {
-      bucket.store().put(NAME, to, file, Attributes.NONE, ALWAYS, List.of(source));
+      bucket.store().put(NAME, to, file, Attributes.NONE, ALWAYS, sources);
     }
   }
 
@@ -123,7 +125,60 @@ class ObjectPermissionsTest {
             assertThat(bucket.store().require(NAME, key).file().size()).isZero();
             bucket.delete(key);
           }
-          assertThat(bucket.client().readdir(path(""))).isEmpty();
+          assertThat(bucket.keys("")).containsExactly("chgrp/", "chmod/", "chown/", "xattr/");
+        });
+  }
+
+  @Test
+  void objectThatReplacesALinkIsNoMoreOpenThanItsTarget() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.own("", 0777, 0, 0);
+          bucket.put("secret", "writable", "closed/x");
+          bucket.own("secret", 0640, 7, 8);
+          bucket.own("writable", 0666, 7, 8);
+          bucket.own("closed", 0700, 0, 0);
+          for (String target : List.of("secret", "writable", "closed/x", "missing")) {
+            bucket.client().symlink(target, path("to-" + target.charAt(0)));
+          }
+          bucket.put("to-s", "to-m");
+          bucket.as(5, 9).put("to-w", "to-c");
+          assertThat(bucket.access("to-s")).isEqualTo("640 7:8");
+          assertThat(bucket.access("to-m")).isEqualTo("644 0:0");
+          assertThat(bucket.access("to-w")).isEqualTo("666 5:9");
+          assertThat(bucket.access("to-c")).isEqualTo("600 5:9");
+        });
+  }
+
+  @Test
+  void privateFileIsNotCopiedOverAFileWhoseOwnerMayNotReadIt() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.put("secret", "others");
+          bucket.own("secret", 0600, 7, 8);
+          bucket.own("others", 0664, 9, 8);
+          assertThatThrownBy(() -> copy(bucket, "secret", "others"))
+              .hasMessageContaining("may not read the source");
+          assertThat(bucket.read("others")).isEqualTo("others");
+        });
+  }
+
+  @Test
+  void copyOutOfAPrivateDirectoryIsPrivate() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          bucket.put("hr/pay", "team/a/x", "team/b/x");
+          bucket.own("hr", 0700, 7, 8);
+          bucket.own("team/a", 02770, 5, 8);
+          bucket.own("team/b", 02770, 6, 8);
+          copy(bucket, "hr/pay", "archive/pay");
+          copy(bucket, "hr/pay", "hr/old/pay");
+          copy(bucket, "team/a/x", "team/b/y");
+          copy(bucket, "team/a/x", "team/y");
+          assertThat(bucket.access("archive/pay")).isEqualTo("600 7:8");
+          assertThat(bucket.access("hr/old/pay")).isEqualTo("644 0:0");
+          assertThat(bucket.access("team/b/y")).startsWith("644");
+          assertThat(bucket.access("team/y")).isEqualTo("640 5:8");
         });
   }
 
@@ -155,7 +210,7 @@ class ObjectPermissionsTest {
           assertThatThrownBy(() -> removal.remove(NAME))
               .hasMessageContaining("contains bucket/old9/private/;");
           assertThat(bucket.client().readdir(path(""))).hasSize(40);
-          bucket.delete("old9/private/");
+          bucket.client().rmdir(path("old9/private"));
           removal.remove(NAME);
           assertThat(bucket.store().files().find(path(""))).isEmpty();
         });

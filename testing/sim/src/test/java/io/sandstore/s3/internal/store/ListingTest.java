@@ -50,7 +50,7 @@ class ListingTest {
   }
 
   @Test
-  void unreadableDirectoryIsSkippedUnlessThePrefixLeadsIntoIt() throws Exception {
+  void listingThatWouldOmitAnUnreadableDirectoryFailsAfterTheKeysBeforeIt() throws Exception {
     TestBucket.run(
         bucket -> {
           bucket.put("a/x", "closed/x", "names-only/x", "passage/mine/x", "z");
@@ -58,11 +58,21 @@ class ListingTest {
           bucket.own("names-only", 0744, 0, 0);
           bucket.own("passage", 0711, 0, 0);
           TestBucket user = bucket.as(7, 7);
-          assertThat(user.keys("")).containsExactly("a/x", "z");
-          assertThat(user.list("", "", 1)).containsExactly("a/x", "z");
+          Listing first = Listing.of(user.store(), NAME, new Listing.Query("", "", "", 9));
+          assertThat(first.last()).isEqualTo("a/x");
+          assertThat(first.next()).isPresent();
+          assertThatThrownBy(() -> user.keys("")).hasMessageContaining("closed/");
+          assertThatThrownBy(() -> user.list("", "", 1)).hasMessageContaining("closed/");
+          assertThatThrownBy(() -> user.keys("n")).hasMessageContaining("names-only/");
+          assertThatThrownBy(() -> user.keys("p")).hasMessageContaining("passage/");
+          Listing.Query all = new Listing.Query("", "", "", 9);
+          assertThat(Listing.ofReadable(user.store(), NAME, all).objects()).hasSize(2);
+          assertThat(user.keys("a")).containsExactly("a/x");
+          bucket.client().symlink("closed/x", path("link"));
+          assertThat(user.keys("l")).containsExactly("link");
           assertThat(user.list("", "/", 2)).contains("closed/", "z");
           assertThat(user.keys("passage/mine/")).containsExactly("passage/mine/x");
-          for (String prefix : List.of("closed/", "closed/x", "closed/deeper/")) {
+          for (String prefix : List.of("closed/", "closed/x", "closed/deeper/", "names-only/", "names-only/x")) {
             assertThatThrownBy(() -> user.keys(prefix))
                 .isInstanceOfSatisfying(
                     PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EACCES));

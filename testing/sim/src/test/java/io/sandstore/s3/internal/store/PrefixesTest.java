@@ -107,6 +107,7 @@ class PrefixesTest {
                   "of-root/closed",
                   "read-only",
                   "home",
+                  "by-root",
                   "group",
                   "setgid",
                   "world"));
@@ -131,6 +132,27 @@ class PrefixesTest {
 
           assertThat(bucket.keys(""))
               .containsExactlyInAnyOrderElementsOf(kept.stream().map(n -> "t/" + n + "/").toList());
+        });
+  }
+
+  @Test
+  void emptyingAPrefixTwiceChangesNobodysAccess() throws Exception {
+    TestBucket.run(
+        bucket -> {
+          mkdir(bucket, "t", 02775, ANN, LAB);
+          mkdir(bucket, "t/private", 0700, BOB, BOB);
+          mkdir(bucket, "t/not-writable", 02755, ANN, LAB);
+          mkdir(bucket, "t/other-group", 0775, BOB, BOB);
+          mkdir(bucket, "t/inherited", 02775, BOB, LAB);
+          mkdir(bucket, "tmp", 01777, 0, 0);
+          mkdir(bucket, "tmp/not-sticky", 0777, ANN, 0);
+          mkdir(bucket, "tmp/inherited", 01777, ANN, 0);
+
+          deleteAll(bucket, "t");
+          deleteAll(bucket, "t");
+
+          assertThat(bucket.keys(""))
+              .containsExactly("t/not-writable/", "t/other-group/", "t/private/", "tmp/not-sticky/");
         });
   }
 
