@@ -23,13 +23,14 @@ not_boolean = $(error $(1) must be 1, yes, true or on, or 0, no, false or off, n
 parse_boolean = $(if $(word 2,$($(1)))$(filter-out $(yes_words) $(no_words),$($(1))),$(call not_boolean,$(1)),$(if $(filter $(yes_words),$($(1))),1))
 boolean = $(if $(filter $(2),$(MAKECMDGOALS)),$(call parse_boolean,$(1)))
 flow_targets := k8s-% compose-% parity e2e% $(if $(filter k8s,$(WHERE)),experiment)
-override WIPE := $(call boolean,WIPE,down)
+override WIPE := $(call boolean,WIPE,down compose-down)
 override S3 := $(call boolean,S3,up $(flow_targets))
 override INSECURE := $(call boolean,INSECURE,up chaos $(flow_targets))
 override SMALL := $(call boolean,SMALL,test-long)
 override FULL := $(call boolean,FULL,release-check)
 override QUICK := $(call boolean,QUICK,benchmarks)
 override HTTPS := $(call boolean,HTTPS,up)
+override ATTACH_IMMUTABLE := $(call boolean,ATTACH_IMMUTABLE,up)
 override NO_SIGN_REQUEST := $(call boolean,NO_SIGN_REQUEST,up)
 override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,%)
 override ALLOW_DOWNTIME := $(call boolean,ALLOW_DOWNTIME,%)
@@ -56,11 +57,11 @@ help: ## list the targets
 demo: build ## start three nodes, copy files in and out, kill the primary, then clean up: PROFILE=raft
 	@bin/sandstore demo --profile '$(PROFILE)'
 
-up: build ## start a local cluster: NODES=5 grows or shrinks it; VOTERS=3 or 5; PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB; for the gateway: ATTACH=NAME=s3://BUCKET, ATTACH_TTL=3600, NO_SIGN_REQUEST=1, BUCKET_MODE=700
+up: build ## start a local cluster: NODES=5 grows or shrinks it; VOTERS=3 or 5; PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB; for the gateway: ATTACH=NAME=s3://BUCKET, ATTACH_TTL=3600, ATTACH_IMMUTABLE=1, NO_SIGN_REQUEST=1, BUCKET_MODE=700
 	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(HTTPS),--https) $(if $(INSECURE),--insecure) $(if $(HEAP),--heap '$(HEAP)') \
 	  $(if $(NODES),--nodes '$(NODES)') $(if $(VOTERS),--voters '$(VOTERS)') \
 	  $(foreach bucket,$(ATTACH),--attach '$(bucket)') $(if $(ATTACH_TTL),--attach-ttl '$(ATTACH_TTL)') $(if $(BUCKET_MODE),--bucket-mode '$(BUCKET_MODE)') \
-	  $(if $(NO_SIGN_REQUEST),--no-sign-request)
+	  $(if $(ATTACH_IMMUTABLE),--attach-immutable) $(if $(NO_SIGN_REQUEST),--no-sign-request)
 
 status: build ## show the status of the local cluster
 	@SANDSTORECONFIG=off SANDSTORE_CONTEXT= bin/sandstore status
@@ -287,8 +288,8 @@ compose-up: build ## run the pushed image locally with Docker Compose: REGISTRY_
 compose-smoke: build ## run the smoke test through the port that Compose publishes
 	@deploy/flows/compose-smoke.sh
 
-compose-down: build ## stop the Compose cluster and delete its volumes
-	@deploy/flows/compose-down.sh
+compose-down: build ## stop the Compose cluster; WIPE=1 also deletes its data
+	@WIPE=$(WIPE) deploy/flows/compose-down.sh
 
 parity: build ## benchmark Kubernetes against Docker Compose in alternating runs; deletes the data of both
 	@deploy/flows/parity.sh

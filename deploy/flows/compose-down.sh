@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Stops the nodes under Docker Compose and removes their volumes, and shows that none is left.
+# Removes the containers of Docker Compose, with WIPE=1 also their volumes, and shows what is left.
 source "$(dirname "$0")/lib.sh"
 source "$flows/config.sh"
 source "$flows/compose-lib.sh"
 require_profile
 require_docker
 read_profile
-SANDSTORE_IMAGE=${SANDSTORE_IMAGE:-unused} compose down --volumes --remove-orphans --timeout 30
-rm -rf target/compose/client
+SANDSTORE_IMAGE=${SANDSTORE_IMAGE:-unused} compose down ${WIPE:+--volumes} --remove-orphans --timeout 30
+[ -z "${WIPE:-}" ] || rm -rf target/compose/client
 # find_left KIND WORDS...: sets left to how many there are.
 find_left() {
   left=$(docker "$1" ls ${2:+"$2"} --quiet --filter label=com.docker.compose.project=sandstore) || die "cannot list the remaining Docker containers and volumes" "see: docker ps --all, docker volume ls"
@@ -16,4 +16,5 @@ find_left() {
 find_left container --all && containers=$left
 find_left volume && volumes=$left
 say "left: $containers containers, $volumes volumes of Sand Store"
-[ "$containers$volumes" = 00 ] || die "some containers or volumes were not removed" "see: docker ps --all, docker volume ls"
+[ -n "${WIPE:-}" ] || [ "$volumes" = 0 ] || say "the data is kept; to delete it: make compose-down WIPE=1"
+[ "$containers${WIPE:+$volumes}" = "0${WIPE:+0}" ] || die "some containers or volumes were not removed" "see: docker ps --all, docker volume ls"

@@ -20,7 +20,8 @@ step "etcd and three nodes: $SANDSTORE_IMAGE"
 compose up --detach --wait --wait-timeout 120 || {
   compose ps --all
   compose logs --tail 20
-  die "some containers did not start" "more: docker compose -f deploy/docker/compose.yaml logs; to stop them: make compose-down"
+  die "some containers did not start" "more: docker compose -f deploy/docker/compose.yaml logs; to stop them: make compose-down" \
+    "if the data is of another profile, delete it: make compose-down WIPE=1"
 }
 prefix=${SANDSTORE_ETCD_PREFIX:-$(setting SANDSTORE_ETCD_PREFIX)}
 confine_etcd "${prefix:-/sandstore}" etcdctl_in_container

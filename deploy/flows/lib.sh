@@ -73,7 +73,7 @@ trap 'ended $?' EXIT
 trap interrupted INT TERM HUP
 
 # The Makefile parses booleans and passes 1 or nothing. A flow that is run directly must not read "no" as "set".
-for option in S3 ALLOW_LOCAL_CLUSTER ALLOW_DOWNTIME; do
+for option in S3 WIPE ALLOW_LOCAL_CLUSTER ALLOW_DOWNTIME; do
   case ${!option:-} in
   '' | 1) ;;
   yes | true | on) export "$option=1" ;;

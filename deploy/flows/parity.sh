@@ -66,7 +66,7 @@ primary_behind_published_port() {
     [ -z "$primary" ] || { compose kill "$primary" >/dev/null 2>&1 && sleep 2; }
     compose up --detach --wait >/dev/null 2>&1
   done
-  die "sandstore-0 did not become the primary, so Compose would have an extra hop" "run 'make compose-down', and try again"
+  die "sandstore-0 did not become the primary, so Compose would have an extra hop" "run 'make compose-down WIPE=1', and try again"
 }
 
 start_compose() {
@@ -105,7 +105,7 @@ machine=${ENDPOINT:-}
 say "image: $image"
 export SANDSTORE_IMAGE=$image
 # A cluster that is still running would have warmer JVMs than the new pods.
-"$flows/compose-down.sh" >"$out/compose.log" 2>&1
+WIPE=1 "$flows/compose-down.sh" >"$out/compose.log" 2>&1
 for ((round = 1; round <= ROUNDS; round++)); do
   step "round $round of $ROUNDS: deploying to Kubernetes"
   SANDSTORECONFIG=off "$flows/deploy.sh" >"$out/k8s.log" 2>&1 || die "the deploy failed" "see: $out/k8s.log"
@@ -119,7 +119,7 @@ for ((round = 1; round <= ROUNDS; round++)); do
   # By the machine's own address, as for the NodePort: at 127.0.0.1 Docker puts a proxy between.
   measure "$csv" "$PHASES" --cluster kubernetes "$target" "$pod_certs" --cluster compose "${machine%:*}:$COMPOSE_PORT" "$compose_certs"
   measure_volume compose compose exec -T sandstore-1
-  "$flows/compose-down.sh" >>"$out/compose.log" 2>&1
+  WIPE=1 "$flows/compose-down.sh" >>"$out/compose.log" 2>&1
   [ "$LAYERS" = none ] || measure_layers
   measure_volume kubernetes kube exec sandstore-1 --
   "$flows/destroy.sh" >>"$out/k8s.log" 2>&1
