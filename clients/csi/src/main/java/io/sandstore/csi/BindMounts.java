@@ -28,7 +28,6 @@ final class BindMounts {
   private static final long OPEN_TREE_CLONE = 1;
   private static final long MOVE_MOUNT_F_EMPTY_PATH = 4;
   private static final long MOUNT_ATTR_RDONLY = 1;
-  private static final long MOUNT_ATTR_NOEXEC = 8;
   private static final long MS_PRIVATE = 1 << 18;
   private static final int MNT_DETACH = 2;
   private static final int UMOUNT_NOFOLLOW = 8;
@@ -82,7 +81,7 @@ final class BindMounts {
       MemorySegment how = arena.allocateFrom(JAVA_LONG, O_PATH, 0, RESOLVE_NO_SYMLINKS); // open_how
       MemorySegment howBytes = MemorySegment.ofAddress(how.byteSize());
       long set =
-          (options.readOnly() ? MOUNT_ATTR_RDONLY : 0) | (options.noExec() ? MOUNT_ATTR_NOEXEC : 0);
+          options.readOnly() ? MOUNT_ATTR_RDONLY : 0;
       MemorySegment attr = arena.allocateFrom(JAVA_LONG, set, 0, MS_PRIVATE, 0); // mount_attr
 
       long found = call(action, SYSCALL, SYS_OPENAT2, AT_FDCWD, from, how.address(), howBytes, 0L);

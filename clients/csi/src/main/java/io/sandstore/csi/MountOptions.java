@@ -6,13 +6,15 @@ import java.util.List;
 import java.util.Set;
 
 /** The options in which one bind mount of a volume differs from another. */
-record MountOptions(boolean readOnly, boolean noExec) {
+record MountOptions(boolean readOnly) {
 
-  /** All but ro and noexec state what holds anyway: reads never update the access time. */
+  /**
+   * All but ro state what holds anyway: reads never update the access time. A container runtime
+   * would drop noexec.
+   */
   static final Set<String> ACCEPTED =
       Set.of(
           "ro",
-          "noexec",
           "rw",
           "exec",
           "nosuid",
@@ -27,7 +29,7 @@ record MountOptions(boolean readOnly, boolean noExec) {
           "_netdev");
 
   static MountOptions of(List<String> flags) {
-    return new MountOptions(flags.contains("ro"), flags.contains("noexec"));
+    return new MountOptions(flags.contains("ro"));
   }
 
   static MountOptions of(NodePublishVolumeRequest request) {
@@ -36,6 +38,6 @@ record MountOptions(boolean readOnly, boolean noExec) {
     boolean reader =
         mode == VolumeCapability.Mode.SINGLE_NODE_READER_ONLY
             || mode == VolumeCapability.Mode.MULTI_NODE_READER_ONLY;
-    return new MountOptions(request.getReadonly() || reader || flags.readOnly, flags.noExec);
+    return new MountOptions(request.getReadonly() || reader || flags.readOnly);
   }
 }

@@ -80,8 +80,14 @@ final class NodeService {
     String key = InlineVolumes.key(id, target);
     String path = ephemeral ? inline.path(key) : persistentPath(id);
     boolean dataset = !ephemeral && Layout.isDataset(id);
-    if (dataset) {
-      requireGranted(request, options);
+    boolean granted = !dataset || isWritableDataset(request);
+    // A container runtime remounts a read-only bind mount writable unless the pod asks otherwise.
+    if ((options.readOnly() || !granted) && !request.getReadonly()) {
+      throw Errors.of(
+          Code.PERMISSION_DENIED,
+          "%s %s is read-only: set readOnly: true in the pod's persistentVolumeClaim",
+          dataset ? "dataset" : "volume",
+          Errors.quote(id));
     }
     if (isPublished(path, target, options)) {
       return Empty.getDefaultInstance();
@@ -114,22 +120,13 @@ final class NodeService {
     return Layout.isDataset(id) ? layout.dataset(id) : layout.volume(id);
   }
 
-  /**
-   * A read-only bind mount does not protect a dataset: a container runtime may remount it writable
-   * unless the pod itself asks for a read-only volume.
-   */
-  private static void requireGranted(NodePublishVolumeRequest request, MountOptions options) {
+  private static boolean isWritableDataset(NodePublishVolumeRequest request) {
     Arguments.requireKnownKeys(request.getVolumeContextMap(), List.of(WRITABLE));
     String writable = request.getVolumeContextOrDefault(WRITABLE, "false");
     if (!writable.equals("true") && !writable.equals("false")) {
       throw Errors.invalid("%s must be true or false, not %s", WRITABLE, Errors.quote(writable));
     }
-    if (!request.getReadonly() && (writable.equals("false") || options.readOnly())) {
-      throw Errors.of(
-          Code.PERMISSION_DENIED,
-          "dataset %s is read-only: set readOnly: true in the pod's persistentVolumeClaim",
-          Errors.quote(request.getVolumeId()));
-    }
+    return writable.equals("true");
   }
 
   /** Returns false also if the target is left over from an earlier mount of the cluster. */

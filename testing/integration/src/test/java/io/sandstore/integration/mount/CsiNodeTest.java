@@ -19,6 +19,7 @@ import io.sandstore.wire.csi.NodePublishVolumeRequest;
 import io.sandstore.wire.csi.PublishedVolume;
 import io.sandstore.wire.csi.Reference;
 import io.sandstore.wire.csi.VolumeUsage;
+import io.sandstore.wire.csi.VolumeCapability;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
@@ -254,6 +255,23 @@ class CsiNodeTest {
       assertThat(client.stat(stored + name).gid()).as(name).isEqualTo(3000);
     }
     assertThat(client.stat(stored + "/deep/file").mode()).isEqualTo(0660);
+  }
+
+  @Test
+  void restrictionThatAContainerRuntimeWouldDropIsRejected() throws Exception {
+    publishWithFile("restricted");
+    NodePublishVolumeRequest.Builder flag = request("restricted", "flag");
+    flag.getVolumeCapabilityBuilder().getMountBuilder().addMountFlags("ro");
+    NodePublishVolumeRequest.Builder mode = request("restricted", "mode");
+    mode.getVolumeCapabilityBuilder()
+        .getAccessModeBuilder()
+        .setMode(VolumeCapability.Mode.MULTI_NODE_READER_ONLY);
+    for (NodePublishVolumeRequest.Builder request : List.of(flag, mode)) {
+      assertFails(Code.PERMISSION_DENIED, () -> publish(request));
+      assertThat(publish(request.setReadonly(true)).resolve("file")).hasContent("restricted");
+    }
+    flag.getVolumeCapabilityBuilder().getMountBuilder().addMountFlags("noexec");
+    assertFails(Code.INVALID_ARGUMENT, () -> publish(flag));
   }
 
   @Test
