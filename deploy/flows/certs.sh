@@ -75,7 +75,7 @@ fi
 fetch_client
 for own in "$authorities"/store/*/; do
   name=$(basename "$own")
-  case $name in sandstore-[0-9] | sandstore-[0-9][0-9] | client | '*') continue ;; esac
+  case $name in sandstore-[0-9] | sandstore-[0-9][0-9] | sandstore-https | client | '*') continue ;; esac
   cp -R "${own%/}" "$clients"
   say "the certificate of $name: $clients/$name"
 done

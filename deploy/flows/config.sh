@@ -40,7 +40,7 @@ render_manifests() {
     --checksum="$manifests_sum" --choices="$choices" --founders="$REPLICAS" --prepared="$prepared_nodes" \
     --memory-mb="$pod_mb" --java-options="$java_options" --cpus="$CPUS" --claim-gb="$CLAIM_GB" \
     --storage-class="$STORAGE_CLASS" --clients="$CLIENTS" ${port:+"--node-port=$port"} ${S3:+"--s3-port=$S3_PORT"} \
-    ${copy:+"--overlay=$copy"} "${@:3}"
+    ${S3:+"--https-hosts=$https_hosts"} ${copy:+"--overlay=$copy"} "${@:3}"
   [ -n "$copy" ] || return 0
   lay_over "$copy"
   rm -r "$copy"

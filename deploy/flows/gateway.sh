@@ -14,6 +14,18 @@ require_gateway_port() {
     "or install the Helm chart, which has a load balancer and an Ingress for S3: see docs/operations/helm.md"
   require_number S3_PORT 30000 32767 "the NodePort for S3"
   [ "$S3_PORT" != "$NODE_PORT" ] || die "S3_PORT and NODE_PORT are both $S3_PORT: use different ports"
+  find_https_hosts
+}
+
+# Sets https_hosts, the names in the gateway's certificate, as the chart lists them.
+find_https_hosts() {
+  local service host=${ENDPOINT:-}
+  https_hosts=localhost,127.0.0.1
+  for service in sandstore-s3 sandstore-headless '*.sandstore-headless'; do
+    https_hosts+=,$service.$NAMESPACE,$service.$NAMESPACE.svc,$service.$NAMESPACE.svc.cluster.local
+  done
+  host=${host%:*}
+  https_hosts+=,sandstore-s3,sandstore-headless${host:+,${host//[][]/}}
 }
 
 # Lines of an access key and its secret: a file of the user's, or one that is made once.
@@ -37,17 +49,20 @@ create_secret() {
 }
 
 deploy_gateway() {
-  local at
+  local at data ca=$clients/s3-ca.pem
   step "S3 gateway"
   still_locked
   create_secret
   change apply -f "$rendered/gateway.yaml"
   await_gateway "$DEPLOY_TIMEOUT"
-  at=http://${target%:*}:$S3_PORT
+  at=https://${target%:*}:$S3_PORT
+  ask data get secret sandstore-https-tls -o 'jsonpath={.data.ca\.crt}'
+  printf '%s\n' "$data" | base64 -d >"$ca"
   doing="checking the gateway's health"
-  curl -fsS -m 20 --retry 5 --retry-connrefused -o /dev/null "$at/-/healthz" 2>"$scratch/words" ||
+  curl -fsS --cacert "$ca" -m 20 --retry 5 --retry-connrefused -o /dev/null "$at/-/healthz" 2>"$scratch/words" ||
     die "the gateway is unreachable at $at" "$(cat "$scratch/words")" "is port $S3_PORT of the node open to this computer?"
   say "S3 at $at, for the keys in $S3_KEYS"
+  say "S3 clients need its CA: AWS_CA_BUNDLE=$ca"
 }
 
 # await_gateway SECONDS: until all of it runs what it should.

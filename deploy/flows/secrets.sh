@@ -5,6 +5,7 @@ source "$flows/etcd.sh"
 AUTHORITIES=sandstore-authorities
 authorities=$scratch/authorities # store/ and etcd/, as 'sandstore certs' makes them
 brought=                         # not empty: somebody else makes the Secrets
+https_hosts=                     # not empty: the deploy has a gateway, whose certificate names them
 clients=$PWD/target/k8s/certs/${KUBE_CONTEXT//[^A-Za-z0-9_-]/_}/$NAMESPACE
 
 # Nodes that get a certificate in advance, so that growing to this size restarts no pod.
@@ -18,6 +19,7 @@ holders() {
     [ ! -d "$authorities/store/sandstore-$pod" ] || say "sandstore-$pod-tls=store/sandstore-$pod"
   done
   say sandstore-client-tls=store/client sandstore-etcd-tls=etcd/sandstore etcd-cluster-tls=etcd/root
+  if [ -n "$https_hosts" ] || [ -d "$authorities/store/sandstore-https" ]; then say sandstore-https-tls=store/sandstore-https; fi
 }
 
 # Sets brought. Secrets of our names without our mark are another authority's, and it has to make them all.
@@ -70,6 +72,11 @@ make_authorities() {
   pods=$(all_pods)
   pods=${pods% }
   certs create "$authorities/store" --node "${pods// /,}" --client client
+  if [ -n "$https_hosts" ]; then
+    machine=''
+    [ -n "${ENDPOINT:-}" ] || find_machine
+    certs create "$authorities/store" --client sandstore-https --role guest --host "$https_hosts${machine:+,$machine}"
+  fi
   certs create "$authorities/etcd" --client root,sandstore \
     --host localhost,etcd-cluster,etcd-cluster-0.etcd-cluster,etcd-cluster-1.etcd-cluster,etcd-cluster-2.etcd-cluster
 }
@@ -94,9 +101,8 @@ render_secrets() {
   COPYFILE_DISABLE=1 tar -czf "$authorities.tgz" -C "$authorities" store etcd # macOS would add files of its own
   {
     secret $AUTHORITIES "$1" "archive=$authorities.tgz"
-    for each in $(holders) sandstore-https-tls=store/sandstore-https; do
+    for each in $(holders); do
       own=$authorities/${each#*=}
-      [ "${each%=*}" != sandstore-https-tls ] || [ -d "$own" ] || continue # only the chart asks for it
       secret "${each%=*}" "$1" "tls.crt=$own/cert.pem" "tls.key=$own/key.pem" "ca.crt=$own/ca.pem" "crl.pem=$own/crl.pem"
     done
   } >"$scratch/secrets.yaml"

@@ -9,7 +9,7 @@ spec:
   type: NodePort
   selector: {app: sandstore, component: s3}
   ports:
-    - {name: s3, port: 9000, targetPort: s3, nodePort: 30900}
+    - {name: s3, port: 9000, targetPort: s3, appProtocol: https, nodePort: 30900}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -27,6 +27,7 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9000"
         prometheus.io/path: /-/metrics
+        prometheus.io/scheme: https
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -55,6 +56,7 @@ spec:
             - --listen=0.0.0.0:9000
             - --keys=/tmp/keys
             - --drain=5
+            - --tls-cert=/https
             - --target=sandstore-0.sandstore-headless:9070,sandstore-1.sandstore-headless:9070,sandstore-2.sandstore-headless:9070
           env:
             - {name: SANDSTORE_CERTS, value: /certs}
@@ -72,7 +74,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /-/healthz, port: s3}
+            httpGet: {path: /-/healthz, port: s3, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 8
@@ -83,7 +85,10 @@ spec:
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
             - {name: certs, mountPath: /certs, readOnly: true}
+            - {name: https, mountPath: /https, readOnly: true}
       volumes:
+        - name: https
+          secret: {secretName: sandstore-https-tls}
         - name: certs
           secret: {secretName: sandstore-client-tls}
         - name: keys

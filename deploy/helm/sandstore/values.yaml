@@ -69,7 +69,7 @@ s3:
     host: ""
     # Default: the cluster's default IngressClass.
     className: ""
-    # A Secret with the host's certificate. Default: plain HTTP.
+    # A Secret with the host's certificate. Required, unless https.s3.enabled is set.
     tlsSecret: ""
     annotations: {}
   # A Secret whose key "keys" has lines of an access key and its secret. Default: a random key in sandstore-s3.
@@ -80,6 +80,8 @@ s3:
   attach: {}
   # Seconds until a cached object is deleted; 0 keeps it until it is evicted. Default: unchanged, at first 0.
   attachTtl: null
+  # Serves cached objects without asking the origin whether they have changed.
+  attachImmutable: false
   # The store that has the attached buckets.
   origin:
     # Default: Amazon S3.
@@ -153,10 +155,12 @@ backup:
 # HTTPS instead of HTTP. "secret" names a Secret of yours with tls.crt and tls.key. Without one, the certificate comes
 # from the cluster's CA, or from tls.certManager.issuer.
 https:
-  s3: {enabled: false, secret: ""}
+  # Default: enabled, unless the Service is of type ClusterIP.
+  s3: {enabled: null, secret: ""}
   # Probes, metrics and the dashboard on port 9080.
   nodes: {enabled: false, secret: ""}
-  # Host names and IP addresses for that certificate, in addition to localhost and the Services' names.
+  # Host names and IP addresses for that certificate, in addition to localhost, the Services' names and, for a NodePort,
+  # the address of one machine. Required for a gateway behind a load balancer, or with cert-manager.
   hosts: []
 
 tls:

@@ -153,8 +153,10 @@ that is known to be new gets large. The result is stored, because each lookup is
 
 {{/* The Secret with the HTTPS certificate of "s3" or "nodes"; empty for plain HTTP. Takes the root and that name. */}}
 {{- define "sandstore.httpsSecret" -}}
-{{- $https := dig (index . 1) dict (default dict (index . 0).Values.https) }}
-{{- if $https.enabled }}{{ $https.secret | default "sandstore-https-tls" }}{{ end }}
+{{- $top := index . 0 }}
+{{- $https := dig (index . 1) dict (default dict $top.Values.https) }}
+{{- $exposed := and (eq (index . 1) "s3") $top.Values.s3.enabled (ne (include "sandstore.s3ServiceType" $top) "ClusterIP") }}
+{{- if or $https.enabled (and $exposed (kindIs "invalid" $https.enabled)) }}{{ $https.secret | default "sandstore-https-tls" }}{{ end }}
 {{- end }}
 
 {{/* The hosts of the HTTPS certificate, separated by commas; empty if the chart need not provide one. */}}
@@ -165,7 +167,7 @@ that is known to be new gets large. The result is stored, because each lookup is
 {{- $name := printf "%s.%s" . $.Release.Namespace }}
 {{- $hosts = concat $hosts (list $name (printf "%s.svc" $name) (printf "%s.svc.cluster.local" $name)) }}
 {{- end }}
-{{- concat $hosts (list "sandstore-s3" "sandstore-headless") (default list .Values.https.hosts) | uniq | join "," }}
+{{- concat $hosts (list "sandstore-s3" "sandstore-headless") (default list (.Values.https).hosts) | uniq | join "," }}
 {{- end }}
 {{- end }}
 

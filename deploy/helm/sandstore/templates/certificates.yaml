@@ -94,6 +94,7 @@ spec:
   containers:
     - name: certificates
       image: {{ quote $.Values.image }}
+      {{- $onMachine := and (eq .Values.tls.mode "generate") (eq (include "sandstore.httpsSecret" (list . "s3")) "sandstore-https-tls") (eq (include "sandstore.s3ServiceType" .) "NodePort") }}
       {{- $args := list "certs" "maintain-secrets" }}
       {{- if and .Values.s3.enabled (not .Values.s3.keysSecret) }}{{ $args = append $args "--s3-key" }}{{ end }}
       {{- $nodes := include "sandstore.founders" . }}
@@ -101,9 +102,13 @@ spec:
       {{- $args = append $args "--existing" }}
       {{- $nodes = include "sandstore.replicas" . }}
       {{- else if include "sandstore.httpsHosts" . }}
-      {{- $args = append $args (printf "--https-host=%s" (include "sandstore.httpsHosts" .) | quote) }}
+      {{- $args = append $args (printf "--https-host=%s%s" (include "sandstore.httpsHosts" .) (ternary ",$(HOST_IP)" "" $onMachine) | quote) }}
       {{- end }}
       args: [{{ join ", " $args }}, --nodes={{ $nodes }}, --max-nodes={{ include "sandstore.prepared" . }}, --instance=helm, --etcd-prefix=/sandstore]
+      {{- if $onMachine }}
+      env:
+        - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+      {{- end }}
       resources:
         requests: {cpu: 50m, memory: 128Mi}
         limits: {cpu: "1", memory: 384Mi}

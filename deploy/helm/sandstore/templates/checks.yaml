@@ -70,15 +70,15 @@
   {{- if not (or (kindIs "invalid" .bucketMode) (regexMatch "^0?7[0-7]{2}$" (toString .bucketMode))) }}
     {{- fail (printf "s3.bucketMode is '%v': expected an octal mode from 700 to 777, in quotes" .bucketMode) }}
   {{- end }}
-  {{- if and (not .attach) (or (compact (values $origin)) (not (kindIs "invalid" .attachTtl))) }}
-    {{- fail "s3.origin and s3.attachTtl have no effect: set s3.attach" }}
+  {{- if and (not .attach) (or (compact (values $origin)) .attachImmutable (not (kindIs "invalid" .attachTtl))) }}
+    {{- fail "s3.origin, s3.attachTtl and s3.attachImmutable have no effect: set s3.attach" }}
   {{- end }}
 {{- end }}
 {{- $https := default dict .Values.https }}
 {{- $ownHttps := list }}
 {{- range $part := list "s3" "nodes" }}
   {{- $secret := dig $part "secret" "" $https }}
-  {{- $enabled := dig $part "enabled" false $https }}
+  {{- $enabled := include "sandstore.httpsSecret" (list $ $part) }}
   {{- if and $secret (not $enabled) }}
     {{- fail (printf "https.%s.secret has no effect: set https.%s.enabled=true" $part $part) }}
   {{- end }}
@@ -86,12 +86,21 @@
     {{- fail (printf "https.%s.secret cannot be sandstore-https-tls, which is the chart's own Secret" $part) }}
   {{- end }}
   {{- if and $enabled (not $secret) (eq $.Values.tls.mode "existing") }}
-    {{- fail (printf "https.%s.secret is required with tls.mode=existing" $part) }}
+    {{- fail (printf "https.%s.secret is required with tls.mode=existing, unless https.%s.enabled=false" $part $part) }}
   {{- end }}
   {{- $ownHttps = append $ownHttps $secret }}
 {{- end }}
 {{- if and (dig "s3" "enabled" false $https) (not .Values.s3.enabled) }}
   {{- fail "https.s3.enabled has no effect: set s3.enabled=true" }}
+{{- end }}
+{{- if kindIs "invalid" ($https.s3).enabled }}
+  {{- $knowsAddress := and (eq $s3Type "NodePort") (eq .Values.tls.mode "generate") }}
+  {{- if and (eq (include "sandstore.httpsSecret" (list . "s3")) "sandstore-https-tls") (not $knowsAddress) (not $https.hosts) }}
+    {{- fail "https.hosts is required: the names or addresses at which clients reach the gateways. For plain HTTP, set https.s3.enabled=false" }}
+  {{- end }}
+  {{- if and $ingress.enabled (not $ingress.tlsSecret) }}
+    {{- fail "s3.ingress.tlsSecret is required. For plain HTTP, or if the controller has the certificate, set https.s3.enabled=false" }}
+  {{- end }}
 {{- end }}
 {{- if and $https.hosts (not (include "sandstore.httpsHosts" .)) }}
   {{- fail "https.hosts has no effect: it needs https.s3.enabled or https.nodes.enabled without a secret" }}

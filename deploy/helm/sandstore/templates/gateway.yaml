@@ -86,6 +86,9 @@ spec:
         {{- if not (kindIs "invalid" .Values.s3.attachTtl) }}
         - --attach-ttl={{ int64 .Values.s3.attachTtl }}
         {{- end }}
+        {{- if .Values.s3.attachImmutable }}
+        - --attach-immutable
+        {{- end }}
         - --target={{ include "sandstore.addresses" . }}
       env:
         {{- include "sandstore.storeEnv" $origin | nindent 8 }}

@@ -110,7 +110,9 @@ class ChartOptionsTest {
   @Test
   void gatewaysInCloudHaveALoadBalancerOrAnIngress() throws Exception {
     String service = "{.spec.type} {.spec.loadBalancerSourceRanges[*]}{.spec.ports[0].nodePort}";
-    List<Map<String, Object>> objects = objects(CLOUD + " s3.replicas=5");
+    List<Map<String, Object>> objects = objects(CLOUD + " s3.replicas=5 https.hosts={s3.example}");
+    assertThat(print(objects, "Service", "sandstore-s3", "{.spec.ports[0].appProtocol}"))
+        .isEqualTo("https");
     assertThat(print(objects, "Service", "sandstore-s3", service))
         .isEqualTo("LoadBalancer 10.0.0.0/8");
     assertThat(print(objects, "Deployment", "sandstore-s3", "{.spec.replicas}")).isEqualTo("5");
@@ -127,8 +129,8 @@ class ChartOptionsTest {
     String protocol = "{.spec.ports[0].appProtocol}";
     assertThat(print(objects, "Service", "sandstore-s3", protocol)).isEmpty();
     assertThat(
-            print(objects(CLOUD + " https.s3.enabled=true"), "Service", "sandstore-s3", protocol))
-        .isEqualTo("https");
+            print(objects(CLOUD + " https.s3.enabled=false"), "Service", "sandstore-s3", protocol))
+        .isEmpty();
   }
 
   @Test

@@ -159,7 +159,9 @@ class DrillOnKubernetesTest {
     try (S3Client s3 = s3AsUser()) {
       s3.putObject(put -> put.bucket("lab").key("public/b"), RequestBody.fromString(" again"));
     }
-    assertThat(run("curl -fsS -m 20 --noproxy '*' \"http://${STORE%:*}:30900/lab/public/\"{a,b}"))
+    String curl =
+        "curl -fsS -m 20 --noproxy '*' --cacert " + here.secret("sandstore-https-tls").resolve("ca.crt").toAbsolutePath();
+    assertThat(run(curl + " \"https://${STORE%:*}:30900/lab/public/\"{a,b}"))
         .contains("published again");
   }
 }

@@ -49,10 +49,11 @@ class GatewayFlowTest {
     Path keys = here.repository.resolve("target/k8s/s3.keys");
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(keys)))
         .isEqualTo("rw-------");
+    assertThat(here.cluster.get("secret", "sandstore-https-tls")).isPresent();
     String secret = Files.readString(keys);
     assertThat(secret).matches("sandstore \\w{30,}\n");
     assertThat(result.output())
-        .contains("S3 at http://192.0.2.7:30900")
+        .contains("S3 at https://192.0.2.7:30900", "AWS_CA_BUNDLE=")
         .doesNotContain(secret.split("\\s")[1]);
     assertThat(
             SimulatedCluster.text(

@@ -758,16 +758,7 @@ class KubernetesTest {
   void whatComesInAsAnObjectIsAFile() throws Exception {
     Path keys = ManifestsTest.ROOT.resolve("target/k8s/s3.keys");
     String[] key = Files.readString(keys).strip().split(" ", 2);
-    String address = "http://" + endpoint.address().replaceFirst(":.*", ":30900");
-    try (S3Client s3 =
-            S3Client.builder()
-                .endpointOverride(URI.create(address))
-                .region(Region.US_EAST_1)
-                .forcePathStyle(true)
-                .credentialsProvider(
-                    StaticCredentialsProvider.create(AwsBasicCredentials.create(key[0], key[1])))
-                .httpClientBuilder(UrlConnectionHttpClient.builder())
-                .build();
+    try (S3Client s3 = S3Load.connect(here, key[0], key[1]);
         SandstoreClient client = Load.connect(endpoint)) {
       s3.createBucket(b -> b.bucket("photos"));
       s3.putObject(b -> b.bucket("photos").key("a/b"), RequestBody.fromString("sand"));

@@ -2,7 +2,11 @@ package io.sandstore.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.host.jvm.Certificates;
 import java.net.URI;
+import java.security.KeyStore;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.TrustManagerFactory;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -36,14 +40,21 @@ final class S3Load implements AutoCloseable {
 
   /** Returns a client of the gateways that does not retry. */
   static S3Client connect(Shell shell, String key, String secret) throws Exception {
+    KeyStore authorities = KeyStore.getInstance(KeyStore.getDefaultType());
+    authorities.load(null, null);
+    authorities.setCertificateEntry(
+        "ca", Certificates.read(shell.secret("sandstore-https-tls").resolve("ca.crt")).getFirst());
+    TrustManagerFactory factory = TrustManagerFactory.getInstance("PKIX");
+    factory.init(authorities);
+    TrustManager[] trust = factory.getTrustManagers();
     return S3Client.builder()
-        .endpointOverride(URI.create("http://" + shell.machine() + ":30900"))
+        .endpointOverride(URI.create("https://" + shell.machine() + ":30900"))
         .region(Region.US_EAST_1)
         .forcePathStyle(true)
         .credentialsProvider(
             StaticCredentialsProvider.create(AwsBasicCredentials.create(key, secret)))
         .overrideConfiguration(options -> options.retryStrategy(AwsRetryStrategy.doNotRetry()))
-        .httpClientBuilder(UrlConnectionHttpClient.builder())
+        .httpClientBuilder(UrlConnectionHttpClient.builder().tlsTrustManagersProvider(() -> trust))
         .build();
   }
 

@@ -14,8 +14,10 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Creates the Secrets of a deployment and renews their certificates (decision 51).
@@ -92,10 +94,10 @@ public final class SecretMaintenance {
     } else {
       for (TlsSecret secret : TlsSecret.all(nodes)) {
         if (secrets.get(secret.name()).isPresent()) {
-          if (!httpsHosts.isEmpty()) {
+          if (!httpsHosts.isEmpty() && secrets.get(TlsSecret.HTTPS.name()).isEmpty()) {
             throw new IllegalArgumentException(
-                "cannot issue a certificate for HTTPS without the Secret %s: provide your own"
-                    .formatted(AuthorityArchive.SECRET));
+                "cannot issue a certificate for HTTPS without the Secret %s: create %s"
+                    .formatted(AuthorityArchive.SECRET, TlsSecret.HTTPS.name()));
           }
           report.accept(
               "%s exists without %s: using your own certificates"
@@ -159,10 +161,19 @@ public final class SecretMaintenance {
     return issued;
   }
 
-  /** Issues the HTTPS certificate unless it exists with these hosts. */
-  private static boolean issueHttps(Path work, List<String> hosts) throws IOException {
+  /**
+   * Issues the HTTPS certificate unless it exists with these hosts. It keeps its IP addresses: each
+   * run adds that of its own machine, and clients use those of earlier runs.
+   */
+  private static boolean issueHttps(Path work, List<String> wanted) throws IOException {
     Path file = directory(work, TlsSecret.HTTPS).resolve(Certificates.CERTIFICATE);
-    if (Files.exists(file) && Authority.hosts(Certificates.read(file).getFirst()).equals(hosts)) {
+    List<String> before =
+        Files.exists(file) ? Authority.hosts(Certificates.read(file).getFirst()) : List.of();
+    List<String> hosts =
+        Stream.concat(wanted.stream(), before.stream().filter(Authority::isAddress))
+            .distinct()
+            .toList();
+    if (Set.copyOf(before).equals(Set.copyOf(hosts))) {
       return false;
     }
     Authority.in(work.resolve(TlsSecret.STORE))

@@ -104,7 +104,8 @@ public final class Authority {
     return host;
   }
 
-  static boolean isAddress(String host) {
+  /** Returns whether a host is written as an IP address. */
+  public static boolean isAddress(String host) {
     return host.matches("\\d+(\\.\\d+){3}|[0-9A-Fa-f.]*:[0-9A-Fa-f.:]*");
   }
 

@@ -7,12 +7,17 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.cli.internal.connection.Context;
 import io.sandstore.cli.internal.connection.Context.Setting;
 import io.sandstore.cli.internal.connection.ContextFile;
+import io.sandstore.host.jvm.Authority;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.text.TextFile;
 import io.sandstore.wire.Errno;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
@@ -108,16 +113,19 @@ final class KubernetesCluster {
       return context;
     }
     Context result = context;
-    if (context.get(Setting.S3_ENDPOINT).isEmpty()) {
+    JsonNode service = require("service", GATEWAY);
+    if (context.get(Setting.S3_ENDPOINT).isEmpty()
+        && service.at("/spec/type").asText().equals("NodePort")) {
       String node = context.addresses().getFirst();
+      String host = node.substring(0, node.lastIndexOf(':')).replaceAll("[\\[\\]]", "");
+      String https = secretOfVolume(deployment, "https");
+      JsonNode port = service.at("/spec/ports/0/nodePort");
       result =
           result.with(
               Setting.S3_ENDPOINT,
-              "%s://%s:%d"
-                  .formatted(
-                      secretOfVolume(deployment, "https").isEmpty() ? "http" : "https",
-                      node.substring(0, node.lastIndexOf(':')),
-                      require("service", GATEWAY).at("/spec/ports/0/nodePort").asInt()));
+              https.isEmpty()
+                  ? "http://" + address(host, port)
+                  : "https://" + address(certifiedHost(https, host), port));
     }
     String keys = secretOfVolume(deployment, "keys");
     // The gateway's own key has full access, so it does not go with the certificate of a user.
@@ -132,6 +140,25 @@ final class KubernetesCluster {
           result.with(Setting.S3_ACCESS_KEY, key.name()).with(Setting.S3_SECRET_KEY, key.secret());
     }
     return result;
+  }
+
+  /** Every machine has the NodePort, but the certificate may name only another than this one. */
+  private String certifiedHost(String secret, String preferred)
+      throws IOException, InterruptedException {
+    List<String> hosts;
+    try {
+      var pem = new ByteArrayInputStream(data(get("secret", secret), "tls.crt"));
+      var factory = CertificateFactory.getInstance("X.509");
+      hosts = Authority.hosts((X509Certificate) factory.generateCertificate(pem));
+    } catch (CertificateException notIssuedYet) {
+      return preferred;
+    }
+    return hosts.contains(preferred)
+        ? preferred
+        : hosts.stream()
+            .filter(host -> Authority.isAddress(host) && !host.equals("127.0.0.1"))
+            .findFirst()
+            .orElse(preferred);
   }
 
   /** Returns a Secret's values in Base64. */

@@ -53,6 +53,9 @@ final class Choices {
   @Option(names = "--s3-port", description = "add the S3 gateway, with this NodePort")
   @Nullable Integer s3Port;
 
+  @Option(names = "--https-hosts", description = "the names in the gateway's certificate")
+  String httpsHosts = "localhost";
+
   @Option(names = "--sockets", description = "add a shared volume for Unix sockets")
   boolean sockets;
 

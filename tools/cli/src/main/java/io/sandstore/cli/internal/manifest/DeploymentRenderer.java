@@ -200,6 +200,20 @@ final class DeploymentRenderer implements Callable<Integer> {
             .mapToObj(node -> "sandstore-" + node + ".sandstore-headless:9070")
             .collect(Collectors.joining(","));
     setArgument(container, "--target=", targets);
+    renewGatewayCertificate();
+  }
+
+  /** The certificate also gets the address of the machine that issues it, for the NodePort. */
+  private void renewGatewayCertificate() {
+    YamlNode container = renewal().at(CERTIFICATES);
+    YamlNode arguments = container.at("args");
+    arguments.addAfter(
+        arguments.itemStartingWith("maintain-secrets"),
+        "--https-host=" + choices.httpsHosts + ",$(HOST_IP)");
+    container.put(
+        "env", literal("[{name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}]"));
+    YamlNode role = object("certificates", "Role", "sandstore-certificates");
+    role.at("rules").items().getFirst().at("resourceNames").add("sandstore-https-tls");
   }
 
   private void shareSockets(YamlNode nodes) {

@@ -9,6 +9,8 @@ import io.sandstore.cli.internal.connection.Context.Setting;
 import io.sandstore.cli.internal.connection.ContextFile;
 import io.sandstore.cli.internal.connection.Contexts;
 import io.sandstore.cli.internal.connection.DefaultCluster;
+import io.sandstore.host.Subject;
+import io.sandstore.host.jvm.Authority;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -201,6 +203,16 @@ class ContextCommandsTest {
     assertThat(context.get(Setting.S3_ENDPOINT)).isEqualTo("https://192.0.2.7:30900");
     assertThat(context.get(Setting.S3_SECRET_KEY)).isEqualTo("Zq7hunter2");
     assertThat(Path.of(context.get(Setting.S3_CA_BUNDLE))).hasContent("web ca");
+
+    Authority.create(directory.resolve("ca"), "")
+        .naming(List.of("localhost", "127.0.0.1", "192.0.2.8"))
+        .issue(Subject.Role.GUEST, "web");
+    String certificate = Files.readString(directory.resolve("ca/web/cert.pem"));
+    objects.put("secret/web", "{'data': {'tls.crt': '%s'}}".formatted(base64(certificate)));
+    run(0, "add other --namespace storage");
+    assertThat(contexts().require("other").get(Setting.S3_ENDPOINT))
+        .as("the machine that the certificate names")
+        .isEqualTo("https://192.0.2.8:30900");
   }
 
   @Test
