@@ -83,6 +83,12 @@ class FaultyOrigin(ThreadingHTTPServer):
 
 
 class _Handler(BaseHTTPRequestHandler):
+    def do_HEAD(self):
+        self.send_response(200)
+        self.send_header("ETag", hashlib.md5(self.server.data).hexdigest())
+        self.send_header("Content-Length", len(self.server.data))
+        self.end_headers()
+
     def do_GET(self):
         fault = self.path.rpartition("/")[2]
         self.server.gets[fault] += 1

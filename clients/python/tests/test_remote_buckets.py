@@ -181,7 +181,6 @@ def test_attached_bucket(cluster, client, bucket, endpoint, origin, tmp_path):
                 write()
 
         etag = origin.put(bucket, "set/c", b"4")
-        assert cache.get(bucket, "c") == b"3"
         assert cache._transport.call(Request("GET", f"/{bucket}/c", headers={"if-match": etag}))[0] == b"4"
 
         origin.put(bucket, "set/a/1", b"5")

@@ -160,7 +160,8 @@ class DrillOnKubernetesTest {
       s3.putObject(put -> put.bucket("lab").key("public/b"), RequestBody.fromString(" again"));
     }
     String curl =
-        "curl -fsS -m 20 --noproxy '*' --cacert " + here.secret("sandstore-https-tls").resolve("ca.crt").toAbsolutePath();
+        "curl -fsS -m 20 --noproxy '*' --cacert "
+            + here.secret("sandstore-https-tls").resolve("ca.crt").toAbsolutePath();
     assertThat(run(curl + " \"https://${STORE%:*}:30900/lab/public/\"{a,b}"))
         .contains("published again");
   }

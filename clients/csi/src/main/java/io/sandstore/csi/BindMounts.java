@@ -80,8 +80,7 @@ final class BindMounts {
       MemorySegment empty = arena.allocateFrom("");
       MemorySegment how = arena.allocateFrom(JAVA_LONG, O_PATH, 0, RESOLVE_NO_SYMLINKS); // open_how
       MemorySegment howBytes = MemorySegment.ofAddress(how.byteSize());
-      long set =
-          options.readOnly() ? MOUNT_ATTR_RDONLY : 0;
+      long set = options.readOnly() ? MOUNT_ATTR_RDONLY : 0;
       MemorySegment attr = arena.allocateFrom(JAVA_LONG, set, 0, MS_PRIVATE, 0); // mount_attr
 
       long found = call(action, SYSCALL, SYS_OPENAT2, AT_FDCWD, from, how.address(), howBytes, 0L);

@@ -29,7 +29,7 @@ import java.util.function.Consumer;
  */
 public final class BucketImport {
 
-  /** The run ends after this many failures in a row, since the origin is probably down. */
+  /** After this many failures in a row, the run ends if the origin or the cluster is down. */
   private static final int FAILURES_MAX = 20;
 
   private static final int PAGE_KEYS = 1000;
@@ -143,11 +143,22 @@ public final class BucketImport {
         : "";
   }
 
+  /** Tells bad objects from an outage, in which every further one would wait for its timeout. */
+  private void requireBothSides() throws IOException {
+    try {
+      target.store().client().stat(target.path());
+      Errnos.of(S3Error.ORIGIN_REJECTED) // A bucket that cannot be listed is up.
+          .tolerate(() -> origin.list(new Listing.Query("", "", "", 1), "", ""));
+    } catch (IOException e) {
+      throw new IOException(
+          "stopped: " + e.getMessage() + "; to resume, run the same command again", e);
+    }
+    failedInARow.set(0);
+  }
+
   private void copy(boolean attached, String key, Optional<String> listedEtag) throws IOException {
     if (failedInARow.get() >= FAILURES_MAX) {
-      throw new IOException(
-          "stopped after %d failures in a row; to resume, run the same command again"
-              .formatted(FAILURES_MAX));
+      requireBothSides();
     }
     try {
       Optional<StoredObject> old = target.store().find(target.bucket(), key);
@@ -166,9 +177,7 @@ public final class BucketImport {
       failures.accept(
           key + ": " + e.getMessage() + (listedEtag.isEmpty() ? spaceHint(key, e) : ""));
       failed.increment();
-      if (!(e instanceof S3Exception s3) || s3.error() == S3Error.ORIGIN_UNAVAILABLE) {
-        failedInARow.incrementAndGet();
-      }
+      failedInARow.incrementAndGet();
     }
   }
 }

@@ -163,7 +163,8 @@ class SecretMaintenanceTest {
     byte[] pem = Base64.getDecoder().decode(namespace.secrets.get(secret).data().get("tls.crt"));
     X509Certificate issued =
         Certificates.read(Files.write(temporary.resolve("https"), pem)).getFirst();
-    assertThat(Authority.hosts(issued)).containsExactly("s3.example", "192.0.2.7", "0:0:0:0:0:0:0:1");
+    assertThat(Authority.hosts(issued))
+        .containsExactly("s3.example", "192.0.2.7", "0:0:0:0:0:0:0:1");
     assertThat(Certificates.named(issued).orElseThrow().role()).isEqualTo(Subject.Role.GUEST);
   }
 

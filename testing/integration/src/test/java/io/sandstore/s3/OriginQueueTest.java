@@ -91,7 +91,7 @@ class OriginQueueTest {
         new OriginDirectory(
             Origin.of(environment, "s3://origin").remote, new ObjectStore(client, "/"), "cached");
     cached.prepare(0755, Optional.empty());
-    return new OriginCache(cached);
+    return new OriginCache(cached, false);
   }
 
   private void respond(HttpExchange exchange) throws IOException {

@@ -75,8 +75,14 @@ class RemoteBucketsTest {
             new Gateway.Options("127.0.0.1:0", "/", "", 64, Duration.ofDays(1)),
             Optional.empty(),
             0755,
-            Stream.of("cached", "full")
-                .map(name -> new Attachment(name, origin.bucket("data"), Optional.empty()))
+            Stream.of("cached", "full", "immutable")
+                .map(
+                    name ->
+                        new Attachment(
+                            name,
+                            origin.bucket("data"),
+                            Optional.empty(),
+                            name.equals("immutable")))
                 .toList());
     new Quotas(client).setForDirectory("/full", 1, Quotas.UNLIMITED);
     http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -210,6 +216,7 @@ class RemoteBucketsTest {
     for (String key : keys) {
       origin.put("changing/" + key, SMALL, Map.of());
       assertThat(get("/cached/changing/" + key).body()).isEqualTo(SMALL);
+      assertThat(get("/immutable/changing/" + key).body()).isEqualTo(SMALL);
       origin.put("changing/" + key, LARGE, Map.of());
     }
     origin.delete("changing/deleted");
@@ -225,6 +232,8 @@ class RemoteBucketsTest {
     assertThat(get("/cached/changing/deleted").statusCode()).isEqualTo(404);
     assertThat(new ObjectStore(client, "/").find("cached", "changing/deleted")).isEmpty();
     assertThat(get("/cached/changing/failing").statusCode()).isEqualTo(503);
+    get("/immutable?prefix=changing/");
+    assertThat(get("/immutable/changing/failing").body()).isEqualTo(SMALL);
   }
 
   @Test
@@ -271,8 +280,8 @@ class RemoteBucketsTest {
       OriginDirectory right = new OriginDirectory(origin.bucket("data").remote, store, "moved");
       wrong.prepare(0755, Optional.empty());
       right.prepare(0755, Optional.empty());
-      assertThat(new OriginCache(right).load("small")).isPresent();
-      assertThatThrownBy(() -> new OriginCache(wrong).load("large"))
+      assertThat(new OriginCache(right, false).load("small")).isPresent();
+      assertThatThrownBy(() -> new OriginCache(wrong, false).load("large"))
           .hasMessageContaining("caches the store at");
       assertThatThrownBy(() -> wrong.prepare(0755, Optional.empty()))
           .hasMessageContaining("caches the store at");

@@ -3,6 +3,7 @@ package io.sandstore.s3.internal.extension;
 import io.sandstore.client.BatchEntry;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
+import io.sandstore.client.FileVersion;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
@@ -78,8 +79,8 @@ final class BatchDownload {
         if (attached.contains(request.items().get(i).bucket())
             && entry.error().filter(OriginCache::isFull).isPresent()) {
           relay(tar, request, request.items().get(i));
-        } else if (isMissing(entry)) {
-          addMissing(tar, request, i);
+        } else if (isMissing(entry) || !isVerified(request.items().get(i), entry)) {
+          addMissing(tar, request, i, entry);
         } else {
           add(tar, request, request.items().get(i), entry);
         }
@@ -88,8 +89,22 @@ final class BatchDownload {
     }
   }
 
-  /** The object may be at its origin, or at its second path because a directory has its name. */
-  private void addMissing(TarResponse tar, BatchRequest request, int index) throws IOException {
+  private boolean isVerified(Item item, BatchEntry entry) {
+    return attached.isVerified(item.bucket(), item.key(), inode(entry));
+  }
+
+  /** Returns 0 if no file was read. */
+  private static long inode(BatchEntry entry) {
+    return entry.version().map(FileVersion::inode).orElse(0L);
+  }
+
+  /**
+   * The object may be at its origin, or at its second path because a directory has its name.
+   *
+   * @param first the result of the batch's read, which may be a copy that is still current
+   */
+  private void addMissing(TarResponse tar, BatchRequest request, int index, BatchEntry first)
+      throws IOException {
     Item item = request.items().get(index);
     Optional<StoredObject> loaded = Optional.empty();
     if (attached.contains(item.bucket())) {
@@ -109,6 +124,10 @@ final class BatchDownload {
         }
         return;
       }
+    }
+    if (loaded.filter(copy -> copy.file().inode() == inode(first)).isPresent()) {
+      add(tar, request, item, first);
+      return;
     }
     if (loaded.isEmpty() && item.member().isEmpty() && store.isAbsent(item.bucket(), item.key())) {
       addError(tar, request, item, missing(request.name(item)));
@@ -136,7 +155,7 @@ final class BatchDownload {
           && (item.member().isEmpty() || store.find(item.bucket(), item.key()).isEmpty())) {
         relay(tar, request, item); // The copy has been evicted already.
       } else if (isMissing(entry) && current.isPresent() && hasMoved(item, path)) {
-        addMissing(tar, request, index);
+        addMissing(tar, request, index, first);
       } else {
         add(tar, request, item, entry);
       }

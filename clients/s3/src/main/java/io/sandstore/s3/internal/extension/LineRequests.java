@@ -56,6 +56,7 @@ record LineRequests(
   }
 
   private ByteBuffer table(Item item) throws IOException {
+    attached.dropIfOld(store, item.bucket(), item.key());
     if (attached.contains(item.bucket()) && store.find(item.bucket(), item.key()).isEmpty()) {
       return fromOrigin(item);
     }

@@ -16,7 +16,7 @@ import io.sandstore.s3.internal.store.ObjectStore;
 import java.io.IOException;
 import java.util.Map;
 
-/** Answers requests for attached buckets. A cache hit costs no extra request. Thread-safe. */
+/** Answers requests for attached buckets. Thread-safe. */
 public final class AttachedBuckets {
 
   private static final Errnos NOT_CACHED = Errnos.of(S3Error.NO_SUCH_KEY);
@@ -48,6 +48,20 @@ public final class AttachedBuckets {
     return requireNonNull(caches.get(bucket));
   }
 
+  /** Returns whether a file that was read for a key may be served without asking an origin. */
+  public boolean isVerified(String bucket, String key, long inode) {
+    OriginCache cache = caches.get(bucket);
+    return cache == null || cache.isVerified(key, inode);
+  }
+
+  /** Deletes the copy of a key if the origin has changed or deleted the object. */
+  public void dropIfOld(ObjectStore caller, String bucket, String key) throws IOException {
+    OriginCache cache = caches.get(bucket);
+    if (cache != null && !cache.isVerified(key)) {
+      var _ = open(caller, bucket).dropIfChanged(key);
+    }
+  }
+
   /** Answers any request, for any bucket. {@code local} answers it from the cluster alone. */
   public void answer(Operation operation, Exchange exchange, ObjectStore caller, Task local)
       throws IOException {
@@ -56,8 +70,9 @@ public final class AttachedBuckets {
       loadCopySource(exchange, caller);
       local.run();
     } else if (contains(exchange.bucket()) && operation == Operation.LIST_OBJECTS) {
-      open(caller, exchange.bucket()).relay().list(exchange);
+      open(caller, exchange.bucket()).list(exchange);
     } else if (contains(exchange.bucket()) && !exchange.key().isEmpty()) {
+      dropIfOld(caller, exchange.bucket(), exchange.key());
       read(operation == Operation.GET_OBJECT, exchange, caller, local);
     } else {
       local.run();

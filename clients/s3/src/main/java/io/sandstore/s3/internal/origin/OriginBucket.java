@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.s3.internal.protocol.Tags;
 import io.sandstore.s3.internal.store.Attributes;
 import io.sandstore.s3.internal.store.KeyNames;
 import io.sandstore.s3.internal.store.Listing;
@@ -11,7 +12,9 @@ import io.sandstore.s3.internal.store.ObjectPage;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
@@ -21,10 +24,12 @@ import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.services.s3.model.EncodingType;
 import software.amazon.awssdk.services.s3.model.GetObjectRequest;
 import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.services.s3.model.GetObjectTaggingRequest;
 import software.amazon.awssdk.services.s3.model.HeadObjectRequest;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.S3Object;
+import software.amazon.awssdk.services.s3.model.Tag;
 
 /**
  * A bucket, or a prefix of one, in another S3-compatible store. Keys are relative to that prefix.
@@ -109,6 +114,32 @@ public record OriginBucket(BucketClient client, String bucket, String prefix, St
             .overrideConfiguration(DEADLINE)
             .build();
     return new OriginVersion(call(key, () -> client.sdk().headObject(request)).sdkHttpResponse());
+  }
+
+  /** Returns the tags of an object, or none if they are withheld, as from anonymous readers. */
+  Map<String, String> tags(String key) throws S3Exception {
+    GetObjectTaggingRequest request =
+        GetObjectTaggingRequest.builder()
+            .bucket(bucket)
+            .key(absolute(key))
+            .overrideConfiguration(DEADLINE)
+            .build();
+    Map<String, String> tags = new TreeMap<>();
+    for (Tag tag : call(key, () -> readableTags(request))) {
+      Tags.OF_OBJECT.add(tags, tag.key(), requireNonNullElse(tag.value(), ""));
+    }
+    return tags;
+  }
+
+  private List<Tag> readableTags(GetObjectTaggingRequest request) {
+    try {
+      return client.sdk().getObjectTagging(request).tagSet();
+    } catch (AwsServiceException e) {
+      if (e.statusCode() != 403) {
+        throw e;
+      }
+      return List.of();
+    }
   }
 
   /**

@@ -2,11 +2,13 @@ package io.sandstore.s3.internal.origin;
 
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
-import io.sandstore.client.WholeFiles;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.s3.internal.object.ObjectLists;
+import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.store.Errnos;
+import io.sandstore.s3.internal.store.ObjectPage;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
 import io.sandstore.wire.Errno;
@@ -26,8 +28,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Fills an attached bucket. Concurrent readers of a key share one fetch: within a gateway by a
- * future, and across gateways by a lock on one byte of a file. Thread-safe.
+ * Fills an attached bucket, and verifies its copies against the origin. Concurrent readers of a key
+ * share one fetch: within a gateway by a future, and across gateways by a lock on one byte of a
+ * file. Thread-safe.
  */
 public final class OriginCache {
 
@@ -44,6 +47,19 @@ public final class OriginCache {
   /** Its key waits this many times as long as the fetch took, since it may never fit. */
   private static final int WASTED_TIME_FACTOR = 20;
 
+  /** A copy is served for this long after the origin has confirmed it. */
+  private static final Duration VERIFIED_FOR = Duration.ofSeconds(5);
+
+  private static final int VERIFIED_MAX = 100_000;
+
+  /** The file of a copy, and the start of the request that found it current. */
+  private record Verified(long inode, long beginNanos) {}
+
+  private final Map<String, Verified> verified = new ConcurrentHashMap<>();
+
+  /** The latest listing may have shown a change, so no earlier confirmation counts. */
+  private volatile long listedNanos = System.nanoTime();
+
   private record Pause(PosixException cause, long endNanos) {
     boolean isOver() {
       return System.nanoTime() - endNanos >= 0;
@@ -56,11 +72,16 @@ public final class OriginCache {
   private final ObjectStore store;
   private final String bucket;
   private final OriginDirectory directory;
+  private final boolean immutable;
   private final Semaphore fetches = new Semaphore(FETCHES_MAX, true);
   private final Map<String, Future<Optional<StoredObject>>> inFlight = new ConcurrentHashMap<>();
 
-  /** The directory must have the gateway's own permissions. */
-  public OriginCache(OriginDirectory directory) {
+  /**
+   * @param directory must have the gateway's own permissions
+   * @param immutable whether copies are served without verification
+   */
+  public OriginCache(OriginDirectory directory, boolean immutable) {
+    this.immutable = immutable;
     this.directory = directory;
     this.store = directory.store();
     this.bucket = directory.bucket();
@@ -70,13 +91,49 @@ public final class OriginCache {
     return new OriginRelay(directory.origin(), store, bucket);
   }
 
+  void list(Exchange exchange) throws IOException {
+    ObjectLists.Source origin =
+        (_, query, marker, next) -> {
+          ObjectPage page = directory.origin().list(query, marker, next.orElse(""));
+          listedNanos = System.nanoTime();
+          return page;
+        };
+    new ObjectLists(origin).list(exchange);
+  }
+
+  /** Returns whether any copy of a key may be served. Sends no request. */
+  boolean isVerified(String key) {
+    return immutable || recent(key).isPresent();
+  }
+
+  /** Returns whether a file that was read for a key may be served. Sends no request. */
+  boolean isVerified(String key, long inode) {
+    return immutable || recent(key).filter(copy -> copy.inode == inode).isPresent();
+  }
+
+  private Optional<Verified> recent(String key) {
+    return Optional.ofNullable(verified.get(key))
+        .filter(copy -> copy.beginNanos - listedNanos > 0)
+        .filter(copy -> System.nanoTime() - copy.beginNanos < VERIFIED_FOR.toNanos());
+  }
+
+  private StoredObject confirm(String key, StoredObject copy, long beginNanos) {
+    if (verified.size() >= VERIFIED_MAX) {
+      verified.clear();
+    }
+    if (!immutable) {
+      verified.put(key, new Verified(copy.file().inode(), beginNanos));
+    }
+    return copy;
+  }
+
   /** Returns whether an error means that the cluster or a quota has no space for a copy. */
   public static boolean isFull(PosixException e) {
     return e.errno() == Errno.ENOSPC || e.errno() == Errno.EDQUOT;
   }
 
   /**
-   * Returns the copy of an object, or empty if the origin has no such key.
+   * Returns the current copy of an object, or empty if the origin has no such key.
    *
    * @throws PosixException one that {@link #isFull} accepts, if the object cannot be cached now
    */
@@ -115,7 +172,11 @@ public final class OriginCache {
   private Optional<StoredObject> findOrFetch(String key) throws IOException, InterruptedException {
     try {
       Optional<StoredObject> cached = store.find(bucket, key);
-      return cached.isPresent() ? cached : fetch(key);
+      boolean current =
+          cached.isPresent()
+              && (isVerified(key, cached.get().file().inode())
+                  || !dropIfChanged(key, cached.get()));
+      return current ? cached : fetch(key);
     } finally {
       inFlight.remove(key);
     }
@@ -142,7 +203,9 @@ public final class OriginCache {
       directory.requireEndpoint();
       Optional<StoredObject> cached = store.find(bucket, key);
       Errnos missing = Errnos.of(S3Error.NO_SUCH_KEY);
-      return cached.isPresent() ? cached : missing.get(() -> directory.copy(key, true, _ -> {}));
+      return cached.isPresent()
+          ? cached
+          : missing.get(() -> confirm(key, directory.copy(key, true, _ -> {}), begin));
     } catch (PosixException e) {
       if (isFull(e)) {
         pause(key, e, begin);
@@ -167,16 +230,31 @@ public final class OriginCache {
    */
   boolean dropIfChanged(String key) throws IOException {
     Optional<StoredObject> cached = store.find(bucket, key);
-    if (cached.isEmpty()) {
-      return true;
-    }
-    String etag = directory.origin().head(key).etag();
-    if (OriginVersion.isCopy(cached.get(), etag) && cached.get().etag().equals(etag)) {
+    return cached.isEmpty() || dropIfChanged(key, cached.get());
+  }
+
+  /**
+   * A file that another client has written is no copy. It is served and kept until its eviction.
+   */
+  private boolean dropIfChanged(String key, StoredObject copy) throws IOException {
+    if (!copy.attributes().sums().containsKey(StoredObject.ORIGIN_ETAG)) {
       return false;
     }
-    var unchanged = new WholeFiles.Condition.Unchanged(cached.get().file());
-    Errnos replaced = Errnos.MISSING.or(Errno.EEXIST);
-    replaced.tolerate(() -> store.files().unlink(cached.get().path(), unchanged));
+    long begin = System.nanoTime();
+    Optional<OriginVersion> version =
+        Errnos.of(S3Error.NO_SUCH_KEY).get(() -> directory.origin().head(key));
+    if (version.filter(current -> current.isCachedAs(copy)).isPresent()) {
+      confirm(key, copy, begin);
+      return false;
+    }
+    verified.remove(key);
+    ObjectStore.Precondition unchanged =
+        now -> {
+          if (now.filter(object -> object.file().inode() == copy.file().inode()).isEmpty()) {
+            throw S3Error.PRECONDITION_FAILED.with("another request has replaced the copy");
+          }
+        };
+    Errnos.of(S3Error.PRECONDITION_FAILED).tolerate(() -> store.deleteIf(bucket, key, unchanged));
     return true;
   }
 

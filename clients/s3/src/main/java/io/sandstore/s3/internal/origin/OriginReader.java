@@ -99,8 +99,9 @@ public final class OriginReader implements AutoCloseable {
   }
 
   /** Returns the attributes of a copy, with the MD5 once the whole object has been read. */
-  Attributes attributes(Optional<String> cache) {
-    return version.attributes(sums, cache);
+  Attributes attributes(Optional<String> cache) throws IOException {
+    Attributes copy = version.attributes(sums, cache);
+    return version.hasTags() ? new Attributes(copy.headers(), copy.sums(), origin.tags(key)) : copy;
   }
 
   boolean hasRemaining() {

@@ -5,7 +5,6 @@ import io.sandstore.client.ShardIndex;
 import io.sandstore.client.ShardIndexStore;
 import io.sandstore.client.TarReader;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.s3.internal.object.ObjectLists;
 import io.sandstore.s3.internal.object.Objects;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.Pace;
@@ -25,11 +24,6 @@ public record OriginRelay(OriginBucket origin, ObjectStore store, String bucket)
 
   /** Fetches the size and the ETag of a shard, whose index may be cached. */
   private static final String FIRST_BYTE = "bytes=0-0";
-
-  void list(Exchange exchange) throws IOException {
-    new ObjectLists((_, query, marker, next) -> origin.list(query, marker, next.orElse("")))
-        .list(exchange);
-  }
 
   /** Answers a HEAD, or returns false if the origin does not declare the object's size. */
   boolean head(Exchange exchange) throws IOException {

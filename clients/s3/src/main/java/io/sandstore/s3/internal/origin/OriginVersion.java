@@ -95,12 +95,28 @@ public record OriginVersion(SdkHttpResponse response) {
     if (etag().matches(MD5_FORMAT) && !etagIsMd5()) {
       copy = copy.withSum(StoredObject.ORIGIN_ENCRYPTION, header(ENCRYPTION_HEADER));
     }
-    String date = header("Last-Modified");
-    long modifiedMs = date.isEmpty() ? -1 : HttpDateTime.parseToEpoch(date);
-    if (modifiedMs >= 0) {
-      copy = copy.withSum(StoredObject.ORIGIN_MODIFIED, Long.toString(modifiedMs / 1000));
+    if (modifiedSeconds().isPresent()) {
+      copy = copy.withSum(StoredObject.ORIGIN_MODIFIED, modifiedSeconds().get());
     }
     return copy.withSum(StoredObject.ORIGIN_CACHE, (cache.get() + "/").replace("//", "/"));
+  }
+
+  private Optional<String> modifiedSeconds() {
+    String date = header("Last-Modified");
+    long modifiedMs = date.isEmpty() ? -1 : HttpDateTime.parseToEpoch(date);
+    return modifiedMs < 0 ? Optional.empty() : Optional.of(Long.toString(modifiedMs / 1000));
+  }
+
+  /** Also compares the time, which is all that shows a change of only the metadata. */
+  boolean isCachedAs(StoredObject copy) {
+    Optional<String> copied = copy.fromOrigin(StoredObject.ORIGIN_MODIFIED);
+    return isCopy(copy, etag())
+        && copy.etag().equals(etag())
+        && (copied.isEmpty() || modifiedSeconds().isEmpty() || copied.equals(modifiedSeconds()));
+  }
+
+  boolean hasTags() {
+    return !header("x-amz-tagging-count").matches("0?");
   }
 
   /** Describes an object of an attached bucket that has no file. */

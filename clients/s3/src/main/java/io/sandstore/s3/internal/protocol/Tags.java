@@ -37,7 +37,8 @@ public enum Tags {
     return tags;
   }
 
-  private void add(Map<String, String> tags, String key, String value) throws S3Exception {
+  /** Adds a tag if it is valid. */
+  public void add(Map<String, String> tags, String key, String value) throws S3Exception {
     boolean fits = !key.isEmpty() && key.length() <= 128 && value.length() <= 256;
     boolean plain = (key + value).chars().noneMatch(c -> c < ' ');
     boolean storable = this == OF_BUCKET || !key.contains(": "); // stored as "key: value"

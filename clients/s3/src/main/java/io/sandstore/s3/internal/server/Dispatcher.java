@@ -107,7 +107,8 @@ final class Dispatcher {
         throw e;
       }
     } catch (S3Exception e) {
-      boolean unlistable = operation == Operation.LIST_OBJECTS && e.error() == S3Error.ACCESS_DENIED;
+      boolean unlistable =
+          operation == Operation.LIST_OBJECTS && e.error() == S3Error.ACCESS_DENIED;
       if (!unlistable || !publicReads.answer(operation, exchange)) {
         throw e;
       }

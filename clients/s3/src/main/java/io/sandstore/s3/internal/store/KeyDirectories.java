@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.store;
 
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.ImplicitDirectories;
 import io.sandstore.client.SandstoreClient;
@@ -43,7 +44,7 @@ public final class KeyDirectories {
     for (int i = known; i < names.size(); i++) {
       String directory = join(above, names.subList(0, i));
       try {
-        implicit.create(directory + "/" + names.get(i), MODE);
+        implicit.create(directory + "/" + names.get(i), DefaultMode.DIRECTORY);
       } catch (PosixException e) {
         if (e.errno() == Errno.EEXIST) {
           secondNames.moveBeside(directory, names.get(i));

@@ -66,7 +66,13 @@ public final class KeyStream {
    *     the prefix leads into it
    * @param page how many are likely to be taken
    */
-  KeyStream(ObjectStore store, String bucket, Listing.Query query, boolean complete, int page, String... xattrs)
+  KeyStream(
+      ObjectStore store,
+      String bucket,
+      Listing.Query query,
+      boolean complete,
+      int page,
+      String... xattrs)
       throws IOException {
     this.store = store;
     this.query = query;

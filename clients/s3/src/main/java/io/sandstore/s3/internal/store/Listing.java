@@ -77,7 +77,8 @@ public record Listing(
     return page;
   }
 
-  private static Listing read(ObjectStore store, String bucket, Query query, boolean complete, String[] xattrs)
+  private static Listing read(
+      ObjectStore store, String bucket, Query query, boolean complete, String[] xattrs)
       throws IOException {
     List<KeyStream.Found> objects = new ArrayList<>();
     List<String> prefixes = new ArrayList<>();
@@ -87,7 +88,8 @@ public record Listing(
     if (!from.startsWith(query.prefix)) {
       return new Listing(objects, prefixes, Optional.empty(), last);
     }
-    KeyStream keys = new KeyStream(store, bucket, query.from(from), complete, query.most + 1, xattrs);
+    KeyStream keys =
+        new KeyStream(store, bucket, query.from(from), complete, query.most + 1, xattrs);
     while (query.most > 0) {
       Optional<KeyStream.Node> node;
       try {

@@ -1,5 +1,7 @@
 package io.sandstore.s3.internal.store;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -36,7 +38,7 @@ public record ObjectStore(
   /** Beside the buckets, none of which can have this name. */
   private static final String SCRATCH = ".s3-uploads";
 
-  public static final int FILE_MODE = 0644;
+  public static final int FILE_MODE = DefaultMode.FILE;
 
   public ObjectStore(SandstoreClient client, String root) {
     this(client, root, (root.equals("/") ? "/" : root + "/") + SCRATCH);
@@ -258,7 +260,8 @@ public record ObjectStore(
       throws IOException {
     int keptBits = 0777;
     if (sources.stream().anyMatch(PrivateCopies::isPrivate)) {
-      Optional<FileStat> replaced = find(bucket, key).map(StoredObject::file).filter(FileStat::isFile);
+      Optional<FileStat> replaced =
+          find(bucket, key).map(StoredObject::file).filter(FileStat::isFile);
       // A file that appears meanwhile passes on no access for a group or others.
       keptBits =
           replaced.isEmpty()
@@ -271,6 +274,9 @@ public record ObjectStore(
         return marker.get();
       }
     }
+    if (!sources.isEmpty() && getsPrivateFiles(bucket, key)) { // It was created elsewhere.
+      file.setattr(AttributeChange.NONE.withMode(0600));
+    }
     return publish(
         bucket,
         key,
@@ -278,6 +284,14 @@ public record ObjectStore(
         conditions,
         keptBits,
         (target, path, condition) -> target.publish(file, path, attributes.xattrs(), condition));
+  }
+
+  private boolean getsPrivateFiles(String bucket, String key) throws IOException {
+    String parent = KeyDirectories.join(path(bucket), ObjectName.of(key).directories());
+    return Errnos.MISSING
+        .find(() -> directories().find(parent))
+        .filter(DefaultMode::sharesNothing)
+        .isPresent();
   }
 
   private static boolean isEmpty(SandFile file) throws IOException {

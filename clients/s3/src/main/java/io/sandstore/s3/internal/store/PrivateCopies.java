@@ -23,7 +23,9 @@ public final class PrivateCopies {
     return (readMode(entry) & 044) != 044;
   }
 
-  /** Returns the mode of a file, or that of one whose readers are those who may enter a directory. */
+  /**
+   * Returns the mode of a file, or that of one whose readers are those who may enter a directory.
+   */
   private static int readMode(FileStat entry) {
     return entry.isDirectory() ? 0600 | (entry.mode() & 011) << 2 : entry.mode();
   }
@@ -70,14 +72,18 @@ public final class PrivateCopies {
     return (readMode(gate) & ~sharedBits(source, gate) & 044) == 0 && ownerMayRead(gate, source);
   }
 
-  /** Returns the bits that an entry can have without giving a group or others more than a source. */
+  /**
+   * Returns the bits that an entry can have without giving a group or others more than a source.
+   */
   private static int sharedBits(FileStat source, FileStat entry) {
     return entry.gid() == source.gid() ? 0700 | readMode(source) : 0700;
   }
 
   /** Assumes that an entry's owner is in its group. */
   private static boolean ownerMayRead(FileStat entry, FileStat source) {
-    return entry.uid() == 0 || entry.uid() == source.uid() || (sharedBits(source, entry) & 040) != 0;
+    return entry.uid() == 0
+        || entry.uid() == source.uid()
+        || (sharedBits(source, entry) & 040) != 0;
   }
 
   /**
@@ -112,7 +118,8 @@ public final class PrivateCopies {
       if (replaced.uid() != callerUid
           && !ownerMayRead(replaced, source)
           && Errnos.of(Errno.EACCES, Errno.ESTALE)
-              .tolerate(() -> store.client().inode(replaced.inode()).access(SandstoreClient.WRITE))) {
+              .tolerate(
+                  () -> store.client().inode(replaced.inode()).access(SandstoreClient.WRITE))) {
         throw S3Error.ACCESS_DENIED.with(
             "cannot replace the object: its owner may not read the source;"
                 + " delete it first, or copy to another key");

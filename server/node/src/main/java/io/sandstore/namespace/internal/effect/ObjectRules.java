@@ -45,23 +45,51 @@ public final class ObjectRules {
 
   /**
    * Returns a file with the permissions of the one that it replaces. A caller that could not have
-   * overwritten that one in place stays the owner.
+   * overwritten that one in place stays the owner. From feature level 13 on, a replaced symbolic
+   * link stands for its target.
    */
   Inode withKeptPermissions(Inode file, Tree.Place place, KeepPermissions keep) {
     Access caller = state.caller;
     Optional<Inode> replaced = replaced(place, keep);
+    boolean replacesLink =
+        state.level.includes(FeatureLevel.RELEASE_0_6)
+            && place.inode().filter(Inode::isSymlink).isPresent();
+    if (replacesLink) {
+      try {
+        replaced = Optional.of(target(place)).filter(Inode::isRegular);
+      } catch (Refused unreachable) {
+        return unreachable.fault().getErrno() == Errno.EACCES
+            ? file.withMode(file.mode() & 0700)
+            : file;
+      }
+    }
     if (replaced.isEmpty() || !caller.owns(file)) {
       return file;
     }
     Inode old = replaced.get();
     int mode = old.mode() & keep.getModeMask() & 0777;
-    if (caller.owns(old) || caller.may(old, Access.WRITE)) {
+    if (caller.owns(old) || (!replacesLink && caller.may(old, Access.WRITE))) {
       return file.withOwner(mode, old.uid(), old.gid(), file.ctimeMs());
     }
     if (caller.isIn(old.gid())) {
       return file.withOwner(mode, file.uid(), old.gid(), file.ctimeMs());
     }
     return file.withMode(CopyRules.forAnyGroup(mode));
+  }
+
+  /** Follows a symbolic link whose own name may be gone. A location cannot have dots as names. */
+  private Inode target(Tree.Place link) {
+    String target = link.require().target();
+    Inode at = target.startsWith("/") ? state.tree.inode(Inode.ROOT) : link.directory();
+    for (String name : target.split("/", -1)) {
+      if (name.equals("..") && at.isDirectory()) {
+        at = state.tree.inode(at.parent());
+      } else if (!name.isEmpty() && !name.equals(".")) {
+        Location step = Location.newBuilder().setBase(at.id()).setPath(name).build();
+        at = state.tree.resolve(step, true, state.caller).require();
+      }
+    }
+    return at;
   }
 
   /** Pins a file that has no cache mark if it replaces a pinned one, so that it is not evicted. */

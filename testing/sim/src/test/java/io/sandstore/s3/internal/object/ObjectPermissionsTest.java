@@ -139,7 +139,7 @@ class ObjectPermissionsTest {
           bucket.own("writable", 0666, 7, 8);
           bucket.own("closed", 0700, 0, 0);
           for (String target : List.of("secret", "writable", "closed/x", "missing")) {
-            bucket.client().symlink(target, path("to-" + target.charAt(0)));
+            bucket.client().symlink("../" + NAME + "/" + target, path("to-" + target.charAt(0)));
           }
           bucket.put("to-s", "to-m");
           bucket.as(5, 9).put("to-w", "to-c");
@@ -175,6 +175,10 @@ class ObjectPermissionsTest {
           copy(bucket, "hr/pay", "hr/old/pay");
           copy(bucket, "team/a/x", "team/b/y");
           copy(bucket, "team/a/x", "team/y");
+          bucket.put("tmp/x");
+          bucket.own("tmp", 01777, 0, 0);
+          copy(bucket, "tmp/x", "tmp/y");
+          assertThat(bucket.access("tmp/y")).isEqualTo("600 0:0");
           assertThat(bucket.access("archive/pay")).isEqualTo("600 7:8");
           assertThat(bucket.access("hr/old/pay")).isEqualTo("644 0:0");
           assertThat(bucket.access("team/b/y")).startsWith("644");

@@ -63,13 +63,17 @@ final class BucketModel {
 
   void delete(String key) {
     if (!keys().contains(key)) {
+      // The request also tidies the names that a renamed directory has left.
+      String gone = key.endsWith("/") ? parent(key) : "";
+      for (; !gone.isEmpty() && !directories.contains(gone); gone = parent(gone)) {
+        escaped.remove(gone);
+      }
       return;
     }
     String directory = parent(key);
-    boolean hadFile = objects.containsKey(key);
     unlink(key);
-    if (key.endsWith("/") && !marked.remove(directory) && !hadFile) {
-      withSettings.remove(directory); // The request names the directory itself.
+    if (key.endsWith("/")) {
+      marked.remove(directory);
     }
     while (!directory.isEmpty()
         && isEmpty(directory)

@@ -72,7 +72,8 @@ class ListingTest {
           assertThat(user.keys("l")).containsExactly("link");
           assertThat(user.list("", "/", 2)).contains("closed/", "z");
           assertThat(user.keys("passage/mine/")).containsExactly("passage/mine/x");
-          for (String prefix : List.of("closed/", "closed/x", "closed/deeper/", "names-only/", "names-only/x")) {
+          for (String prefix :
+              List.of("closed/", "closed/x", "closed/deeper/", "names-only/", "names-only/x")) {
             assertThatThrownBy(() -> user.keys(prefix))
                 .isInstanceOfSatisfying(
                     PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EACCES));

@@ -52,7 +52,7 @@ class PrefixesTest {
   }
 
   @Test
-  void newPrefixIsWritableByExactlyThoseWhoMayWriteItsParent() throws Exception {
+  void newPrefixIsWritableByExactlyThoseWhoMayWriteItsParentUnlessThatIsSticky() throws Exception {
     TestBucket.run(
         bucket -> {
           AccountBook accounts = new AccountBook(bucket.client());
@@ -74,11 +74,11 @@ class PrefixesTest {
           assertThat(bucket.access("team/p/q")).isEqualTo("2770 502:900");
           assertThat(bucket.access("no-setgid/p")).isEqualTo("775 502:900");
           assertThat(bucket.access("outside-owner/p")).isEqualTo("770 777:900");
-          assertThat(bucket.access("sticky/p")).isEqualTo("1777 502:0");
+          assertThat(bucket.access("sticky/p")).isEqualTo("700 502:502");
           assertThat(bucket.access("own/p")).isEqualTo("755 501:501");
           assertThat(bucket.access("team/p/q/x")).isEqualTo("644 502:900");
-          ann.put("team/p/q/y", "no-setgid/p/y", "sticky/p/y", "own/p/y");
-          mark(ann, "sticky/p/", Attributes.NONE);
+          ann.put("team/p/q/y", "no-setgid/p/y", "own/p/y");
+          mark(ann, "sticky/", Attributes.NONE);
           ann.delete("team/p/q/x");
           assertThatThrownBy(() -> ann.delete("sticky/p/x")).isInstanceOf(PosixException.class);
           assertThatThrownBy(() -> bucket.as(503, BOB).put("no-setgid/p/z"))
@@ -152,7 +152,8 @@ class PrefixesTest {
           deleteAll(bucket, "t");
 
           assertThat(bucket.keys(""))
-              .containsExactly("t/not-writable/", "t/other-group/", "t/private/", "tmp/not-sticky/");
+              .containsExactly(
+                  "t/not-writable/", "t/other-group/", "t/private/", "tmp/not-sticky/");
         });
   }
 

@@ -37,6 +37,13 @@ public final class BucketOptions {
               + "(default: unchanged, at first 0)")
   Optional<String> attachTtl = Optional.empty();
 
+  @Option(
+      names = "--attach-immutable",
+      description =
+          "promise that the origin never changes or deletes an object: cached ones are served "
+              + "without checking, also while it is down")
+  boolean attachImmutable;
+
   @Mixin final OriginOptions access = new OriginOptions();
 
   /** Returns the attachments. */
@@ -46,6 +53,9 @@ public final class BucketOptions {
     }
     if (attachTtl.isPresent() && attach.isEmpty()) {
       throw new IllegalArgumentException("--attach-ttl needs --attach");
+    }
+    if (attachImmutable && attach.isEmpty()) {
+      throw new IllegalArgumentException("--attach-immutable needs --attach");
     }
     Optional<Duration> ttl =
         attachTtl.map(
@@ -59,7 +69,7 @@ public final class BucketOptions {
         throw new IllegalArgumentException(
             "--attach is '" + text + "': expected NAME=s3://BUCKET/PREFIX");
       }
-      attachments.add(new Attachment(parts[0], access.origin(parts[1]), ttl));
+      attachments.add(new Attachment(parts[0], access.origin(parts[1]), ttl, attachImmutable));
     }
     return attachments;
   }
@@ -87,6 +97,9 @@ public final class BucketOptions {
     bucketMode.ifPresent(mode -> arguments.add("--bucket-mode=" + mode));
     attach.forEach(bucket -> arguments.add("--attach=" + bucket));
     attachTtl.ifPresent(ttl -> arguments.add("--attach-ttl=" + ttl));
+    if (attachImmutable) {
+      arguments.add("--attach-immutable");
+    }
     if (access.isUnsigned()) {
       arguments.add(OriginOptions.UNSIGNED);
     }
