@@ -78,7 +78,7 @@ def test_jobs_that_never_commit_do_not_fill_the_quota(cluster, client, s3, bucke
 def test_job_saves_after_its_predecessor_has_used_the_whole_quota(cluster, client, bucket, excess):
     attempt = job(cluster, bucket).begin(1)
     client.put_many(bucket, {f"{attempt.prefix}{i}": bytes(FILE) for i in range(4)})
-    client.quotas.set(bucket, max_bytes=5 * FILE)
+    client.quotas.set(bucket, max_bytes=5 * FILE, max_files=0)
     usage = client.quotas.at(bucket)[0]
     client.quotas.set(bucket, max_bytes=usage.bytes - excess, max_files=usage.files)
     with pytest.raises(QuotaExceeded):
@@ -89,7 +89,7 @@ def test_job_saves_after_its_predecessor_has_used_the_whole_quota(cluster, clien
 
 
 def test_job_that_is_killed_at_any_request_leaves_one_attempt(cluster, client, s3, bucket):
-    client.quotas.set(bucket, max_bytes=5 * FILE)
+    client.quotas.set(bucket, max_bytes=5 * FILE, max_files=0)
     observer = job(cluster, bucket)
     observer.commit(write(observer, 0))
     for last in itertools.count():

@@ -30,7 +30,8 @@ def stage(s3, bucket, key, *sizes):
 
 
 def test_rejected_writes_leave_nothing_and_delete_frees_space(client, s3, bucket):
-    client.quotas.set(bucket, max_bytes=10 * MIB, max_files=6)
+    client.quotas.set(bucket, max_files=6)
+    client.quotas.set(bucket, max_bytes=10 * MIB)
     client.put(bucket, "d/a", bytes(6 * MIB))
     with exceeded() as error:
         s3.put_object(Bucket=bucket, Key="new/b", Body=bytes(48 * MIB))
@@ -62,7 +63,7 @@ def limited(request, client, home):
         client.quotas.set_for_user("agent", max_bytes=1)
         client.quotas.set_for_user("agent", max_bytes=client.quotas.of_user("agent").bytes + 10 * MIB)
     yield f"agents/{home}"
-    client.quotas.set_for_user("agent")
+    client.quotas.set_for_user("agent", max_bytes=0)
     client.workspaces.discard(f"agents/{home}")
 
 

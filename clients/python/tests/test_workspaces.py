@@ -105,8 +105,8 @@ def test_user_acts_within_its_trees(cluster, client, bucket, agent_keys, home):
         (agent.workspaces.clone, bucket, f"{own}/other"),
         (agent.workspaces.clone, own, "library/other"),
         (agent.workspaces.promote, f"{own}/clone"),
-        (agent.quotas.set, own),
-        (agent.quotas.set_for_user, "agent"),
+        (lambda directory: agent.quotas.set(directory, max_files=1), own),
+        (lambda user: agent.quotas.set_for_user(user, max_files=1), "agent"),
         (agent.quotas.of_user, "agent"),
         (agent.quotas.of_user, "unknown"),
     ]:

@@ -244,10 +244,10 @@ class Quotas(_Routes):
         """Returns the quota of a user, if it has one."""
         return next(iter(self._get("user-quota", _quotas, user=user)), None)
 
-    def set(self, directory: str, *, max_bytes: int = 0, max_files: int = 0) -> None:
-        """Replaces both limits of a directory. 0 means no limit."""
+    def set(self, directory: str, *, max_bytes: int | None = None, max_files: int | None = None) -> None:
+        """Sets the given limits of a directory, and keeps the other. 0 means no limit."""
         self._call("PUT", "quota", directory=directory, max_bytes=max_bytes, max_files=max_files)
 
-    def set_for_user(self, user: str, *, max_bytes: int = 0, max_files: int = 0) -> None:
-        """Replaces both limits of a user. 0 means no limit."""
+    def set_for_user(self, user: str, *, max_bytes: int | None = None, max_files: int | None = None) -> None:
+        """Sets the given limits of a user, and keeps the other. 0 means no limit."""
         self._call("PUT", "user-quota", user=user, max_bytes=max_bytes, max_files=max_files)

@@ -58,7 +58,7 @@ async function usesEveryTool(agent) {
   assert.equal((await agent.call("status")).nodes.length, 3);
 }
 
-async function staysInItsTrees(agent) {
+async function staysInItsRoot(agent) {
   await agent.create("sub/../mine", "mine");
   assert.equal(await agent.text("./mine"), "mine");
   for (const directory of ["/private", "../../private", "../../../../private", "../out", "../out/../private"]) {
@@ -75,9 +75,8 @@ async function staysInItsTrees(agent) {
   }
   await agent.fails(/EACCES/, "read", { path: "../leak" });
   await agent.fails(/EACCES/, "write", { path: "../leak", content: "" });
-  assert.equal((await agent.call("stat", { path: "../leak" })).target, "/private/secret");
-  assert.deepEqual(await agent.entries("search", { path: "..", text: "classified" }), []);
-  assert.deepEqual(await agent.entries("list", { path: "/shared" }), []);
+  await agent.fails(/out of the root/, "search", { path: "..", text: "classified" });
+  await agent.fails(/out of the root/, "list", { path: "/shared" });
   await agent.fails(/EACCES/, "write", { path: "/shared/new", content: "" });
   assert.doesNotMatch(agent.stderr, /admin/);
 }
@@ -87,10 +86,19 @@ for (const connect of [stdio, http]) {
     test(`${connect.name}, protocol ${version}`, async (t) => {
       const agent = await connect(t, "agent", version, writable(`/team/${connect.name}-${version}`));
       await t.test("every tool works", () => usesEveryTool(agent));
-      await t.test("'..' and links do not leave the user's trees", () => staysInItsTrees(agent));
+      await t.test("'..' and links do not leave the root", () => staysInItsRoot(agent));
     });
   }
 }
+
+test("without a root, the cluster confines the user", async (t) => {
+  const agent = await stdio(t, "agent", LEGACY, ["--allow-write"]);
+  await agent.fails(/EACCES/, "read", { path: "/team/leak" });
+  assert.equal((await agent.call("stat", { path: "/team/leak" })).target, "/private/secret");
+  assert.deepEqual(await agent.entries("list", { path: "/shared" }), []);
+  await agent.fails(/EACCES/, "write", { path: "/shared/new", content: "" });
+  await agent.fails(/EACCES/, "read", { path: "/private/secret" });
+});
 
 test("plans and automatic snapshots", async (t) => {
   const agent = await stdio(t, "agent", LEGACY, writable("/team/plans"));

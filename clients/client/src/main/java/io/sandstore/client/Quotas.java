@@ -9,6 +9,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.ListQuotas;
 import io.sandstore.wire.Location;
+import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.QuotaRecord;
@@ -18,6 +19,8 @@ import io.sandstore.wire.StatFs;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * Limits on the bytes and files below a directory or owned by a user. A change that would exceed
@@ -179,5 +182,26 @@ public final class Quotas {
               usage.getFiles()));
     }
     return quotas;
+  }
+
+  /** Like {@link #setForDirectory}, but a limit that is not given stays as it is. */
+  public void changeForDirectory(String path, OptionalLong bytes, OptionalLong files)
+      throws IOException {
+    long inode =
+        metadata.lookup(Lookup.newBuilder().setLocation(MetadataClient.location(path))).inode();
+    Optional<Quota> now = at(path).stream().filter(quota -> quota.directory() == inode).findFirst();
+    setForDirectory(
+        path, limit(bytes, now.map(Quota::bytesMax)), limit(files, now.map(Quota::filesMax)));
+  }
+
+  /** Like {@link #setForUser}, but a limit that is not given stays as it is. */
+  public void changeForUser(int uid, OptionalLong bytes, OptionalLong files) throws IOException {
+    Optional<Quota> now =
+        list().stream().filter(quota -> quota.isOfUser() && quota.uid() == uid).findFirst();
+    setForUser(uid, limit(bytes, now.map(Quota::bytesMax)), limit(files, now.map(Quota::filesMax)));
+  }
+
+  private static long limit(OptionalLong given, Optional<Long> present) {
+    return given.orElse(present.orElse(UNLIMITED));
   }
 }

@@ -38,12 +38,14 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Ping;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.Rename;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.StatFs;
 import java.io.Closeable;
@@ -372,12 +374,15 @@ public final class SandstoreClient implements Closeable {
   }
 
   /**
-   * Moves a file or directory atomically.
+   * Moves a file or directory atomically. One that only a directory above it kept private becomes
+   * private itself in a directory that {@link DefaultMode shares nothing}.
    *
    * @param noReplace fail with EEXIST if {@code to} exists
    */
   public void rename(String from, String to, boolean noReplace) throws IOException {
-    root().rename(from, root(), to, noReplace);
+    Rename.Builder op = Rename.newBuilder().setFrom(location(from)).setTo(location(to));
+    metadata.mutate(
+        Command.newBuilder().setRename(op.setNoReplace(noReplace).setKeepPrivate(true)));
   }
 
   /**

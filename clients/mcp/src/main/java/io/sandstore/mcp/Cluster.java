@@ -12,6 +12,7 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;
@@ -22,6 +23,11 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -29,11 +35,16 @@ import org.jspecify.annotations.Nullable;
 final class Cluster implements Closeable {
   private static final int PATH_BYTES_MAX = 4096;
   private static final int LINKS_MAX = 40;
+  private static final int WAIT_SECONDS = 60;
 
   private final Supplier<SandstoreClient> connector;
   private final String root;
   private final Runnable onAdmin;
   private final ScopedValue<SandstoreClient> callClient = ScopedValue.newInstance();
+
+  /** Keeps one call from moving a link into a path that another has resolved. */
+  private final ReadWriteLock calls = new ReentrantReadWriteLock();
+
   private @Nullable SandstoreClient first;
   private volatile @Nullable ClusterTracker<SandstoreClient> tracker;
   private volatile @Nullable SandstoreClient roleCheckedFor;
@@ -51,7 +62,24 @@ final class Cluster implements Closeable {
         tool.description(),
         tool.effect(),
         tool.parameters(),
-        arguments -> run(tool.body(), arguments));
+        arguments ->
+            names(root).isEmpty() ? run(tool.body(), arguments) : runLocked(tool, arguments));
+  }
+
+  private ObjectNode runLocked(Tool tool, Arguments arguments) throws IOException {
+    Lock lock = tool.effect() == Tool.Effect.READS ? calls.readLock() : calls.writeLock();
+    try {
+      if (!lock.tryLock(WAIT_SECONDS, TimeUnit.SECONDS)) {
+        throw new PosixException(Errno.EAGAIN, "another call is still running: try again");
+      }
+    } catch (InterruptedException e) {
+      throw Waits.interrupted(e);
+    }
+    try {
+      return run(tool.body(), arguments);
+    } finally {
+      lock.unlock();
+    }
   }
 
   private ObjectNode run(Tool.Body body, Arguments arguments) throws IOException {
@@ -117,11 +145,16 @@ final class Cluster implements Closeable {
   }
 
   /**
-   * Returns an absolute path without links, "." or "..", like {@code realpath -m}. This confines
-   * nothing: it makes plans and automatic snapshots refer to the directory that really changes.
+   * Returns an absolute path without links, "." or "..", like {@code realpath -m}.
+   *
+   * @throws PosixException EACCES if it leads out of the root
    */
   String resolve(String path) throws IOException {
     return walk(path, true);
+  }
+
+  boolean isRoot(String resolved) throws IOException {
+    return resolved.equals(resolve(""));
   }
 
   /** Like {@link #resolve}, for an operation on a directory entry: a final link is not followed. */
@@ -135,14 +168,42 @@ final class Cluster implements Closeable {
           Errno.ENAMETOOLONG, "a path may have at most " + PATH_BYTES_MAX + " bytes");
     }
     checkRole();
-    Deque<String> rest = new ArrayDeque<>(names(path.startsWith("/") ? path : child(root, path)));
-    String at = "/";
+    String top = walk("/", root, true, _ -> true);
+    String resolved =
+        walk(
+            path.startsWith("/") ? "/" : top,
+            path,
+            followLast,
+            step -> contains(top, step) || contains(step, top) || contains(step, root));
+    if (!contains(top, resolved)) {
+      throw outside(path);
+    }
+    return resolved;
+  }
+
+  private static boolean contains(String directory, String path) {
+    return child(path, "-").startsWith(directory.endsWith("/") ? directory : directory + "/");
+  }
+
+  private PosixException outside(String path) {
+    return new PosixException(Errno.EACCES, path + " leads out of the root, " + root);
+  }
+
+  /**
+   * @param allowed the paths that may be looked up, so that errors reveal nothing of others
+   */
+  private String walk(String start, String path, boolean followLast, Predicate<String> allowed)
+      throws IOException {
+    Deque<String> rest = new ArrayDeque<>(names(path));
+    String at = start;
     int links = 0;
     while (!rest.isEmpty()) {
       String name = rest.removeFirst();
       String next = child(at, name);
       if (name.equals("..")) {
         at = parent(at);
+      } else if (!allowed.test(next)) {
+        throw outside(path);
       } else if ((followLast || !rest.isEmpty())
           && find(next).filter(found -> found.stat().isSymlink()).isPresent()) {
         if (++links > LINKS_MAX) {
@@ -160,7 +221,7 @@ final class Cluster implements Closeable {
   }
 
   private void checkRole() throws IOException {
-    if (roleCheckedFor != client()) {
+    if (names(root).isEmpty() && roleCheckedFor != client()) {
       if (client().mayActForOthers()) {
         onAdmin.run();
       }

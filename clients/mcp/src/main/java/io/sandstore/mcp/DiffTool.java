@@ -51,7 +51,7 @@ final class DiffTool {
       }
       Optional<MergePlan> plan;
       try {
-        base = cluster.workspaces().source(path);
+        base = cluster.resolve(cluster.workspaces().source(path));
         plan = cluster.plan(path, base);
       } catch (PosixException e) {
         if (e.errno() != Errno.EACCES) {

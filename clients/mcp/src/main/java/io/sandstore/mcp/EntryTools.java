@@ -37,7 +37,7 @@ final class EntryTools {
 
   private Observed entry(String given) throws IOException {
     String path = cluster.resolveEntry(given);
-    if (Cluster.names(given).isEmpty() || path.equals("/")) {
+    if (Cluster.names(given).isEmpty() || cluster.isRoot(path)) {
       throw Arguments.invalid("cannot move or delete '" + given + "': name a file or directory");
     }
     return Observed.toChange(cluster, path);

@@ -98,7 +98,7 @@ final class Search {
 
   private ObjectNode run(String position) throws IOException {
     Matcher start = POSITION.matcher(position.isEmpty() ? "1:" : position);
-    if (!start.matches()) {
+    if (!start.matches() || Cluster.names(start.group(2)).contains("..")) {
       throw Page.invalidCursor();
     }
     startLine = Integer.parseInt(start.group(1));

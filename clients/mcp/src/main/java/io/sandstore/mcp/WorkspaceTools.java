@@ -199,14 +199,17 @@ final class WorkspaceTools {
   private Observed ownClone(Arguments arguments) throws IOException {
     String path = cluster.resolve(arguments.text("path"));
     var _ = cluster.require(path);
-    return Attempts.get(() -> Observed.toChange(cluster, path), Errno.EACCES)
-        .orElseThrow(
-            () ->
-                new PosixException(
-                    Errno.EACCES,
-                    ("cannot promote or discard %s without write permission on %s: leave your"
-                            + " changes in it, and ask its owner to review and merge them")
-                        .formatted(path, Cluster.parent(path))));
+    Optional<Observed> clone =
+        cluster.isRoot(path)
+            ? Optional.empty()
+            : Attempts.get(() -> Observed.toChange(cluster, path), Errno.EACCES);
+    return clone.orElseThrow(
+        () ->
+            new PosixException(
+                Errno.EACCES,
+                ("cannot promote or discard %s without write permission on %s: leave your"
+                        + " changes in it, and ask its owner to review and merge them")
+                    .formatted(path, Cluster.parent(path))));
   }
 
   /** Identifies the named snapshots that are removed with a clone. Its version omits them. */

@@ -419,6 +419,22 @@ class CacheFilesTest {
     assertThat(names()).containsExactly("f");
   }
 
+  @ParameterizedTest
+  @CsvSource({"RELEASE_0_5,1", "RELEASE_0_6,0"})
+  void markEndsWithItsAccountFromLevel13(FeatureLevel level, int evictable) {
+    namespace = empty(level);
+    cacheOfUser();
+    setUser(Account.User.newBuilder().setRole("user"));
+    Account.Builder uma =
+        Account.newBuilder().setName("uma").setUser(Account.User.getDefaultInstance());
+    apply(
+        Command.newBuilder()
+            .setSetAccount(SetAccount.newBuilder().setAccount(uma).setRevoke(true)));
+    assertThat(names()).hasSize(evictable);
+    setUser(Account.User.newBuilder().setRole("user"));
+    assertThat(names()).containsExactly("f");
+  }
+
   @Test
   void markOfAnAccountUsesItsGroups() {
     namespace = empty(FeatureLevel.newest());

@@ -99,6 +99,9 @@ class SharingTest {
           assertThat(w.access("/tmp/d")).isEqualTo("700 501");
           assertThat(w.access("/named")).isEqualTo("755 0");
           assertThat(w.readers("/a/b/f")).isEmpty();
+          put(w.admin, "/a/b/moved");
+          w.admin.rename("/a/b/moved", "/tmp/moved");
+          assertThat(w.readers("/tmp/moved")).isEmpty();
           w.chmod("/a", 0755);
           assertThat(w.readers("/a/b/f")).isEqualTo("ann bob eve");
 

@@ -312,7 +312,7 @@ final class Commands {
               new Entry(
                   "certs",
                   "Create, show, rotate and revoke TLS certificates.",
-                  "sandstore certs create /etc/sandstore/certs --node a,b,c --client ann",
+                  "sandstore certs create /etc/sandstore/certs --node a,b,c --client admin",
                   "sandstore certs rotate /etc/sandstore/certs"),
               new Entry(
                   "user",

@@ -7,7 +7,9 @@ import io.sandstore.text.TextFile;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -74,12 +76,12 @@ public final class Certificates {
       Tls tls,
       List<X509Certificate> authorities,
       Instant signer,
-      List<X509CRL> revoked,
+      RevocationList revoked,
       InstantSource clock,
       Optional<Provider> library) {
 
     boolean isRevoked(X509Certificate certificate) {
-      return revoked.stream().anyMatch(list -> list.isRevoked(certificate));
+      return revoked.contains(certificate);
     }
 
     /** The JDK's rules, which let an authority that ended go on. */
@@ -148,6 +150,7 @@ public final class Certificates {
   private final Optional<Path> keyFile;
   private final InstantSource clock;
   private final Optional<Provider> library;
+  private final RevocationList revocations;
   private final ReloadingFiles<Loaded> files;
   private volatile boolean ignoresTokenVariable;
 
@@ -180,6 +183,7 @@ public final class Certificates {
     this.clock = clock;
     this.directory = directory;
     try {
+      this.revocations = new RevocationList(directory.resolve(REVOKED), nanos);
       // One failure is silent: the certificate and the key are replaced one after the other.
       this.files = new ReloadingFiles<>(new Directory(), 1, nanos);
     } catch (IOException e) {
@@ -251,8 +255,12 @@ public final class Certificates {
         : Optional.empty();
   }
 
-  /** What ends soon, for people; empty: nothing. */
+  /** Describes an unusable revocation list, or a certificate that expires soon. */
   public Optional<String> warning() {
+    return revocations.warning().or(this::expiry);
+  }
+
+  private Optional<String> expiry() {
     Loaded now = current();
     Instant soon = clock.instant().plus(WARN_BEFORE);
     if (soon.isAfter(now.signer)) {
@@ -302,7 +310,7 @@ public final class Certificates {
   private final class Directory implements ReloadingFiles.Source<Loaded> {
     @Override
     public List<Path> files() {
-      return FILES.stream().map(name -> name.equals(KEY) ? key() : file(directory, name)).toList();
+      return List.of(file(directory, AUTHORITIES), file(directory, CERTIFICATE), key());
     }
 
     @Override
@@ -361,7 +369,7 @@ public final class Certificates {
             .map(authority -> authority.getNotAfter().toInstant())
             .max(Comparator.naturalOrder())
             .orElse(Instant.MAX),
-        revoked(directory.resolve(REVOKED)),
+        revocations,
         clock,
         library);
   }
@@ -421,15 +429,22 @@ public final class Certificates {
 
   /** Lists of those that do not count any more; none if there is no file. */
   static List<X509CRL> revoked(Path file) throws IOException {
-    if (!Files.exists(file)) {
+    if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       return List.of();
     }
     try {
-      return CertificateFactory.getInstance("X.509")
-          .generateCRLs(new ByteArrayInputStream(bytes(file)))
-          .stream()
-          .map(X509CRL.class::cast)
-          .toList();
+      List<X509CRL> lists =
+          CertificateFactory.getInstance("X.509")
+              .generateCRLs(new ByteArrayInputStream(bytes(file)))
+              .stream()
+              .map(X509CRL.class::cast)
+              .toList();
+      if (lists.isEmpty()) {
+        throw new IOException(file + " contains no certificate revocation list");
+      }
+      return lists;
+    } catch (AccessDeniedException e) {
+      throw new IOException("cannot read " + file + ": permission denied", e);
     } catch (GeneralSecurityException e) {
       throw new IOException(file + " is not a certificate revocation list: " + e.getMessage(), e);
     }

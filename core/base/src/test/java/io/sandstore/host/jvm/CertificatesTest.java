@@ -9,6 +9,7 @@ import io.sandstore.host.Link;
 import io.sandstore.host.Network;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
+import io.sandstore.host.Subject.Role;
 import io.sandstore.host.Telemetry;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Ping;
@@ -86,6 +87,34 @@ class CertificatesTest {
     files("own", TestCertificates.NODE_1);
     aSecondLater();
     assertThat(certificates.subject().name()).as("nobody becomes another one").isEqualTo("ann");
+  }
+
+  @Test
+  void revocationOutlastsAnUnusableListAndNeedsNoOtherFile() throws Exception {
+    Authority authority = Authority.create(directory.resolve("ca"), "sand");
+    authority.issue(Role.USER, "ann");
+    X509Certificate ann = Certificates.read(directory.resolve("ca/ann/cert.pem")).getFirst();
+    Path own = files("own", TestCertificates.NODE_1);
+    Certificates certificates = in(own);
+    Path key = Files.move(own.resolve("key.pem"), own.resolve("away"));
+    authority.revoke(List.of("ann"));
+    Path list = Files.copy(directory.resolve("ca/crl.pem"), own.resolve("crl.pem"));
+    aSecondLater();
+    assertThat(certificates.current().isRevoked(ann)).isTrue();
+    Files.move(key, own.resolve("key.pem"));
+
+    for (String text : List.of("", "damaged")) {
+      Files.writeString(list, text);
+      aSecondLater();
+      assertThat(certificates.current().isRevoked(ann)).isTrue();
+      assertThatThrownBy(() -> in(own)).hasMessageContaining("crl.pem");
+    }
+    Files.delete(list);
+    for (int looks = 0; looks < 2; looks++) {
+      aSecondLater();
+      assertThat(certificates.current().isRevoked(ann)).isTrue();
+    }
+    assertThat(certificates.warning().orElse("")).contains("crl.pem was removed");
   }
 
   @Test

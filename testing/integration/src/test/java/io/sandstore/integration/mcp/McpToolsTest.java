@@ -13,6 +13,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.mcp.McpService;
 import io.sandstore.mcp.StdioTransport;
@@ -121,6 +122,38 @@ class McpToolsTest {
   }
 
   @Test
+  void adminsServerReachesNothingOutsideItsRoot() throws IOException {
+    client.mkdirs("/work-other/d");
+    new AtomicFile(client, "/work-other/pay").write(new byte[1]);
+    create("jail/f", "mine");
+    client.symlink("/work-other", "/work/jail/out");
+    new Workspaces(client).create("/work-other/d", "/work/jail/clone", Optional.empty());
+    for (String line :
+        List.of(
+            "read path ../work-other/pay",
+            "read path jail/out/pay",
+            "read path /work-other/d/../../work/jail/f",
+            "list path ..",
+            "search path /",
+            "snapshots path /",
+            "diff path jail base /work-other",
+            "write path jail/out/new content x",
+            "move source /work-other/pay target pay",
+            "move source jail/f target /f",
+            "clone source /work-other target stolen",
+            "promote path jail/clone",
+            "snapshot action create path / name all")) {
+      String[] words = line.split(" ", -1);
+      ObjectNode given = arguments(Arrays.copyOfRange(words, 1, words.length));
+      assertThatThrownBy(() -> call(words[0], given), line).hasMessageContaining("out of the root");
+    }
+    assertThatThrownBy(() -> call("delete", arguments("path", "/work").put("recursive", true)))
+        .hasMessageContaining("cannot move or delete");
+    assertThat(call("read", arguments("path", "/work/jail/f")).toString()).contains("mine");
+    apply("delete", "path", "jail/out");
+  }
+
+  @Test
   void editsRotateSnapshotsAtTheTopOfTheCloneAndCanBePromoted() throws IOException {
     create("repo/src/f", "v0");
     call("clone", arguments("source", "repo", "target", "copy"));
@@ -132,7 +165,7 @@ class McpToolsTest {
     assertThat(new Snapshots(client).list("/work/copy")).hasSize(4);
     assertThat(text(apply("promote", "path", "copy") + "/src/f")).isEqualTo("v0");
     assertThat(text("/work/repo/src/f")).isEqualTo("v6");
-    assertThat(warned).isTrue();
+    assertThat(warned).isFalse();
   }
 
   private static List<String> search(String path, String name) throws IOException {
@@ -212,10 +245,11 @@ class McpToolsTest {
 
   @Test
   void everyToolWorksWithItsDefaultsForAnAgentThatReachesOnlyItsWorkspace() throws IOException {
-    create("/project/src/a.py", "one\n");
-    create("/project/.gitignore", "build\n");
-    create("/project/.git/HEAD", "one\n");
-    client.mkdirs("/agents");
+    create("project/src/a.py", "one\n");
+    create("project/.gitignore", "build\n");
+    create("project/.git/HEAD", "one\n");
+    client.rename("/work/project", "/project");
+    client.mkdir("/agents", 0755);
     new Workspaces(client)
         .create("/project", "/agents/task", Optional.of(new Workspaces.Owner(2001, 2001)));
     new Quotas(client).setForDirectory("/agents/task", 1 << 20, 1000);
@@ -383,15 +417,15 @@ class McpToolsTest {
 
   @Test
   void writeThroughALinkSnapshotsTheTargetAndKeepsItsMode() throws IOException {
-    client.mkdirs("/work");
-    client.mkdirs("/elsewhere");
+    client.mkdirs("/work/elsewhere");
     new WholeFiles(client)
-        .publish("/elsewhere/f", "old".getBytes(UTF_8), 0700, Map.of(), WholeFiles.NOTHING);
-    client.symlink("../elsewhere/f", "/work/link");
-    assertThat(text(apply("write", "path", "link", "content", "new") + "/f")).isEqualTo("old");
+        .publish("/work/elsewhere/f", "old".getBytes(UTF_8), 0700, Map.of(), WholeFiles.NOTHING);
+    client.symlink("../work/elsewhere/f", "/work/link");
+    assertThat(text(apply("write", "path", "link", "content", "new") + "/elsewhere/f"))
+        .isEqualTo("old");
     apply("delete", "path", "link");
-    assertThat(text("/elsewhere/f")).isEqualTo("new");
-    assertThat(client.stat("/elsewhere/f").mode()).isEqualTo(0700);
+    assertThat(text("/work/elsewhere/f")).isEqualTo("new");
+    assertThat(client.stat("/work/elsewhere/f").mode()).isEqualTo(0700);
     client.symlink("link", "/work/link");
     assertThatThrownBy(() -> call("read", arguments("path", "link"))).hasMessageContaining("ELOOP");
   }

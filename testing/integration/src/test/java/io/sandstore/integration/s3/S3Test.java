@@ -695,7 +695,10 @@ class S3Test {
   @Test
   void bucketMode700DeniesOtherUsersUntilTheOwnerSharesTheBucket() throws Exception {
     s3.createBucket(b -> b.bucket("default-mode"));
-    assertThat(door.client.stat("/default-mode").mode()).isEqualTo(0755);
+    assertThat(door.client.stat("/default-mode").mode()).isEqualTo(0700);
+    door.client.setattr("/default-mode", AttributeChange.NONE.withMode(0755));
+    s3.putBucketAcl(b -> b.bucket("default-mode").acl("private"));
+    assertThat(door.client.stat("/default-mode").mode()).isEqualTo(0700);
     try (Gateway gateway = sharedGateway("/_private", 0700);
         S3Client owner = newUser(gateway, 601);
         S3Client other = newUser(gateway, 602)) {
@@ -728,6 +731,20 @@ class S3Test {
           .map(bucket -> bucket.name())
           .containsExactly("b-own", "d-open");
     }
+  }
+
+  @Test
+  void policyDoesNotPublishWhatHasAPrivateModeOfItsOwn() throws Exception {
+    s3.createBucket(b -> b.bucket("partly"));
+    for (String key : List.of("open/a", "secret", "closed/d/a")) {
+      put("partly", key, new byte[1]);
+    }
+    door.client.setattr("/partly/secret", AttributeChange.NONE.withMode(0600));
+    door.client.setattr("/partly/closed", AttributeChange.NONE.withMode(0700));
+    s3.putBucketPolicy(b -> b.bucket("partly").policy(publicPrefix("partly", "")));
+    assertThat(visitor.status("/partly/open/a")).isEqualTo(200);
+    assertThat(visitor.status("/partly/secret")).isEqualTo(403);
+    assertThat(visitor.status("/partly/closed/d/a")).isEqualTo(403);
   }
 
   @Test
@@ -789,7 +806,7 @@ class S3Test {
   }
 
   @Test
-  void creatingABucketAgainResetsItsAclOnlyForItsOwner() throws Exception {
+  void creatingABucketAgainEndsItsAclOnlyIfItsOwnerAsks() throws Exception {
     try (Gateway gateway = sharedGateway("/_again", 0755);
         Visitor anyone = new Visitor(gateway.port());
         S3Client owner = newUser(gateway, 603);
@@ -797,9 +814,10 @@ class S3Test {
       owner.createBucket(b -> b.bucket("again").acl("public-read"));
       door.client.setattr("/_again/again", AttributeChange.NONE.withMode(0777));
       owner.createBucket(b -> b.bucket("again").acl("public-read"));
-      writer.createBucket(b -> b.bucket("again"));
-      assertThat(anyone.status("/again")).isEqualTo(200);
+      writer.createBucket(b -> b.bucket("again").acl("private"));
       owner.createBucket(b -> b.bucket("again"));
+      assertThat(anyone.status("/again")).isEqualTo(200);
+      owner.createBucket(b -> b.bucket("again").acl("private"));
       assertThat(anyone.status("/again")).isEqualTo(403);
     }
   }

@@ -3,7 +3,9 @@ package io.sandstore.integration.security;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.sandstore.cli.InProcess;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Subject.Role;
@@ -150,6 +152,34 @@ class UsersTest {
       load.verify();
     }
     assertThat(audit()).contains("\"who\":\"ann\",\"role\":\"user\"", "\"user revoke ann\"");
+  }
+
+  @Test
+  void certificateHasTheRightsOfItsAccountAndAnUpdateKeepsThem() throws Exception {
+    run("mkdir -p /people/cy /people/dee /plans");
+    run("touch /people/cy/a /people/dee/a /plans/a");
+    run("chmod 755 /plans");
+    run("group add staff");
+    run("user add cy --role reader --tree /people/cy=reader");
+    String[] issue = {"certs", "create", certificates.toString(), "--client", "cy"};
+    assertThat(InProcess.commandLine(issue).execute(issue)).isZero();
+    assertThat(run("user add cy --replace --group staff"))
+        .contains("role reader", "staff", "/people/cy=reader");
+    try (SandstoreClient cy =
+        new SandstoreClient(
+            JvmHost.create(
+                4, Telemetry.NONE, Optional.of(new Certificates(certificates.resolve("cy")))),
+            ClientConfig.of(cluster.nodes.seeds()))) {
+      assertThat(cy.readAll("/people/cy/a")).isEmpty();
+      assertThatThrownBy(() -> cy.readAll("/people/dee/a")).hasMessageContaining("no permission");
+      assertThatThrownBy(() -> cy.readAll("/plans/a")).hasMessageContaining("no permission");
+      assertThatThrownBy(() -> cy.mkdirs("/people/cy/b")).hasMessageContaining("reader");
+      run("share /people/dee cy");
+      assertThat(cy.readAll("/people/dee/a")).isEmpty();
+      run("user revoke cy");
+      TestCluster.await(() -> catchThrowable(() -> cy.readAll("/people/cy/a")) != null);
+      assertThatThrownBy(() -> cy.readAll("/people/cy/a")).hasMessageContaining("revoked");
+    }
   }
 
   @Test

@@ -57,6 +57,10 @@ record SignaturesV2(KeyRing keys, Supplier<Instant> now) {
         throw S3Error.ACCESS_DENIED.with( // The holder of a URL could append either.
             "version 2 does not sign events or metadata: presign the URL with version 4");
       }
+      if (isListing(message, query, hostedBucket)) {
+        throw S3Error.ACCESS_DENIED.with( // The holder could list the whole bucket.
+            "version 2 does not sign the prefix of a listing: presign the URL with version 4");
+      }
       key = single(query, "AWSAccessKeyId");
       signature = single(query, "Signature").replace(' ', '+');
       date = single(query, "Expires");
@@ -85,6 +89,17 @@ record SignaturesV2(KeyRing keys, Supplier<Instant> now) {
         keys.require(key),
         signature,
         resources(message, query, hostedBucket).stream().map(headers::concat).toList());
+  }
+
+  private static boolean isListing(
+      Message message, List<Uris.Parameter> query, String hostedBucket) {
+    String path = (hostedBucket.isEmpty() ? "" : "/" + hostedBucket) + message.path();
+    return message.method().equals("GET")
+        && path.matches("/[^/]+/?")
+        && query.stream()
+            .map(Uris.Parameter::name)
+            .filter(Operation.SUBRESOURCES::contains)
+            .allMatch(name -> name.equals("versions") || name.equals("uploads"));
   }
 
   /** Verifies that the signature is that of one of the texts. */

@@ -2,6 +2,8 @@ package io.sandstore.s3.internal.bucket;
 
 import static io.sandstore.s3.internal.store.Attributes.PUBLIC_READ;
 
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
 import io.sandstore.s3.internal.bucket.BucketSettings.Kind;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.Operation;
@@ -18,8 +20,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Implements the canned ACLs {@code private} and {@code public-read}. ACLs only concern anonymous
- * access: file permissions decide what users may do.
+ * Implements the canned ACLs {@code private} and {@code public-read}. File permissions decide what
+ * users may do, so {@code private} on a bucket also closes its directory to other users.
  *
  * <p>As on AWS, {@code public-read} on a bucket allows listing it, and on an object reading it.
  * Object ACLs count only while the bucket is {@code public-read}, so that a user who can write to a
@@ -27,6 +29,7 @@ import java.util.Map;
  */
 public record Acls(BucketSettings settings, PublicAccess access) {
 
+  private static final int OTHERS_READ = 04;
   private static final String EVERYONE = "http://acs.amazonaws.com/groups/global/AllUsers";
 
   /** Rejects a canned ACL that would not have its effect. A private one costs no round trip. */
@@ -69,8 +72,8 @@ public record Acls(BucketSettings settings, PublicAccess access) {
   }
 
   /**
-   * Makes a new bucket public if requested. An owner who creates it again without a public ACL
-   * makes it private, as in us-east-1. Unlike there, creating it again never publishes it.
+   * Makes a new bucket public if requested. An owner who creates it again with the ACL {@code
+   * private} ends its public ACL. Unlike in us-east-1, creating it again never publishes it.
    */
   public void applyToCreateBucket(Exchange exchange, boolean created, String user)
       throws IOException {
@@ -80,7 +83,7 @@ public record Acls(BucketSettings settings, PublicAccess access) {
     } else if (wanted && access.current(exchange.bucket()).acl().isEmpty()) {
       throw S3Error.BUCKET_EXISTS.with(
           "bucket " + exchange.bucket() + " exists with another ACL: use PutBucketAcl");
-    } else if (!created && !wanted) {
+    } else if (!created && canned(exchange).equals("private")) {
       // Other users who may write to a bucket also create it again, as rclone does before a copy.
       Errnos.of(S3Error.ACCESS_DENIED).tolerate(() -> setOnBucket(exchange.bucket(), false, user));
     }
@@ -120,12 +123,23 @@ public record Acls(BucketSettings settings, PublicAccess access) {
     }
     requireSupported(exchange, acl);
     if (exchange.key().isEmpty()) {
-      view.requireBucket(exchange.bucket());
+      FileStat bucket = view.requireBucket(exchange.bucket());
       setOnBucket(exchange.bucket(), acl.equals(PUBLIC_READ), user);
+      if (acl.equals("private") && (bucket.mode() & OTHERS_READ) != 0) {
+        view.client()
+            .inode(bucket.inode())
+            .setattr(AttributeChange.NONE.withMode(withoutEveryone(bucket)));
+      }
     } else {
       setOnObject(view, view.require(exchange.bucket(), exchange.key()), acl.equals(PUBLIC_READ));
     }
     exchange.answer(200);
+  }
+
+  /** A group that may do more than everyone was given the bucket, and keeps it. */
+  private static int withoutEveryone(FileStat bucket) {
+    int mode = bucket.mode();
+    return mode & ((mode >> 3 & ~mode & 7) != 0 ? ~07 : ~077);
   }
 
   private void setOnBucket(String bucket, boolean isPublic, String user) throws IOException {

@@ -3,8 +3,10 @@ package io.sandstore.s3.internal.extension;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.Quotas;
+import io.sandstore.s3.internal.protocol.S3Error;
 import java.io.IOException;
 import java.util.List;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /** Handles one request to read or set a quota. */
@@ -48,12 +50,19 @@ final class QuotaRequests {
   }
 
   void set() throws IOException {
-    quotas.setForDirectory(
-        request.path(), request.number("max-bytes"), request.number("max-files"));
+    quotas.changeForDirectory(request.path(), limit("max-bytes"), limit("max-files"));
+  }
+
+  private OptionalLong limit(String name) throws IOException {
+    if (!request.exchange().has("max-bytes") && !request.exchange().has("max-files")) {
+      throw S3Error.INVALID_ARGUMENT.with("give max-bytes, max-files or both; 0 removes a limit");
+    }
+    return request.exchange().has(name)
+        ? OptionalLong.of(request.number(name))
+        : OptionalLong.empty();
   }
 
   void setForUser() throws IOException {
-    quotas.setForUser(
-        request.user("user").getUid(), request.number("max-bytes"), request.number("max-files"));
+    quotas.changeForUser(request.user("user").getUid(), limit("max-bytes"), limit("max-files"));
   }
 }

@@ -32,7 +32,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.eclipse.jetty.http.HttpField;
 import org.eclipse.jetty.http.HttpFields;
@@ -164,12 +163,16 @@ public record Objects(
 
   // --- Reading ---
 
+  public interface Filter {
+    boolean test(StoredObject object) throws IOException;
+  }
+
   /**
    * Answers a GET, or a HEAD with the same headers.
    *
    * @param allowed decides on the version of the object that would be sent
    */
-  public void get(Exchange exchange, Predicate<StoredObject> allowed) throws IOException {
+  public void get(Exchange exchange, Filter allowed) throws IOException {
     boolean head = exchange.message().method().equals("HEAD");
     if (head || exchange.key().endsWith("/")) {
       StoredObject object = store.require(exchange.bucket(), exchange.key());
@@ -197,10 +200,7 @@ public record Objects(
   }
 
   private void answer(
-      Exchange exchange,
-      StoredObject object,
-      Optional<SandFile> file,
-      Predicate<StoredObject> allowed)
+      Exchange exchange, StoredObject object, Optional<SandFile> file, Filter allowed)
       throws IOException {
     if (!allowed.test(object)) {
       throw S3Error.ACCESS_DENIED.with("the object is not public");

@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.object;
 
+import io.sandstore.client.FileStat;
 import io.sandstore.s3.internal.bucket.BucketPolicy.Action;
 import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.Buckets;
@@ -11,8 +12,10 @@ import io.sandstore.s3.internal.protocol.Operation;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Target;
+import io.sandstore.s3.internal.store.Errnos;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
+import io.sandstore.tree.internal.NewModes;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
@@ -28,10 +31,12 @@ public final class PublicReads {
   private final PublicAccess access;
   private final Objects objects;
   private final BucketSettings.Loader<Boolean> visiblyMissing;
+  private final BucketSettings.Loader<Directory> directories;
 
   public PublicReads(
       ObjectStore store, BucketSettings settings, PublicAccess access, Objects objects) {
     this.visiblyMissing = settings.cached(bucket -> isVisiblyMissing(store, bucket));
+    this.directories = settings.cached(path -> describe(store, path));
     this.access = access;
     this.objects = objects;
   }
@@ -83,9 +88,42 @@ public final class PublicReads {
     if (found.isEmpty()) {
       reportIfMissing(rules, bucket, key);
     }
-    return found
-        .filter(object -> byPolicy.isPresent() || object.isPublic())
-        .map(object -> new ObjectCopies.Source(object, view));
+    return found.isPresent() && isPublished(found.get(), byPolicy.isPresent())
+        ? Optional.of(new ObjectCopies.Source(found.get(), view))
+        : Optional.empty();
+  }
+
+  /** A policy covers what the bucket guards, and not what has a private mode of its own. */
+  private boolean isPublished(StoredObject object, boolean byPolicy) throws IOException {
+    if (object.isPublic() || !byPolicy) {
+      return object.isPublic();
+    }
+    return !hides(object.file(), directories.load(parent(object.path())));
+  }
+
+  private enum Directory {
+    OPEN,
+    /** Its entries are private only to keep out the users who pass through it. */
+    PASSAGE,
+    CLOSED
+  }
+
+  private static boolean hides(FileStat entry, Directory parent) {
+    return parent == Directory.CLOSED
+        || (parent == Directory.OPEN && (entry.mode() & OTHERS_LIST) == 0);
+  }
+
+  private Directory describe(ObjectStore store, String path) throws IOException {
+    Optional<FileStat> found = Errnos.MISSING.get(() -> store.client().stat(path));
+    boolean isBucket = parent(path).length() < store.path("").length();
+    if (found.isEmpty() || (!isBucket && hides(found.get(), directories.load(parent(path))))) {
+      return Directory.CLOSED;
+    }
+    return NewModes.isPassage(found.get().mode()) ? Directory.PASSAGE : Directory.OPEN;
+  }
+
+  private static String parent(String path) {
+    return path.substring(0, Math.max(0, path.lastIndexOf('/')));
   }
 
   private interface Read {
@@ -128,7 +166,7 @@ public final class PublicReads {
     try {
       objects
           .of(grant.get().view(exchange.bucket()))
-          .get(exchange, object -> byPolicy.isPresent() || object.isPublic());
+          .get(exchange, object -> isPublished(object, byPolicy.isPresent()));
       return true;
     } catch (S3Exception e) {
       if (e.error() == S3Error.NO_SUCH_KEY && listing(rules, exchange.key()).isEmpty()) {

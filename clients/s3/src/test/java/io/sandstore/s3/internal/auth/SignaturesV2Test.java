@@ -84,6 +84,13 @@ class SignaturesV2Test {
   }
 
   @Test
+  void presignedListingIsRejectedBecauseItsPrefixIsNotSigned() throws Exception {
+    assertThat(verify(THEN, "GET", "", "/johnsmith", QUERY, Map.of())).isEqualTo("AccessDenied");
+    assertThat(verify(THEN, "GET", "johnsmith", "/", QUERY + "&versions", Map.of()))
+        .isEqualTo("AccessDenied");
+  }
+
+  @Test
   void signedParameterCannotBeHiddenInTheValueBeforeIt() throws Exception {
     String both = "response-cache-control=no-cache&response-content-disposition=attachment";
     Mac mac = Mac.getInstance("HmacSHA1");

@@ -107,6 +107,7 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
             .setBlocks((int) namespace.blocks.blocks.size())
             .setSnapshotInodes(namespace.history.moments.reservedInodes)
             .setChosenIds(namespace.accounts.chosen)
+            .addAllRevokedUids(namespace.accounts.revokedUids)
             .setLevel(namespace.level.number());
     namespace.time.writeTo(header);
     namespace.dateJumps.writeTo(header);

@@ -290,6 +290,7 @@ public final class SnapshotLoader {
         namespace.blocks.floor = h.getBlockFloor();
         namespace.sessions.next = h.getNextSession();
         namespace.accounts.chosen = h.getChosenIds();
+        namespace.accounts.revokedUids.addAll(h.getRevokedUidsList());
         namespace.history.moments.reservedInodes = h.getSnapshotInodes();
         namespace.time = ClusterTime.of(h);
         namespace.dateJumps = DateJumps.of(h);

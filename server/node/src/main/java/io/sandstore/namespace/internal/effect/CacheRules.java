@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -103,8 +104,12 @@ final class CacheRules {
     }
     List<Account> users = usersByUid().getOrDefault(uid, List.of());
     return users.isEmpty()
-        ? modesAllowRemoval(directory, uid)
+        ? !isRevoked(uid) && modesAllowRemoval(directory, uid)
         : users.stream().allMatch(user -> accountAllowsRemoval(directory, user));
+  }
+
+  private boolean isRevoked(int uid) {
+    return state.level.includes(FeatureLevel.RELEASE_0_6) && state.accounts.wasGivenOut(uid);
   }
 
   private Map<Integer, List<Account>> usersByUid() {

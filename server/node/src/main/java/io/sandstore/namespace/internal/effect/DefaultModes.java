@@ -54,6 +54,23 @@ final class DefaultModes {
             .noneMatch(account -> account.getUser().getUid() == parent.uid());
   }
 
+  /** Returns an inode that moves, which is private if only its old directories have guarded it. */
+  Inode moved(Inode inode, Inode from, Inode to) {
+    if (from.id() == to.id()
+        || inode.isSymlink()
+        || !makesPrivate(NewModes.BY_DIRECTORY | NOT_OWNER, to)) {
+      return inode;
+    }
+    for (Inode above = from;
+        above != null && above.id() != Inode.ROOT;
+        above = state.tree.inodes.get(above.parent())) {
+      if ((above.mode() & Access.EXECUTE) == 0 && !state.tree.isAbove(above, to)) {
+        return inode.withMode(inode.mode() & ~NOT_OWNER);
+      }
+    }
+    return inode;
+  }
+
   /** Returns true if a new directory takes its parent's sharing, by {@link PrefixRules}. */
   boolean inherits(int requested, boolean implicit, Inode parent) {
     if (makesPrivate(requested, parent)) {

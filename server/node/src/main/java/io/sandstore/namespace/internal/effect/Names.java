@@ -613,7 +613,10 @@ public final class Names {
     unlink(from, moved);
     link(to, moved);
     MoveTargets.record(namespace, moved, from, to);
-    Inode result = movedTo(moved, to);
+    Inode result =
+        movedTo(
+            op.getKeepPrivate() ? defaults.moved(moved, from.directory(), to.directory()) : moved,
+            to);
     tree.inodes.put(moved.id(), result);
     int directory = moved.isDirectory() ? 1 : 0;
     boolean elsewhere = from.directory().id() != to.directory().id();

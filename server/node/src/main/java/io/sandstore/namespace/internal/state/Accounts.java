@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 
 /** Users, groups, tokens and keys (decision 50). */
 public final class Accounts {
@@ -46,6 +47,9 @@ public final class Accounts {
 
   /** How many numbers were chosen. None is twice: files of one who went are not the next one's. */
   public int chosen;
+
+  /** The uids of revoked users, except those that {@link #chosen} covers. */
+  public final Set<Integer> revokedUids = new TreeSet<>();
 
   /** An upper bound of all uids and gids, which only saves a scan. Not part of the state. */
   private int highestId;
@@ -130,7 +134,19 @@ public final class Accounts {
     if (skipUsed) {
       former.ifPresent(this::advancePast);
     }
+    int uid = former.map(account -> account.getUser().getUid()).orElse(0);
+    if (op.getRevoke()
+        && uid != 0
+        && !wasGivenOut(uid)
+        && level.includes(FeatureLevel.RELEASE_0_6)) {
+      revokedUids.add(uid);
+    }
     return Outcome.getDefaultInstance();
+  }
+
+  /** For a uid that no account has, returns true if it is a revoked user's. */
+  public boolean wasGivenOut(int uid) {
+    return (uid > CHOSEN_ABOVE && uid - CHOSEN_ABOVE <= chosen) || revokedUids.contains(uid);
   }
 
   private void add(Account account, boolean skipUsed) {

@@ -153,7 +153,17 @@ public final class Login {
   private Principal ofUser(String name, Account.User user) throws PosixException {
     Role role = Role.of(user.getRole()).orElse(Role.USER);
     Caller as = caller instanceof Caller.Guest guest ? guest.as(role, name) : caller;
-    if (!as.role().word().equals(user.getRole())) {
+    if (as.role() == Role.USER && role == Role.READER) {
+      as = new Caller.Client(role, name); // A user's certificate has the rights of its account.
+    }
+    if (!user.getRole().isEmpty() && as.role() != role) {
+      throw new PosixException(
+          Errno.EACCES,
+          ("the account %s has the role %s, and its certificate the role %s: ask an admin"
+                  + " for one from 'sandstore certs create --role %s'")
+              .formatted(name, role.word(), as.role().word(), role.word()));
+    }
+    if (user.getRole().isEmpty()) {
       throw new PosixException(
           Errno.EACCES,
           ("%s is unknown or was revoked: ask an admin"

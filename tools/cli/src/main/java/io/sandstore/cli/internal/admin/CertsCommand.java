@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -27,6 +28,9 @@ import picocli.CommandLine.Parameters;
     subcommands = {SecretsCommands.Maintain.class, SecretsCommands.Check.class},
     synopsisSubcommandLabel = "COMMAND")
 public final class CertsCommand {
+
+  /** The names that deployments give the certificate that creates the first accounts. */
+  private static final List<String> FIRST_ADMINS = List.of("admin", "client");
 
   private static final String HOME =
       "CA directory, with the CA key and one subdirectory per certificate";
@@ -67,13 +71,13 @@ public final class CertsCommand {
               names = "--role",
               paramLabel = "ROLE",
               description =
-                  "role of the clients: reader (read files), user (read and write files), "
+                  "role of the clients: user (the rights of the account of that name; the default), reader (the same, but read-only), "
                       + "operator (manage the cluster, no file access), guest (what its token "
-                      + "allows) or admin (everything; the default). Readers and users also need "
-                      + "'sandstore user add'",
-              defaultValue = "admin")
-          String role)
+                      + "allows) or admin (everything). With a new CA, the name admin or client is an admin by default")
+          Optional<String> named)
       throws IOException {
+    String role = named.orElse("user");
+    boolean bootstraps = named.isEmpty() && !Authority.isIn(home);
     Role ofClients =
         Role.of(role)
             .filter(known -> known != Role.NODE)
@@ -88,7 +92,8 @@ public final class CertsCommand {
       wanted.put(node, Role.NODE);
     }
     for (String client : clients == null ? List.<String>of() : clients) {
-      if (wanted.put(client, ofClients) != null) {
+      Role its = bootstraps && FIRST_ADMINS.contains(client) ? Role.ADMIN : ofClients;
+      if (wanted.put(client, its) != null) {
         throw new IllegalArgumentException("'" + client + "' cannot be both a node and a client");
       }
     }
@@ -115,6 +120,11 @@ public final class CertsCommand {
     for (Map.Entry<String, Role> each : wanted.entrySet()) {
       authority.naming(names).issue(each.getValue(), each.getKey());
       System.out.println(home.resolve(each.getKey()));
+      if (named.isEmpty() && each.getValue() == Role.USER && names.isEmpty()) {
+        System.err.printf(
+            "%s has the rights of its account ('sandstore user add %<s'); an admin needs --role admin%n",
+            each.getKey());
+      }
     }
   }
 

@@ -1,14 +1,10 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.client.Quotas;
-import io.sandstore.client.Quotas.Quota;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.text.Units;
 import java.io.IOException;
-import java.util.List;
-import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,27 +32,10 @@ public record QuotaLimits(OptionalLong bytes, OptionalLong files) {
   }
 
   public void applyToDirectory(SandstoreClient client, String path) throws IOException {
-    Quotas quotas = new Quotas(client);
-    long inode = client.stat(path).inode();
-    Optional<Quota> now = find(quotas.at(path), quota -> quota.directory() == inode);
-    quotas.setForDirectory(path, bytesMax(now), filesMax(now));
+    new Quotas(client).changeForDirectory(path, bytes, files);
   }
 
   public void applyToUser(SandstoreClient client, int uid) throws IOException {
-    Quotas quotas = new Quotas(client);
-    Optional<Quota> now = find(quotas.list(), quota -> quota.isOfUser() && quota.uid() == uid);
-    quotas.setForUser(uid, bytesMax(now), filesMax(now));
-  }
-
-  private static Optional<Quota> find(List<Quota> all, Predicate<Quota> wanted) {
-    return all.stream().filter(wanted).findFirst();
-  }
-
-  private long bytesMax(Optional<Quota> now) {
-    return bytes.orElse(now.map(Quota::bytesMax).orElse(Quotas.UNLIMITED));
-  }
-
-  private long filesMax(Optional<Quota> now) {
-    return files.orElse(now.map(Quota::filesMax).orElse(Quotas.UNLIMITED));
+    new Quotas(client).changeForUser(uid, bytes, files);
   }
 }

@@ -49,7 +49,8 @@ public final class McpCommand implements Callable<Integer> {
   @Option(
       names = "--root",
       paramLabel = "DIR",
-      description = "base of relative paths; it does not limit access (default: /)")
+      description =
+          "directory that the agent cannot leave, and base of relative paths (default: /)")
   String root = "/";
 
   @Option(
@@ -117,7 +118,7 @@ public final class McpCommand implements Callable<Integer> {
       System.setProperty("slf4j.provider", "org.slf4j.helpers.NOP_FallbackServiceProvider");
       System.setProperty("slf4j.internal.verbosity", "WARN");
     }
-    if (hasAdminCertificate()) {
+    if (options.root().matches("/+") && hasAdminCertificate()) {
       warnOfAdmin();
     }
     try (McpService service = new McpService(options, target::connect, this::warnOfAdmin)) {
@@ -182,9 +183,7 @@ public final class McpCommand implements Callable<Integer> {
   private void warnOfAdmin() {
     if (!warned.getAndSet(true)) {
       Output.warn(
-          "running as an admin, so the agent is not confined, not even to"
-              + " --root. Use --certs of a user created with 'sandstore user add NAME --tree"
-              + " DIR=user'.");
+          "running as an admin, so the agent can reach every file: give --root, or the --certs of a user");
     }
   }
 }

@@ -5,6 +5,7 @@ import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
@@ -91,7 +92,7 @@ public final class WorkspaceLifecycle {
     }
     Optional<Account> owner = user.isEmpty() ? Optional.empty() : Optional.of(writer(user.get()));
     if (name.isPresent()) {
-      client.mkdirs(WorkspaceNames.HOME);
+      client.mkdirs(WorkspaceNames.HOME, DefaultMode.CONTAINER);
       WorkspaceHome.mark(client);
     }
     clones.create(source, path, owner.map(WorkspaceLifecycle::ids));
@@ -197,7 +198,7 @@ public final class WorkspaceLifecycle {
     }
     Account account = account(name).orElseThrow(() -> missing(name));
     try {
-      client.mkdirs(WorkspaceNames.HOME);
+      client.mkdirs(WorkspaceNames.HOME, DefaultMode.CONTAINER);
       WorkspaceHome.mark(client);
       clones.create(source, WorkspaceNames.path(name), Optional.of(ids(account)));
     } catch (PosixException e) {
