@@ -3,7 +3,6 @@
 import ast
 import copy
 import re
-import warnings
 from collections.abc import Hashable, Mapping
 from typing import Any
 
@@ -73,10 +72,9 @@ class Restore:
             else:
                 raise _missing((name,))
         if self._left_out:
-            warnings.warn(
-                f"not loading {len(self._left_out)} saved values that a module or dict of tensors lacks: "
-                f"{shortened(self._left_out)}; pass subset=True if that is intended, or None to get all",
-                stacklevel=1,
+            raise Mismatch(
+                f"cannot load {len(self._left_out)} saved values that a module or dict of tensors lacks: "
+                f"{shortened(self._left_out)}; pass subset=True to leave them out, or None to get all"
             )
 
     def _place(self, parent: Any, key: Any, node: Node, path: Path, old: Any, original: Any) -> None:

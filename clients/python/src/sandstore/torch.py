@@ -124,7 +124,7 @@ def load(
 
     Each top-level key of `state` gets all that was saved under it. The tensors, dicts, lists and stateful
     objects that the state has are filled, and the rest is created, with tensors on the CPU. Only a module,
-    and a dict of named tensors, get no further keys, with a warning.
+    and a dict of named tensors, get no further keys: they must have all that were saved.
 
     Returns the step, or None if the run has no checkpoint. If the checkpoint is deleted meanwhile, it
     starts again with the latest one. After an exception, the state may be partly loaded.
@@ -134,11 +134,11 @@ def load(
             load each rank's own, while an added rank keeps those that its state has; raise `ValueError`;
             keep the values that the state has on all ranks; or load the first rank's.
             Floating-point tensors, such as batch norm's statistics, always get the first rank's.
-        subset: Adds nothing to the dicts and lists in `state` that are not empty, and gives no warning.
+        subset: Adds nothing to the dicts and lists in `state` that are not empty, and lets a module lack keys.
 
     Raises:
-        ValueError: The checkpoint lacks a top-level key, a tensor or an object of the state, or a tensor
-            has another shape.
+        ValueError: The checkpoint lacks a top-level key, a tensor or an object of the state, a tensor has
+            another shape, or a module lacks a saved tensor.
     """
     if if_resized not in ("own", "error", "keep", "first"):
         raise ValueError(f'if_resized must be "own", "error", "keep" or "first", not {if_resized!r}')

@@ -236,18 +236,16 @@ def test_state_that_does_not_fit_is_rejected(run, state, message):
 
 
 @pytest.mark.parametrize("as_dict", [False, True])
-def test_part_of_a_model_loads_with_a_warning_unless_it_is_a_subset(run, as_dict, recwarn):
+def test_part_of_a_model_loads_only_as_a_subset(run, as_dict):
     model = torch.nn.Sequential(torch.nn.Linear(2, 2), torch.nn.Linear(2, 2))
     save(run, 1, {"model": model})
-    for subset in (False, True):
-        part = torch.nn.Sequential(torch.nn.Linear(2, 2))
-        state = {"model": part.state_dict() if as_dict else part}
-        recwarn.clear()
-        load(run, state, subset=subset)
-        assert torch.equal(part[0].weight, model[0].weight)
-        assert len(state["model"]) == (2 if as_dict else 1)
-        warned = [each for each in recwarn if "model.1.bias, model.1.weight" in str(each.message)]
-        assert len(warned) == (not subset)
+    part = torch.nn.Sequential(torch.nn.Linear(2, 2))
+    state = {"model": part.state_dict() if as_dict else part}
+    with pytest.raises(ValueError, match=r"model\.1\.bias, model\.1\.weight; pass subset=True"):
+        load(run, state)
+    load(run, state, subset=True)
+    assert torch.equal(part[0].weight, model[0].weight)
+    assert len(state["model"]) == (2 if as_dict else 1)
 
 
 @pytest.mark.parametrize("version", RELEASES)

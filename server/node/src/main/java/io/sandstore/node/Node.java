@@ -317,6 +317,7 @@ public final class Node implements Closeable {
             blocks,
             budget,
             uses,
+            status::ofOthers,
             config.cache(),
             profile.eviction(),
             !profile.survivesRestart());
@@ -373,7 +374,7 @@ public final class Node implements Closeable {
     if (namespace.isOnDisk()) {
       host.threads().start("heap members", heapPoll::run);
     }
-    if (profile.survivesRestart() && !discovery.spaceLimits().equals(SpaceLimits.NONE)) {
+    if (profile.survivesRestart()) {
       host.threads().start("full members", full::run);
     }
     if (blockDisk.defers()) {

@@ -106,6 +106,7 @@ public final class StatusReport {
             .setVersion(Node.VERSION)
             .setPid(host.threads().processId())
             .setUptimeMs(node.uptime().toMillis())
+            .setClockMs(host.clock().millis())
             .setKnownLevel(build.known().number())
             .setRole("JOINING")
             .setWarning(host.network().warning())

@@ -202,6 +202,26 @@ class TouchedTest {
   }
 
   @Test
+  void recalledLeasesDoNotRevealWhichDirectoriesExistOnTheWay() {
+    for (String path : new String[] {"/mine", "/secret", "/secret/exists"}) {
+      apply(Command.newBuilder().setMkdir(Mkdir.newBuilder().setLocation(at(path))).build());
+    }
+    Set<Set<Long>> recalled = new HashSet<>();
+    for (String guess : new String[] {"exists", "missing"}) {
+      Symlink.Builder link = Symlink.newBuilder().setLocation(at("/" + guess));
+      link.setTarget("/secret/" + guess + "/../../mine");
+      apply(Command.newBuilder().setSymlink(link).build());
+      Mkdir.Builder probe = Mkdir.newBuilder().setLocation(at("/" + guess + "/new"));
+      recalled.add(namespace.leases().touched(Command.newBuilder().setMkdir(probe).build()).inodes());
+    }
+    assertThat(recalled).hasSize(1);
+  }
+
+  private static Location at(String path) {
+    return Location.newBuilder().setPath(path).build();
+  }
+
+  @Test
   void aCommandChangesNothingElseWhateverIsAppliedBeforeItThatHasNoNameInCommon() {
     int between = 0;
     for (int seed = 1; seed <= SEEDS; seed++) {

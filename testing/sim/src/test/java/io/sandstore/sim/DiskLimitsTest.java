@@ -197,6 +197,24 @@ class DiskLimitsTest {
   }
 
   @Test
+  void smallFilesStopWhenMostVotersAreFullWithoutAnyLimit() {
+    start("raft", SpaceLimits.of(Map.of()), GIB);
+    List<String> followers =
+        SimCluster.NAMES.stream().filter(name -> !name.equals(cluster.primary())).toList();
+    for (String name : followers) {
+      cluster.inClient(() -> write(4000));
+      SimDisk disk = cluster.disks.get(name);
+      disk.capacityBytes = disk.used() + MIB / 2;
+      awaitPolls();
+    }
+    assertFullWithin(1, 4000);
+    cluster.inClient(() -> cluster.client.unlink("/f0"));
+    resize(GIB);
+    awaitPolls();
+    cluster.inClient(() -> write(4000));
+  }
+
+  @Test
   void smallFilesStopAtTheHeadroomOfANonVoterUntilItIsDrained() {
     start("raft", KUBELET, DISK);
     cluster.add("n-3");

@@ -146,6 +146,23 @@ class DowntimeTest {
   }
 
   @Test
+  void primaryThatStartsWithItsClockFarAheadExpiresNothingEarly() throws Exception {
+    cluster.run(
+        client -> {
+          begin(client);
+          cluster.restartAll();
+          cluster.awaitAll(host);
+          cluster.setWallOffset(cluster.primary(host), MONTH);
+          long right = host.clock().millis();
+          assertThat(create("/tick")).isGreaterThan(right + MONTH.toMillis() / 2);
+          sleep(60);
+          assertThat(exists("/c/old")).isTrue();
+          sleep(TTL.toSeconds());
+          assertThat(exists("/c/old")).isFalse();
+        });
+  }
+
+  @Test
   void clockThatIsBrieflyWrongAtStartExpiresNothing() throws Exception {
     cluster.run(
         client -> {

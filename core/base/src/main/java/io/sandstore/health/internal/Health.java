@@ -1,7 +1,9 @@
 package io.sandstore.health.internal;
 
 import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
+import java.util.function.Predicate;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -63,11 +65,25 @@ public record Health(List<Condition> conditions, String redundancy) {
             : ": data survives a power loss, and the loss of any one node or disk");
   }
 
-  /** Returns true for a member that has reached its disk limits, unless it is being drained. */
-  public static boolean stopsGrowth(NodeStatus node) {
-    return !node.getDiskLimits().isEmpty()
-        && !node.getDiskShortage().isEmpty()
+  /**
+   * Returns true for a node whose lack of disk space stops writes, although it is not the primary:
+   * it has reached its disk limits, or the voters with space would be no majority of the log.
+   */
+  public static boolean stopsGrowth(NodeStatus node, List<NodeStatus> all) {
+    if (!node.getDiskLimits().isEmpty() && isFull(node, _ -> true)) {
+      return true;
+    }
+    Predicate<Member> votes = member -> !member.getLearner() && !member.getStorage();
+    long fullVoters = all.stream().filter(each -> isFull(each, votes)).count();
+    return isFull(node, votes)
+        && 2 * fullVoters >= node.getMembersList().stream().filter(votes).count();
+  }
+
+  /** A member that is being drained does not count. */
+  private static boolean isFull(NodeStatus node, Predicate<Member> kind) {
+    return !node.getDiskShortage().isEmpty()
         && node.getMembersList().stream()
+            .filter(kind)
             .anyMatch(member -> member.getId() == node.getMemberId() && !member.getDraining());
   }
 }

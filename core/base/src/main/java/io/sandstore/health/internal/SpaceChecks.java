@@ -110,9 +110,9 @@ record SpaceChecks(Reports reports, List<Condition> found) {
       addFull("The primary, %s, reports %s".formatted(source.getName(), source.getDiskShortage()));
     } else {
       active.stream()
-          .filter(Health::stopsGrowth)
+          .filter(node -> Health.stopsGrowth(node, active))
           .findFirst()
-          .ifPresent(node -> addFull(node.getName() + " has reached its disk limit"));
+          .ifPresent(node -> addFull(node.getName() + (node.getDiskLimits().isEmpty() ? " reports " + node.getDiskShortage() : " has reached its disk limit")));
     }
   }
 

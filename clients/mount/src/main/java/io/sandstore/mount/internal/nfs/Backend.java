@@ -63,19 +63,19 @@ final class Backend implements Closeable {
           Owners owners = new Owners(identity, options.uid(), options.gid());
           known = new Procedures(new Export(client, inodes, owners, handles, journal), options);
           // Also starts to commit a predecessor's journal. The kernel resends unanswered calls.
-          client.inherited().forEach(ActiveFile::closeQuietly);
+          known.inherit(client.inherited());
           procedures = known;
         }
         return known;
       }
     }
 
-    Optional<Export> export() {
-      return Optional.ofNullable(procedures).map(Procedures::export);
+    Optional<Procedures> started() {
+      return Optional.ofNullable(procedures);
     }
 
     void close() {
-      export().ifPresent(Export::close);
+      started().ifPresent(Procedures::close);
     }
   }
 
@@ -124,7 +124,7 @@ final class Backend implements Closeable {
         if (journal.isPresent()) {
           connect();
         }
-        cluster.latest().export().map(Export::table).ifPresent(FileTable::sweep);
+        cluster.latest().started().ifPresent(Procedures::sweep);
         host.clock().sleep(FileTable.SWEEP_INTERVAL);
       }
     } catch (InterruptedException e) {

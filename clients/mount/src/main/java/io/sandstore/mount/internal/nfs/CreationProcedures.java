@@ -35,14 +35,16 @@ final class CreationProcedures {
   private final Export export;
   private final Names names;
   private final Parents parents;
+  private final Databases databases;
   private final Sidecars sidecars;
   private final FileContents contents;
 
   CreationProcedures(
-      Export export, Names names, Parents parents, Sidecars sidecars, FileContents contents) {
+      Export export, Names names, Parents parents, Databases databases, Sidecars sidecars, FileContents contents) {
     this.export = export;
     this.names = names;
     this.parents = parents;
+    this.databases = databases;
     this.sidecars = sidecars;
     this.contents = contents;
   }
@@ -60,7 +62,7 @@ final class CreationProcedures {
             sidecar.get(),
             requireMark(Optional.of(contents.stat(sidecar.get())), mark));
       } else {
-        reply(out, entry, createExclusively(entry, mark));
+        reply(out, entry, databases.changeName(entry, () -> createExclusively(entry, mark)));
       }
       return;
     }
@@ -72,7 +74,7 @@ final class CreationProcedures {
     if (sidecar.isPresent()) {
       reply(out, entry, sidecar.get(), contents.setAttributes(sidecar.get(), values.onlySize()));
     } else {
-      reply(out, entry, createFile(entry, values, how == GUARDED));
+      reply(out, entry, databases.changeName(entry, () -> createFile(entry, values, how == GUARDED)));
     }
   }
 
@@ -119,7 +121,7 @@ final class CreationProcedures {
       if (values.size().isPresent()) { // The client has not checked this, as it does for SETATTR.
         export.caller().inode(existing.inode()).access(SandstoreClient.WRITE);
       }
-      return export.setAttributes(existing.inode(), values.onlySize());
+      return databases.setAttributes(existing.inode(), values.onlySize());
     }
     return complete(created, values);
   }
@@ -180,6 +182,7 @@ final class CreationProcedures {
 
   private void reply(XdrWriter out, Names.Entry entry, FileStat file) throws IOException {
     sidecars.created(entry, file);
+    databases.seen(entry, file);
     reply(out, entry, new FileId.Ordinary(file.inode()), file);
   }
 

@@ -14,14 +14,16 @@ final class EntryProcedures {
   private final Export export;
   private final Names names;
   private final Parents parents;
+  private final Databases databases;
   private final Sidecars sidecars;
   private final FileContents contents;
 
   EntryProcedures(
-      Export export, Names names, Parents parents, Sidecars sidecars, FileContents contents) {
+      Export export, Names names, Parents parents, Databases databases, Sidecars sidecars, FileContents contents) {
     this.export = export;
     this.names = names;
     this.parents = parents;
+    this.databases = databases;
     this.sidecars = sidecars;
     this.contents = contents;
   }
@@ -51,13 +53,17 @@ final class EntryProcedures {
   private FileStat child(Names.Entry entry) throws IOException {
     FileStat file = export.inodes().lookup(export.caller(), entry.directory(), entry.name()).stat();
     parents.seen(entry, file);
+    databases.seen(entry, file);
     return file;
   }
 
   void remove(XdrReader in, XdrWriter out) throws IOException {
     Names.Entry entry = names.read(in);
     if (!sidecars.remove(entry)) {
-      directoryOf(entry).unlink(entry.name());
+      databases.changeName(entry, () -> {
+        directoryOf(entry).unlink(entry.name());
+        return entry;
+      });
       sidecars.removeShadowed(entry);
     }
     export.writeChange(out, entry.directory());

@@ -22,11 +22,13 @@ final class FileContents {
   }
 
   private final Export export;
+  private final Databases databases;
   private final Sidecars sidecars;
   private final SidecarStore store;
 
-  FileContents(Export export, Sidecars sidecars, SidecarStore store) {
+  FileContents(Export export, Databases databases, Sidecars sidecars, SidecarStore store) {
     this.export = export;
+    this.databases = databases;
     this.sidecars = sidecars;
     this.store = store;
   }
@@ -47,7 +49,7 @@ final class FileContents {
     run(
         file,
         inode -> {
-          export.read(inode, into, offset);
+          databases.read(inode, into, offset);
           return into;
         },
         (_, contents) -> {
@@ -63,7 +65,7 @@ final class FileContents {
     run(
         file,
         inode -> {
-          export.write(inode, data, offset);
+          databases.write(inode, data, offset);
           return data;
         },
         (sidecar, old) -> {
@@ -81,7 +83,7 @@ final class FileContents {
   FileStat setAttributes(FileId file, NewAttributes values) throws IOException {
     return run(
         file,
-        inode -> export.setAttributes(inode, values),
+        inode -> databases.setAttributes(inode, values),
         (sidecar, old) -> change(sidecar, old, values));
   }
 

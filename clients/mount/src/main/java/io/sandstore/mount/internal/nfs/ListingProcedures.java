@@ -20,11 +20,13 @@ final class ListingProcedures {
 
   private final Export export;
   private final Parents parents;
+  private final Databases databases;
   private final Cookies cookies;
 
-  ListingProcedures(Export export, Parents parents) {
+  ListingProcedures(Export export, Parents parents, Databases databases) {
     this.export = export;
     this.parents = parents;
+    this.databases = databases;
     this.cookies = new Cookies(export);
   }
 
@@ -84,7 +86,9 @@ final class ListingProcedures {
       }
       for (DirectoryPage.Entry entry : page.entries()) {
         FileStat file = entry.stat();
-        parents.seen(new Names.Entry(directory, entry.name()), file);
+        Names.Entry name = new Names.Entry(directory, entry.name());
+        parents.seen(name, file);
+        databases.seen(name, file);
         FileStat described = plus ? file : null;
         if (!add(file.inode(), entry.name(), cookies.issue(entry.name()), described)) {
           return false;

@@ -6,11 +6,14 @@ import io.sandstore.mount.internal.rpc.XdrReader;
 import io.sandstore.mount.internal.rpc.XdrWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
+import io.sandstore.client.SandFile;
 
 /** Dispatches the NFS calls for one cluster. Thread-safe. */
 final class Procedures {
 
   private final Export export;
+  private final Databases databases;
   private final AttributeProcedures attributes;
   private final EntryProcedures entries;
   private final CreationProcedures creations;
@@ -22,12 +25,13 @@ final class Procedures {
     Parents parents = new Parents(export, names);
     SidecarStore store = new SidecarStore(export);
     Sidecars sidecars = new Sidecars(export, names, store, options.macOs());
-    FileContents contents = new FileContents(export, sidecars, store);
+    databases = new Databases(export, names);
+    FileContents contents = new FileContents(export, databases, sidecars, store);
     this.export = export;
     attributes = new AttributeProcedures(export, contents, options.readOnly());
-    entries = new EntryProcedures(export, names, parents, sidecars, contents);
-    creations = new CreationProcedures(export, names, parents, sidecars, contents);
-    listings = new ListingProcedures(export, parents);
+    entries = new EntryProcedures(export, names, parents, databases, sidecars, contents);
+    creations = new CreationProcedures(export, names, parents, databases, sidecars, contents);
+    listings = new ListingProcedures(export, parents, databases);
     data = new DataProcedures(export, contents);
   }
 
@@ -65,7 +69,20 @@ final class Procedures {
     return out.toBuffer();
   }
 
-  Export export() {
-    return export;
+  /** Takes over the files that a killed server had open. */
+  void inherit(List<SandFile> files) {
+    files.forEach(databases::inherit);
+  }
+
+  /** Closes the idle files. */
+  void sweep() {
+    export.table().sweep();
+    databases.sweep();
+  }
+
+  /** Closes the files in use, and commits the journal. */
+  void close() {
+    databases.closeAll();
+    export.close();
   }
 }

@@ -133,7 +133,7 @@ public final class Consulted {
       return;
     }
     try {
-      tree.resolve(
+      tree.resolveForLeases(
               location,
               follow || tree.asksForDirectory(location),
               name -> directories.add(name.parent()))

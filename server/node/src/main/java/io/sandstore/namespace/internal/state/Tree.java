@@ -12,6 +12,7 @@ import io.sandstore.wire.FileType;
 import io.sandstore.wire.Location;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
+import java.util.Iterator;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -136,7 +137,7 @@ public final class Tree {
    * @param caller who must be allowed to search every directory on the way
    */
   public Place resolve(Location location, boolean followLast, Access caller) {
-    return resolve(location, followLast, false, caller, name -> {});
+    return resolve(location, followLast, Purpose.FIND, caller, name -> {});
   }
 
   /**
@@ -145,18 +146,33 @@ public final class Tree {
    * @param looked told of each name that was looked up, there or not
    */
   public Place resolve(Location location, boolean followLast, Consumer<Keys.Dentry> looked) {
-    return resolve(location, followLast, false, Access.unchecked(), looked);
+    return resolve(location, followLast, Purpose.FIND, Access.unchecked(), looked);
+  }
+
+  /**
+   * Finds the place whose leases a request recalls, without checking permissions. It passes {@code
+   * NAME/..} whether or not that directory exists: otherwise a user could learn this from a recall
+   * of its own lease.
+   */
+  public Place resolveForLeases(Location location, boolean followLast, Consumer<Keys.Dentry> looked) {
+    return resolve(location, followLast, Purpose.RECALL, Access.unchecked(), looked);
+  }
+
+  private enum Purpose {
+    FIND,
+    MAKE,
+    RECALL
   }
 
   /** Where a file is to be made: a link is not followed behind which a directory is asked for. */
   public Place resolveToMake(Location location, boolean followLast, Access caller) {
-    return resolve(location, followLast, true, caller, name -> {});
+    return resolve(location, followLast, Purpose.MAKE, caller, name -> {});
   }
 
   private Place resolve(
       Location location,
       boolean followLast,
-      boolean toMake,
+      Purpose purpose,
       Access caller,
       Consumer<Keys.Dentry> looked) {
     String path = location.getPath();
@@ -193,7 +209,7 @@ public final class Tree {
       place = new Place(at, name, inode, last && slash);
       if (inode.isPresent()
           && inode.get().isSymlink()
-          && (!last || (followLast && !(slash && toMake)))) {
+          && (!last || (followLast && !(slash && purpose == Purpose.MAKE)))) {
         if (++symlinks > SYMLINKS_MAX) {
           throw new Refused(Errno.ELOOP, Reason.TOO_MANY_SYMLINKS, name);
         }
@@ -202,6 +218,10 @@ public final class Tree {
         slash |= posix && last && target.endsWith("/");
         atName = target.startsWith("/") ? "/" : atName;
         at = target.startsWith("/") ? inode(Inode.ROOT) : at;
+        place = Place.base(at);
+      } else if (purpose == Purpose.RECALL
+          && inode.filter(Inode::isDirectory).isEmpty()
+          && skipToParent(rest)) {
         place = Place.base(at);
       } else if (!last) {
         at = place.require();
@@ -212,6 +232,20 @@ public final class Tree {
       }
     }
     return place;
+  }
+
+  /** Removes the names up to the {@code ..} that leaves the directory before them, if one does. */
+  private static boolean skipToParent(ArrayDeque<String> rest) {
+    int depth = 1;
+    int names = 0;
+    for (Iterator<String> each = rest.iterator(); depth > 0 && each.hasNext(); names++) {
+      String name = each.next();
+      depth += name.equals("..") ? -1 : name.equals(".") ? 0 : 1;
+    }
+    for (int i = 0; depth == 0 && i < names; i++) {
+      rest.removeFirst();
+    }
+    return depth == 0;
   }
 
   private void prepend(String target, ArrayDeque<String> rest) {

@@ -31,6 +31,8 @@ import io.sandstore.wire.Member;
 import io.sandstore.wire.MutateOrBuilder;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.ReapOrphans;
+import io.sandstore.node.internal.peer.StatusPoll;
+import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -153,6 +155,7 @@ public final class Evictor extends PeriodicJob {
   private final AtomicLong evicted = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
   private final boolean inMemory;
+  private final MemberClocks clocks;
   private final ExpiryClock date;
   private final CacheSurvey survey = new CacheSurvey();
   private CacheFiles.Position cursor = CacheFiles.Position.BEGIN;
@@ -171,6 +174,7 @@ public final class Evictor extends PeriodicJob {
       BlockPlane blocks,
       Budget budget,
       CacheUses uses,
+      StatusPoll<List<NodeStatus>> otherNodes,
       NodeConfig.Cache config,
       EvictionPolicy policy,
       boolean inMemory) {
@@ -187,7 +191,8 @@ public final class Evictor extends PeriodicJob {
     this.pressure =
         new CachePressure(clock, namespace, blocks, budget, config.highPercent(), inMemory);
     this.emptied = new EmptiedDirectories(clock, namespace);
-    this.date = new ExpiryClock(clock, namespace::dateMs);
+    this.clocks = new MemberClocks(clock, otherNodes);
+    this.date = new ExpiryClock(clock, clocks, namespace::dateMs);
   }
 
   public CacheUses uses() {
@@ -221,6 +226,7 @@ public final class Evictor extends PeriodicJob {
       uses.begin();
       tell();
       if (commands.coordinates()) {
+        clocks.poll();
         evictPeriodically();
       }
       if (inMemory

@@ -14,13 +14,15 @@ final class ExpiryClock {
   private static final Duration SETTLE = Duration.ofSeconds(10);
 
   private final Clock clock;
+  private final MemberClocks members;
   private final LongSupplier appliedDateMs;
   private long dateMs;
   private long datedAtNanos;
   private long leapedAtNanos;
 
-  ExpiryClock(Clock clock, LongSupplier appliedDateMs) {
+  ExpiryClock(Clock clock, MemberClocks members, LongSupplier appliedDateMs) {
     this.clock = clock;
+    this.members = members;
     this.appliedDateMs = appliedDateMs;
     this.datedAtNanos = clock.nanos();
     this.leapedAtNanos = datedAtNanos;
@@ -47,6 +49,7 @@ final class ExpiryClock {
   /** Returns a date that has certainly been reached, or 0 while the date is in doubt. */
   synchronized long certainMs() {
     boolean settled = clock.nanos() - leapedAtNanos >= SETTLE.toNanos();
-    return settled ? Math.min(nowMs(), clock.millis() + SKEW_MS) : 0;
+    long reached = members.reachedMs();
+    return settled && reached != 0 ? Math.min(nowMs(), reached + SKEW_MS) : 0;
   }
 }

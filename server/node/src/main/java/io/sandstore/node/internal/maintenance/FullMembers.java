@@ -11,8 +11,7 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * Finds, on the primary, the other members that have reached their disk limits. They cannot reject
- * the log, so metadata and small files would use up their headroom until they are evicted.
+ * Finds, on the primary, the other members whose full disks stop writes. They cannot reject the log, so metadata and small files would use up their headroom or reserve.
  */
 public final class FullMembers extends PeriodicJob {
 
@@ -35,7 +34,7 @@ public final class FullMembers extends PeriodicJob {
         isPrimary.getAsBoolean() ? otherNodes.get(clock.deadline(INTERVAL)) : List.of();
     shortage =
         others.stream()
-            .filter(Health::stopsGrowth)
+            .filter(node -> Health.stopsGrowth(node, others))
             .findFirst()
             .map(node -> "the disk of " + node.getName() + ": " + node.getDiskShortage());
   }
