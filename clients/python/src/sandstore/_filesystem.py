@@ -9,6 +9,7 @@ from datetime import datetime
 from functools import partial
 from glob import has_magic
 from importlib import import_module
+from itertools import accumulate
 from shutil import copyfileobj
 from typing import Any, ClassVar
 from urllib.parse import quote
@@ -23,6 +24,7 @@ from ._listing import Child, children
 from ._open_files import Download, Upload
 from ._streams import ObjectReader, ObjectWriter
 from ._transport import Request, bucket_path, object_path, xml_document
+from ._workspaces import Undo, _undo, _waiver
 
 PROTOCOL = "sandstore"
 
@@ -250,17 +252,34 @@ class FileSystem(fsspec.AbstractFileSystem):  # type: ignore[misc]
                 found.add(each)
         return sorted(found)
 
-    def rm(self, path: str | list[str], recursive: bool = False, maxdepth: int | None = None) -> None:
+    def rm(
+        self,
+        path: str | list[str],
+        recursive: bool = False,
+        maxdepth: int | None = None,
+        snapshot: bool = True,
+    ) -> list[Undo]:
+        """Saves each directory first, unless `snapshot` is false, and returns the ways back."""
+        if recursive and maxdepth is not None:
+            raise ValueError("rm does not support maxdepth: pass it the result of find")
+        undos, trees = [], set[str]()
         with Failures("delete") as failures:
-            tops = self._victims(path)
-            if not recursive:
-                _in_parallel(self.rm_file, tops, failures)
-                return
-            found = []
-            for top in tops:
-                with failures.of(top):
-                    found += self._tree(top, maxdepth) or [self.info(top)]
-            self._delete_all(found, failures)
+            files = []
+            for each in self._victims(path):
+                if not trees.isdisjoint(accumulate(each.split("/"), "{}/{}".format)):
+                    continue
+                with failures.of(each):
+                    if recursive and self.isdir(each):
+                        trees.add(each)
+                        undos.append(self._remove_tree(each, snapshot))
+                    else:
+                        files.append(each)
+            _in_parallel(self.rm_file, files, failures)
+        return list(filter(None, undos))
+
+    def _remove_tree(self, path: str, snapshot: bool) -> Undo | None:
+        routes = self._client().workspaces
+        return _undo(routes._call("POST", "remove", directory=path, no_snapshot=_waiver(snapshot)))
 
     def _delete_all(self, entries: list[_Info], failures: Failures) -> None:
         """Deletes exactly these. A directory that has other files keeps them."""

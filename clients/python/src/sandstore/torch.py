@@ -134,7 +134,7 @@ def load(
             load each rank's own, while an added rank keeps those that its state has; raise `ValueError`;
             keep the values that the state has on all ranks; or load the first rank's.
             Floating-point tensors, such as batch norm's statistics, always get the first rank's.
-        subset: Adds nothing to the dicts and lists in `state` that are not empty, and lets a module lack keys.
+        subset: Adds nothing to the dicts and lists in `state` that are not empty. A module may lack keys.
 
     Raises:
         ValueError: The checkpoint lacks a top-level key, a tensor or an object of the state, a tensor has

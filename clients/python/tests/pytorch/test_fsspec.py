@@ -162,6 +162,16 @@ def test_recursive_operations_finish_the_rest_and_name_each_failure(fs, bucket, 
     ]
 
 
+def test_recursive_delete_returns_the_way_back(fs, client, bucket):
+    files = {f"{bucket}/{key}": b"data" for key in ("a/b/c/file", "a/b/other", "stays")}
+    fs.pipe(files)
+    (undo,) = fs.rm([f"{bucket}/a/b", f"{bucket}/a/b/c"], recursive=True)
+    assert fs.find(bucket) == [f"{bucket}/stays"]
+    client.snapshots.restore(undo.directory, undo.snapshot)
+    assert fs.cat(list(files)) == files
+    assert fs.rm(f"{bucket}/a", recursive=True, snapshot=False) == []
+
+
 def test_brackets_in_a_name_never_delete_or_move_other_files(fs, bucket):
     fs.pipe({f"{bucket}/s/page": b"", f"{bucket}/[slug]/page": b"slug"})
     fs.mv(f"{bucket}/[slug]/*", f"{bucket}/[id]/")

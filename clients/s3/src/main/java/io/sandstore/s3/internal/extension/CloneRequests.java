@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
@@ -183,6 +184,15 @@ final class CloneRequests {
     pruneParents();
     if (undo.isPresent()) {
       request.describe(undo.get(), result);
+    }
+  }
+
+  /** Like {@link #discard}, for any directory. */
+  void remove(ObjectNode result) throws IOException {
+    var undos = TreeRemoval.remove(store.client(), request.path(), request.undoMode());
+    pruneParents();
+    for (Undo undo : undos) {
+      request.describe(undo, result);
     }
   }
 

@@ -43,6 +43,7 @@ public final class WorkspaceRoutes {
     DIFF("GetDiff", "GET diff", "directory base max-entries continuation-token"),
     PROMOTE("PromoteClone", "POST promote", "directory source force merge version no-snapshot"),
     DISCARD("DiscardClone", "POST discard", "directory no-snapshot"),
+    REMOVE("RemoveTree", "POST remove", "directory no-snapshot"),
     GET_QUOTAS("GetQuotas", "GET quota", "directory"),
     PUT_QUOTA("PutQuota", "PUT quota", "directory max-bytes max-files"),
     GET_USER_QUOTA("GetUserQuota", "GET user-quota", "user"),
@@ -98,8 +99,8 @@ public final class WorkspaceRoutes {
     } catch (PosixException e) {
       throw translate(action, e);
     }
-    if (action == Action.CLONE || action == Action.PROMOTE || action == Action.DISCARD) {
-      settings.invalidate(); // The clone may be a bucket.
+    if (List.of(Action.CLONE, Action.PROMOTE, Action.DISCARD, Action.REMOVE).contains(action)) {
+      settings.invalidate(); // The directory may be a bucket.
     }
     exchange.answer(200, "application/json", result.toString().getBytes(UTF_8));
   }
@@ -133,6 +134,7 @@ public final class WorkspaceRoutes {
       case DIFF -> new CloneRequests(request).diff(result);
       case PROMOTE -> new CloneRequests(request).promote(result);
       case DISCARD -> new CloneRequests(request).discard(result);
+      case REMOVE -> new CloneRequests(request).remove(result);
       case GET_QUOTAS -> new QuotaRequests(request).get(result);
       case PUT_QUOTA -> new QuotaRequests(request).set();
       case GET_USER_QUOTA -> new QuotaRequests(request).getOfUser(result);
