@@ -26,7 +26,7 @@ class Ending(Enum):
 def ending_during(error: BaseException) -> Ending:
     """Classifies a `close` during an exception that was raised after the file was opened."""
     frames = [frame for frame, _ in walk_tb(error.__traceback__)]
-    if isinstance(error, SystemExit) and error.code in (None, 0):
+    if type(error) is SystemExit and error.code in (None, 0):
         handlers = [getattr(signal.getsignal(each), "__code__", None) for each in signal.valid_signals()]
         if any(frame.f_code in handlers for frame in frames):
             return Ending.TERMINATED

@@ -212,7 +212,8 @@ class TouchedTest {
       link.setTarget("/secret/" + guess + "/../../mine");
       apply(Command.newBuilder().setSymlink(link).build());
       Mkdir.Builder probe = Mkdir.newBuilder().setLocation(at("/" + guess + "/new"));
-      recalled.add(namespace.leases().touched(Command.newBuilder().setMkdir(probe).build()).inodes());
+      recalled.add(
+          namespace.leases().touched(Command.newBuilder().setMkdir(probe).build()).inodes());
     }
     assertThat(recalled).hasSize(1);
   }

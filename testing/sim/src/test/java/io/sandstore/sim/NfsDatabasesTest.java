@@ -88,8 +88,8 @@ class NfsDatabasesTest {
           for (int i = 0; i < 3; i++) {
             nfs.sleep(IDLE);
             assertThat(isFree(nfs)).isTrue();
-            nfs.client.write(database, 16 + i, PAGE, true);
             nfs.client.setMtime(database, i);
+            nfs.client.write(database, 16 + i, PAGE, true);
           }
         });
   }

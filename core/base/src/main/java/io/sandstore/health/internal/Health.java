@@ -3,10 +3,10 @@ package io.sandstore.health.internal;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;
-import java.util.function.Predicate;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * A cluster's health: a pure function of what its nodes report (decision 77). A node of an earlier

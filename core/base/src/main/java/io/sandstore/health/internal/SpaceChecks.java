@@ -112,7 +112,13 @@ record SpaceChecks(Reports reports, List<Condition> found) {
       active.stream()
           .filter(node -> Health.stopsGrowth(node, active))
           .findFirst()
-          .ifPresent(node -> addFull(node.getName() + (node.getDiskLimits().isEmpty() ? " reports " + node.getDiskShortage() : " has reached its disk limit")));
+          .ifPresent(
+              node ->
+                  addFull(
+                      node.getName()
+                          + (node.getDiskLimits().isEmpty()
+                              ? " reports " + node.getDiskShortage()
+                              : " has reached its disk limit")));
     }
   }
 

@@ -40,7 +40,12 @@ final class CreationProcedures {
   private final FileContents contents;
 
   CreationProcedures(
-      Export export, Names names, Parents parents, Databases databases, Sidecars sidecars, FileContents contents) {
+      Export export,
+      Names names,
+      Parents parents,
+      Databases databases,
+      Sidecars sidecars,
+      FileContents contents) {
     this.export = export;
     this.names = names;
     this.parents = parents;
@@ -74,7 +79,8 @@ final class CreationProcedures {
     if (sidecar.isPresent()) {
       reply(out, entry, sidecar.get(), contents.setAttributes(sidecar.get(), values.onlySize()));
     } else {
-      reply(out, entry, databases.changeName(entry, () -> createFile(entry, values, how == GUARDED)));
+      reply(
+          out, entry, databases.changeName(entry, () -> createFile(entry, values, how == GUARDED)));
     }
   }
 

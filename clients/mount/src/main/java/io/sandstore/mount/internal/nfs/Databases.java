@@ -140,7 +140,16 @@ final class Databases {
   /** As {@link Export#setAttributes}. */
   FileStat setAttributes(long inode, NewAttributes values) throws IOException {
     LockFence.Action<FileStat> set = () -> export.setAttributes(inode, values);
-    return values.size().isPresent() ? change(inode, set) : set.run();
+    if (values.size().isPresent()) {
+      return change(inode, set);
+    }
+    Optional<Version> read = versions.get(inode);
+    boolean current = read.isPresent() && read.get().equals(version(inode));
+    FileStat file = set.run();
+    if (current) { // This mount's own change of the time outdates nothing.
+      versions.put(inode, new Version(file.size(), file.mtime()));
+    }
+    return file;
   }
 
   /** Runs an action that creates or removes a name, which may be that of a journal file. */
@@ -230,7 +239,8 @@ final class Databases {
       }
       Version now = version(inode);
       if (!versions.get(inode).orElse(now).equals(now)) {
-        throw rejection(inode, "another machine has changed it since this one read it; mount again");
+        throw rejection(
+            inode, "another machine has changed it since this one read it; mount again");
       }
       claims.put(inode, claim);
       return Optional.of(claim);
@@ -264,7 +274,8 @@ final class Databases {
   }
 
   private void releaseIfClosed(long inode, Claim claim, long used) throws IOException {
-    Optional<FileStat> file = Attempts.get(() -> export.inodes().stat(inode).stat(), Errno.ESTALE, Errno.ENOENT);
+    Optional<FileStat> file =
+        Attempts.get(() -> export.inodes().stat(inode).stat(), Errno.ESTALE, Errno.ENOENT);
     if (file.isEmpty() || file.get().links() == 0) {
       release(inode, claim, used, Version.OUTDATED);
     } else if (!mayHaveJournal(claim)) {

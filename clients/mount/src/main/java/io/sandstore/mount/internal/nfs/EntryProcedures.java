@@ -19,7 +19,12 @@ final class EntryProcedures {
   private final FileContents contents;
 
   EntryProcedures(
-      Export export, Names names, Parents parents, Databases databases, Sidecars sidecars, FileContents contents) {
+      Export export,
+      Names names,
+      Parents parents,
+      Databases databases,
+      Sidecars sidecars,
+      FileContents contents) {
     this.export = export;
     this.names = names;
     this.parents = parents;
@@ -60,10 +65,12 @@ final class EntryProcedures {
   void remove(XdrReader in, XdrWriter out) throws IOException {
     Names.Entry entry = names.read(in);
     if (!sidecars.remove(entry)) {
-      databases.changeName(entry, () -> {
-        directoryOf(entry).unlink(entry.name());
-        return entry;
-      });
+      databases.changeName(
+          entry,
+          () -> {
+            directoryOf(entry).unlink(entry.name());
+            return entry;
+          });
       sidecars.removeShadowed(entry);
     }
     export.writeChange(out, entry.directory());

@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.client.SandFile;
 import io.sandstore.mount.internal.rpc.RpcCall;
 import io.sandstore.mount.internal.rpc.RpcReplies;
 import io.sandstore.mount.internal.rpc.XdrReader;
@@ -7,7 +8,6 @@ import io.sandstore.mount.internal.rpc.XdrWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
-import io.sandstore.client.SandFile;
 
 /** Dispatches the NFS calls for one cluster. Thread-safe. */
 final class Procedures {

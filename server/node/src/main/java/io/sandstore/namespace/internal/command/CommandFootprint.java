@@ -204,7 +204,8 @@ final class CommandFootprint {
     }
     try {
       Tree.Place place =
-          tree.resolveForLeases(location, follow, name -> looked.add(new Name(name.parent(), name.name())));
+          tree.resolveForLeases(
+              location, follow, name -> looked.add(new Name(name.parent(), name.name())));
       boolean names =
           effect == Effect.CHANGES || (effect == Effect.ADDS && place.inode().isEmpty());
       place

@@ -12,9 +12,9 @@ import io.sandstore.wire.FileType;
 import io.sandstore.wire.Location;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
-import java.util.Iterator;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -154,7 +154,8 @@ public final class Tree {
    * NAME/..} whether or not that directory exists: otherwise a user could learn this from a recall
    * of its own lease.
    */
-  public Place resolveForLeases(Location location, boolean followLast, Consumer<Keys.Dentry> looked) {
+  public Place resolveForLeases(
+      Location location, boolean followLast, Consumer<Keys.Dentry> looked) {
     return resolve(location, followLast, Purpose.RECALL, Access.unchecked(), looked);
   }
 

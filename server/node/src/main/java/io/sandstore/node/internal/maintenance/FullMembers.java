@@ -11,7 +11,8 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * Finds, on the primary, the other members whose full disks stop writes. They cannot reject the log, so metadata and small files would use up their headroom or reserve.
+ * Finds, on the primary, the other members whose full disks stop writes. They cannot reject the
+ * log, so metadata and small files would use up their headroom or reserve.
  */
 public final class FullMembers extends PeriodicJob {
 
