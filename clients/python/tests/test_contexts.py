@@ -85,6 +85,11 @@ def test_a_local_cluster_hides_the_current_context_but_not_a_named_one(save, mon
     assert settings(Client()) == A
 
 
+def test_a_chosen_context_precedes_a_local_cluster(save):
+    (save("version = 2\nchosen = true\n" + LOCAL).parent / ".cluster").mkdir()
+    assert settings(Client()) == A
+
+
 def test_a_pickled_client_keeps_its_cluster(save):
     save(LOCAL)
     pickled = pickle.dumps(Client())
@@ -95,7 +100,7 @@ def test_a_pickled_client_keeps_its_cluster(save):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("version = 2\n[a]\nnew = 1", "line 1: this release reads only version 1"),
+        ("version = 3\n[a]\nnew = 1", "line 1: this release reads only versions 1 and 2"),
         (LOCAL + "hunter2", "line 6: expected"),
         (LOCAL + "hunter2=", "line 6: unknown key"),
         (LOCAL + "s3_secret_key = hunter2", "line 6: s3_secret_key is set twice"),

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 _BYTES_MAX = 1 << 20
-_VERSION = "1"
-_PREAMBLE_KEYS = ("version", "current")
+_VERSIONS = ("1", "2")
+_PREAMBLE_KEYS = ("version", "current", "chosen")
 _KEYS = ("target", "certs", "s3_endpoint", "s3_access_key", "s3_secret_key", "s3_ca_bundle", "source")
 
 # The mark of UTF-32 starts with that of UTF-16, so it comes first.
@@ -42,11 +42,13 @@ def find(name: str | None) -> Context | None:
     """Returns the named context, or else that of ``SANDSTORE_CONTEXT``, or else the current one if any."""
     name = name or os.environ.get("SANDSTORE_CONTEXT", "").strip()
     path = _location()
-    if not name and (path is None or os.path.isdir(".cluster")):
-        return None  # Next to a local cluster, the command line does not use the current context either.
+    if not name and path is None:
+        return None
     if path is None:
         raise ValueError(f"cannot use context {name!r}: SANDSTORECONFIG is 'off', or HOME is not set")
     preamble, sections = _read(path)
+    if not name and preamble.get("chosen") != "true" and os.path.isdir(".cluster"):
+        return None  # As on the command line, only a chosen context precedes a local cluster.
     name = name or preamble.get("current", "")
     if not name:
         return None
@@ -130,8 +132,8 @@ def _parse(origin: str, text: str) -> tuple[dict[str, str], dict[str, dict[str, 
             key, value = _assignment(where, line, _KEYS if sections else _PREAMBLE_KEYS)
             if settings.get(key):
                 raise ValueError(f"{where}: {key} is set twice")
-            if key == "version" and value != _VERSION:
-                raise ValueError(f"{where}: this release reads only version {_VERSION}: upgrade it")
+            if key == "version" and value not in _VERSIONS:
+                raise ValueError(f"{where}: this release reads only versions 1 and 2: upgrade it")
             settings[key] = value
     return preamble, sections
 

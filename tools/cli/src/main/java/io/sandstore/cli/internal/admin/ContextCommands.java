@@ -29,8 +29,8 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     description =
         "A context holds a cluster's addresses, certificate, S3 endpoint and S3 key. Commands use "
-            + "the current context unless an option, a variable or a local cluster selects another "
-            + "cluster. Contexts are stored in ~/.config/sandstore/contexts, or in the file that "
+            + "the current context unless an option or a variable selects another "
+            + "cluster. One that was not chosen with 'use' also yields to a local cluster. Contexts are stored in ~/.config/sandstore/contexts, or in the file that "
             + "SANDSTORECONFIG names. See docs/guides/contexts.md.",
     synopsisSubcommandLabel = "(add | use | list | remove | renew)",
     subcommands = {
@@ -139,7 +139,7 @@ public final class ContextCommands {
     @Option(names = "--replace", description = "overwrite a context with this name")
     boolean replace;
 
-    @Option(names = "--use", description = "make it the current context")
+    @Option(names = "--use", description = "make it the current context, as 'context use' does")
     boolean use;
 
     @Override
@@ -194,7 +194,7 @@ public final class ContextCommands {
     }
   }
 
-  @Command(name = "use", description = "Set the current context.")
+  @Command(name = "use", description = "Set the current context. It takes precedence over a local cluster.")
   static final class Use extends Subcommand {
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "name as shown by 'list'")
     String name = "";
@@ -207,12 +207,12 @@ public final class ContextCommands {
       if (name.isEmpty() != none) {
         throw new IllegalArgumentException("expected either NAME or --none");
       }
-      String current = editor.file().update(before -> before.withCurrent(name)).current();
+      Contexts after = editor.file().update(before -> before.withChosen(name));
       if (none) {
         System.out.println("no context is current");
       } else {
-        System.out.println("the current context is " + current);
-        editor.warnIfOverridden(current);
+        System.out.println("the current context is " + after.current());
+        editor.warnIfOverridden(after);
       }
     }
   }
@@ -250,7 +250,7 @@ public final class ContextCommands {
       rows.forEach(row -> System.out.printf(format, row.toArray()));
       String current = contexts.current();
       if (contexts.find(current).isPresent()) {
-        editor.warnIfOverridden(current);
+        editor.warnIfOverridden(contexts);
       } else if (!current.isEmpty()) {
         Output.warn(
             "the current context '%s' does not exist: choose one with 'sandstore context use'"

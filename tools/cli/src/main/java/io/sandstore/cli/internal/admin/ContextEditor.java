@@ -51,10 +51,13 @@ final class ContextEditor {
               Contexts added =
                   before.with(withCertificates(context, certificates).with(Setting.TARGET, target));
               boolean hasCurrent = before.find(before.current()).isPresent();
-              return use || !hasCurrent ? added.withCurrent(context.name()) : added;
+              if (use) {
+                return added.withChosen(context.name());
+              }
+              return hasCurrent ? added : added.withCurrent(context.name());
             });
     if (after.isCurrent(context)) {
-      warnIfOverridden(context.name());
+      warnIfOverridden(after);
       return "context %s at %s is the current context".formatted(context.name(), target);
     }
     return "context %s is at %s; the current context remains %s. To switch: sandstore context use %s"
@@ -104,14 +107,21 @@ final class ContextEditor {
     return contexts.all().stream().filter(each -> each.get(Setting.SOURCE).equals(source)).toList();
   }
 
-  void warnIfOverridden(String current) {
+  void warnIfOverridden(Contexts contexts) {
+    String current = contexts.current();
+    String precedes = " takes precedence over the current context: pass --context " + current;
     defaults
-        .override()
-        .ifPresent(
-            winner ->
-                Output.warn(
-                    Escapes.value(
-                        "%s takes precedence over the current context: pass --context %s"
-                            .formatted(winner, current))));
+        .overridingVariable()
+        .map(variable -> variable + precedes)
+        .or(
+            () ->
+                defaults
+                    .localCluster()
+                    .filter(_ -> !contexts.isChosen())
+                    .map(
+                        local ->
+                            local + precedes
+                                + ", or run 'sandstore context use %s'".formatted(current)))
+        .ifPresent(text -> Output.warn(Escapes.value(text)));
   }
 }

@@ -25,8 +25,14 @@ public final class Contexts {
   static final int COUNT_MAX = 1000;
 
   private static final String VERSION = "1";
+
+  /** Adds the key {@code chosen}. A file has this version only while it needs it. */
+  private static final String VERSION_WITH_CHOICE = "2";
+
+  private static final String CHOSEN_KEY = "chosen";
   private static final String VERSION_KEY = "version";
   private static final String CURRENT_KEY = "current";
+  private static final List<String> PREAMBLE_KEYS = List.of(VERSION_KEY, CURRENT_KEY, CHOSEN_KEY);
   private static final Pattern HEADER = Pattern.compile("\\[(.*)]");
   private static final Pattern ASSIGNMENT = Pattern.compile("([\\w-]+)\\s*=(.*)");
 
@@ -100,14 +106,17 @@ public final class Contexts {
   }
 
   private void parsePreamble(String key, TextFile.Line value) {
-    if (!key.equals(VERSION_KEY) && !key.equals(CURRENT_KEY)) {
-      throw value.error("only version and current may precede the first [NAME]");
+    if (!PREAMBLE_KEYS.contains(key)) {
+      throw value.error("only version, current and chosen may precede the first [NAME]");
     }
     if (preamble.put(key, value) != null) {
       throw value.error(key + " is set twice");
     }
-    if (key.equals(VERSION_KEY) && !value.text().equals(VERSION)) {
-      throw value.error("this release reads only version %s: upgrade it".formatted(VERSION));
+    if (key.equals(VERSION_KEY) && !List.of(VERSION, VERSION_WITH_CHOICE).contains(value.text())) {
+      throw value.error("this release reads only versions 1 and 2: upgrade it");
+    }
+    if (key.equals(CHOSEN_KEY) && !value.text().matches("true|false")) {
+      throw value.error("chosen must be true or false");
     }
   }
 
@@ -126,7 +135,7 @@ public final class Contexts {
   }
 
   private static IllegalArgumentException unknownKey(String key, TextFile.Line line) {
-    if (key.equals(VERSION_KEY) || key.equals(CURRENT_KEY)) {
+    if (PREAMBLE_KEYS.contains(key)) {
       return line.error(key + " must precede the first [NAME]");
     }
     return line.error(
@@ -175,18 +184,43 @@ public final class Contexts {
     return context.name().equalsIgnoreCase(current());
   }
 
-  /** Sets the current context. An empty name selects none. */
+  /** Returns true if the user has chosen the current context, so that it precedes a local cluster. */
+  public boolean isChosen() {
+    TextFile.Line line = preamble.get(CHOSEN_KEY);
+    return line != null && line.text().equals("true") && !current().isEmpty();
+  }
+
+  /** Sets a current context that the user has not asked for. An empty name selects none. */
   public Contexts withCurrent(String name) {
+    Contexts result = withKey(CURRENT_KEY, name.isEmpty() ? "" : require(name).name());
+    return preamble.containsKey(CHOSEN_KEY)
+        ? result.withKey(CHOSEN_KEY, "").withKey(VERSION_KEY, VERSION)
+        : result;
+  }
+
+  /** Like {@link #withCurrent}, at the user's request. */
+  public Contexts withChosen(String name) {
+    return name.isEmpty()
+        ? withCurrent(name)
+        : withCurrent(name).withKey(VERSION_KEY, VERSION_WITH_CHOICE).withKey(CHOSEN_KEY, "true");
+  }
+
+  /** Sets a key of the preamble, after those that precede it. An empty value removes it. */
+  private Contexts withKey(String key, String value) {
     List<String> edited = new ArrayList<>(lines);
-    TextFile.Line before = preamble.get(CURRENT_KEY);
-    TextFile.Line version = preamble.get(VERSION_KEY);
-    int index = version == null ? 0 : version.number();
+    int index =
+        PREAMBLE_KEYS.subList(0, PREAMBLE_KEYS.indexOf(key)).stream()
+            .map(preamble::get)
+            .mapToInt(earlier -> earlier == null ? 0 : earlier.number())
+            .max()
+            .orElse(0);
+    TextFile.Line before = preamble.get(key);
     if (before != null) {
       index = before.number() - 1;
       edited.remove(index);
     }
-    if (!name.isEmpty()) {
-      edited.add(index, CURRENT_KEY + " = " + require(name).name());
+    if (!value.isEmpty()) {
+      edited.add(index, key + " = " + value);
     }
     return new Contexts(origin, edited);
   }

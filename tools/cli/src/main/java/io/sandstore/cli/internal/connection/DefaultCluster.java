@@ -17,7 +17,8 @@ import java.util.stream.Stream;
 
 /**
  * Chooses between the local cluster and the current context, for a command that names no cluster.
- * Any sign of a local cluster wins, so that creating a context does not redirect a script.
+ * A context that the user has chosen wins. Otherwise any sign of a local cluster does, so that
+ * creating a context does not redirect a script.
  *
  * @param environment the process's variables
  * @param directories where {@code make up} keeps its cluster, in order of preference
@@ -61,11 +62,13 @@ public record DefaultCluster(
    */
   Optional<Context> currentContext(String certificates) {
     Optional<ContextFile> file = ContextFile.of(environment).filter(f -> Files.exists(f.path()));
-    if (file.isEmpty() || directory().isPresent() || isListening()) {
+    if (file.isEmpty()) {
       return Optional.empty();
     }
     Contexts contexts = read(file.get());
-    if (contexts.current().isEmpty()) {
+    if (contexts.isChosen()) {
+      return Optional.of(contexts.require(contexts.current()));
+    } else if (contexts.current().isEmpty() || localCluster().isPresent()) {
       return Optional.empty();
     }
     Context current = contexts.require(contexts.current());
@@ -104,18 +107,28 @@ public record DefaultCluster(
     }
   }
 
-  /** Names what takes precedence over the current context, if anything does. */
-  public Optional<String> override() {
+  /** Names the variable that takes precedence over the current context, if one is set. */
+  public Optional<String> overridingVariable() {
     return Stream.of(SEEDS_VARIABLE, CONTEXT_VARIABLE)
         .filter(name -> !variable(name).isEmpty())
-        .findFirst()
-        .or(() -> directory().map(path -> "the local cluster in " + path))
+        .findFirst();
+  }
+
+  /** Describes the local cluster, if there is a sign of one. */
+  public Optional<String> localCluster() {
+    return directory()
+        .map(path -> "the local cluster in " + path)
         .or(() -> Optional.of("the local cluster").filter(_ -> isListening()));
+  }
+
+  /** Returns the name of the context that the user has chosen over a local cluster. */
+  public Optional<String> chosenName() {
+    return readQuietly().filter(Contexts::isChosen).map(Contexts::current);
   }
 
   /** Explains why nothing responds at the local addresses, and how to get a cluster. */
   String absence() {
-    String current = currentName();
+    String current = readQuietly().map(Contexts::current).orElse("");
     String start = "start one with 'make up' or 'sandstore cluster up'";
     Optional<Path> directory = directory();
     if (directory.isPresent()) {
@@ -133,11 +146,11 @@ public record DefaultCluster(
         .formatted(start);
   }
 
-  private String currentName() {
+  private Optional<Contexts> readQuietly() {
     try {
-      return ContextFile.of(environment).map(file -> read(file).current()).orElse("");
+      return ContextFile.of(environment).map(DefaultCluster::read);
     } catch (IllegalArgumentException _) {
-      return ""; // The command does not depend on the file.
+      return Optional.empty(); // The command does not depend on the file.
     }
   }
 }

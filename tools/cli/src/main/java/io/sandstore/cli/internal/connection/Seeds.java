@@ -59,7 +59,7 @@ public final class Seeds {
       paramLabel = "HOST[:PORT][,...]",
       description =
           "addresses of some or all nodes, by default on port 9070 (default: $SANDSTORE_SEEDS, "
-              + "else the local cluster of 'make up', else the current context)")
+              + "else the context of 'sandstore context use', else the local cluster of 'make up', else the current context)")
   String seeds = "";
 
   @Option(

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.local;
 
+import io.sandstore.cli.internal.connection.DefaultCluster;
 import io.sandstore.cli.internal.admin.DataDirectory;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.output.Output;
@@ -228,6 +229,13 @@ public final class ClusterCommand {
           "S3: %s://%s, key and secret in %s"
               .formatted(gateway.scheme(), LocalGateway.ADDRESS, gateway.keySource()));
     }
+    DefaultCluster.ofProcess()
+        .chosenName()
+        .ifPresent(
+            name ->
+                Output.warn(
+                    "commands go to the context %s; for this cluster, run 'sandstore context use --none'"
+                        .formatted(name)));
     return 0;
   }
 

@@ -64,6 +64,17 @@ class ContextFileTest {
   }
 
   @Test
+  void onlyAFileWithAChosenContextHasVersionTwo() throws IOException {
+    Path second = FIXTURE.resolveSibling("contexts-v2");
+    assertThat(read(Files.readAllBytes(FIXTURE)).isChosen()).isFalse();
+    file().update(before -> before.withChosen("prod"));
+    assertThat(file().path()).hasSameBinaryContentAs(second);
+    assertThat(read(Files.readAllBytes(second)).isChosen()).isTrue();
+    file().update(before -> before.withChosen("").withCurrent("prod"));
+    assertThat(file().path()).hasSameBinaryContentAs(FIXTURE);
+  }
+
+  @Test
   void versionOneIsReadAndEditedHoweverAnEditorSavedIt() throws IOException {
     String text = Files.readString(FIXTURE);
     String windows = MARK + text.replace("\n", "\r\n");
@@ -102,7 +113,7 @@ class ContextFileTest {
   @Test
   void malformedFileIsReportedByLineWithoutItsSecrets() {
     Map.of(
-            "version = 2\n[a]\nnew = 1", "line 1: this release reads only version 1",
+            "version = 3\n[a]\nnew = 1", "line 1: this release reads only versions 1 and 2",
             "[a]\nhunter2", "line 2: expected [NAME] or key = value",
             "[a]\nhunter2=", "line 2: unknown key",
             "[a]\ns3_secret_key = 'hunter2", "line 2: a quote is not closed",
@@ -110,7 +121,7 @@ class ContextFileTest {
             "[a]\n[A]", "line 2: context 'A' is defined twice",
             "[../a]", "line 1: a context's name",
             "[a]\ncurrent = a", "line 2: current must precede",
-            "target = hunter2", "line 1: only version and current")
+            "target = hunter2", "line 1: only version, current")
         .forEach(
             (text, message) ->
                 assertThatIllegalArgumentException()

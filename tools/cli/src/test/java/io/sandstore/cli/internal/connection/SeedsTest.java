@@ -90,6 +90,16 @@ class SeedsTest {
   }
 
   @Test
+  void chosenContextWinsOverALocalClusterAndItsCertificate() throws IOException {
+    Files.createDirectory(directory.resolve(".cluster"));
+    ContextFile.require(environment).update(before -> before.withChosen("prod"));
+    assertThat(seeds("rm /a").text()).isEqualTo(PROD);
+    assertThat(seeds("rm /a --certs other").text()).isEqualTo(PROD);
+    ContextFile.require(environment).update(before -> before.withChosen(""));
+    assertThat(seeds("rm /a").text()).isEqualTo(local);
+  }
+
+  @Test
   void explicitAddressGetsNoCertificateFromAContext() {
     assertThat(seeds("ls -t " + PROD).certificates()).isEmpty();
   }
@@ -102,12 +112,12 @@ class SeedsTest {
   }
 
   @Test
-  void runningLocalClusterWinsWithoutItsDirectoryAndOverABrokenFile() throws IOException {
+  void runningLocalClusterWinsWithoutItsDirectoryButNotOverABrokenFile() throws IOException {
     try (ServerSocket node = new ServerSocket(0, 8, InetAddress.ofLiteral("127.0.0.1"))) {
       local = "127.0.0.1:" + node.getLocalPort();
       assertThat(seeds("ls").text()).isEqualTo(local);
       save("broken");
-      assertThat(seeds("ls").text()).isEqualTo(local);
+      assertThatIllegalArgumentException().isThrownBy(() -> seeds("ls").text());
     }
     assertThat(seeds("ls -t h:1").text()).isEqualTo("h:1");
   }
