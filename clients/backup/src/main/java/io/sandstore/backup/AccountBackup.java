@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import java.util.Optional;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
@@ -19,7 +20,7 @@ import java.util.TreeSet;
 import java.util.function.LongUnaryOperator;
 
 /**
- * Records the quotas of directories and, on request, a cluster's groups, users, S3 keys and the
+ * Records the quotas of directories and, if the caller may list them, a cluster's groups, users, S3 keys and the
  * quotas of users. The cluster gives clients no secrets, so tokens, which consist of a secret hash,
  * cannot be included.
  */
@@ -31,10 +32,18 @@ final class AccountBackup {
   private final List<Account> accounts = new ArrayList<>();
   private final List<Quotas.Quota> quotas;
 
-  AccountBackup(SandstoreClient client, boolean withAccounts) throws IOException {
-    this.withAccounts = withAccounts;
+  /**
+   * @param required fail if the caller may not list the accounts
+   */
+  AccountBackup(SandstoreClient client, boolean required) throws IOException {
+    Optional<List<Account>> listed = OwnerMap.accountsOf(client);
     // There are no quotas below feature level 10.
     this.quotas = Attempts.get(new Quotas(client)::list, Errno.EPROTO).orElse(List.of());
+    this.withAccounts =
+        required
+            || listed
+                .filter(all -> !all.isEmpty() || quotas.stream().anyMatch(Quotas.Quota::isOfUser))
+                .isPresent();
     AccountBook book = new AccountBook(client);
     if (withAccounts) {
       for (KindCase kind : List.of(KindCase.GROUP, KindCase.USER, KindCase.KEY)) {
@@ -42,13 +51,7 @@ final class AccountBackup {
       }
       book.list(KindCase.TOKEN).forEach(token -> tokenOwners.add(token.getOwner()));
     }
-    this.omitsAccounts =
-        !withAccounts && (quotas.stream().anyMatch(Quotas.Quota::isOfUser) || hasUsers(book));
-  }
-
-  private static boolean hasUsers(AccountBook book) throws IOException {
-    return Attempts.get(() -> !book.list(KindCase.USER).isEmpty(), Errno.EPROTO, Errno.EACCES)
-        .orElse(false);
+    this.omitsAccounts = listed.isEmpty();
   }
 
   /** Returns the live inodes of the directories that have a grant or a quota. */

@@ -21,7 +21,7 @@ import java.util.Set;
 final class AccountRestore {
 
   /** A cluster assigns IDs in sequence, starting above this one. */
-  private static final int ASSIGNED_ABOVE = 1_000_000;
+  static final int ASSIGNED_ABOVE = 1_000_000;
 
   /** Higher IDs are taken to be an administrator's choice, which the sequence will not reach. */
   private static final int ASSIGNED_MAX = ASSIGNED_ABOVE + 100_000;
@@ -64,6 +64,25 @@ final class AccountRestore {
       addId(account.getUser().getGid());
       addId(account.getGroup().getGid());
     }
+    Set<String> inBackup = new HashSet<>();
+    accounts.forEach(account -> inBackup.add(label(account) + " " + id(account)));
+    existing.forEach(
+        (label, account) -> {
+          if (!inBackup.contains(label + " " + id(account))) {
+            takenIds.put(id(account), label);
+          }
+        });
+  }
+
+  /** Returns the accounts that the cluster will have after {@link #run}. */
+  List<Account> outcome() {
+    Map<String, Account> after = new HashMap<>(existing);
+    for (Account stored : accounts) {
+      if (!takenIds.containsKey(id(stored)) && (overwrite || !after.containsKey(label(stored)))) {
+        after.put(label(stored), stored);
+      }
+    }
+    return List.copyOf(after.values());
   }
 
   /** Records the owner and group of an entry. */
@@ -99,7 +118,7 @@ final class AccountRestore {
         : Optional.empty();
   }
 
-  private static String label(Account account) {
+  static String label(Account account) {
     return account.getKindCase().name().toLowerCase(Locale.ROOT) + " " + account.getName();
   }
 
@@ -116,14 +135,6 @@ final class AccountRestore {
   /** Restores the accounts and returns how many now match the backup. */
   int run() throws IOException {
     skipUsedIds();
-    Set<String> inBackup = new HashSet<>();
-    accounts.forEach(account -> inBackup.add(label(account) + " " + id(account)));
-    existing.forEach(
-        (label, account) -> {
-          if (!inBackup.contains(label + " " + id(account))) {
-            takenIds.put(id(account), label);
-          }
-        });
     for (Account stored : accounts) {
       try {
         String owner = takenIds.get(id(stored));

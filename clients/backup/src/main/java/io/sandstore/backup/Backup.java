@@ -49,7 +49,7 @@ public final class Backup {
 
   /** Options of one backup. */
   public enum Option {
-    /** Include the cluster's users, groups and S3 keys, and the quotas of users. */
+    /** Fail unless the accounts can be included. An admin's backup always has them. */
     ACCOUNTS,
     /** Read all reused data and compare it with the cluster's. */
     VERIFY,

@@ -81,7 +81,7 @@ public final class Backups {
   /**
    * Streams the entry at a path and everything below it, depth first. Reads no file data.
    *
-   * @param backup a name or name prefix; empty for the latest
+   * @param backup a name or name prefix; empty for the latest of the only directory
    * @param path relative to the backup's source; empty for everything
    * @param damage receives each defect that hides entries; the listing continues
    */
@@ -93,7 +93,7 @@ public final class Backups {
     List<String> names = TreePath.names(path);
     String parent = "/" + String.join("/", names.subList(0, Math.max(0, names.size() - 1)));
     catalog
-        .read(catalog.find(backup), _ -> {})
+        .read(catalog.choose(backup), _ -> {})
         .select(repository, names)
         .walk(repository, new TreePath(parent), new Lister(items, damage));
   }

@@ -1,5 +1,8 @@
 package io.sandstore.backup;
 
+import static java.util.Objects.requireNonNull;
+import java.util.function.Predicate;
+import java.util.LinkedHashMap;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.Errno;
@@ -26,6 +29,8 @@ final class Catalog {
 
   /** Bounds the stored size of the manifests that are read concurrently. */
   private static final long READ_AHEAD_BYTES = 8 << 20;
+
+  private static final int CHOICES_MAX = 20;
 
   private record Loaded(Optional<Manifest> manifest, List<String> damage) {}
 
@@ -86,7 +91,7 @@ final class Catalog {
   }
 
   /** Returns the latest backup whose name starts with a prefix. */
-  String find(String prefix) throws NoSuchFileException {
+  private String latest(String prefix) throws NoSuchFileException {
     if (prefix.isEmpty()) {
       requireBackups();
     }
@@ -97,50 +102,65 @@ final class Catalog {
     return name;
   }
 
+  /** Like {@link #choose(String, String, Predicate)}, without a target. */
+  String choose(String prefix) throws IOException {
+    return choose(prefix, "", _ -> false);
+  }
+
   /**
-   * Like {@link #find}, for a restore that replaces files. If the repository has several sources,
-   * only a full name selects a backup of another directory than the target.
+   * Returns the backup with a full name. Among those with a prefix, it returns the latest of the
+   * target itself, preferably from its cluster, or else the latest of the only directory.
    *
-   * @param below the directory in the backup whose entries go into the target
-   * @throws PosixException EINVAL if the choice is ambiguous
+   * @param isTarget selects the source whose entries would return to their own paths
+   * @throws PosixException EINVAL, which lists the choices, if none is evident
    */
-  String findToOverwrite(String prefix, String cluster, String target, List<String> below)
+  String choose(String prefix, String cluster, Predicate<List<String>> isTarget)
       throws IOException {
     if (names.contains(prefix)) {
       return prefix;
     }
-    String latest = find(prefix);
-    Set<Manifest.Source> sources = new HashSet<>();
-    Map<String, String> ofOtherClusters = new HashMap<>();
-    for (String name : names.reversed()) {
+    String latest = latest(prefix);
+    Map<Manifest.Source, String> latestOfEach = new LinkedHashMap<>();
+    List<String> unreadable = new ArrayList<>();
+    for (String name : names.subSet(prefix, true, latest, true).reversed()) {
       Manifest.Source source = tryRead(name, _ -> {}).map(Manifest::source).orElse(null);
       if (source == null) {
-        if (name.startsWith(prefix) && ofOtherClusters.isEmpty()) {
-          return name; // It may be the target's latest, so the caller must report it.
-        }
-        continue;
-      }
-      sources.add(source);
-      List<String> original = new ArrayList<>(source.path());
-      original.addAll(below);
-      if (name.startsWith(prefix) && original.equals(TreePath.names(target))) {
-        if (source.cluster().equals(cluster)) {
-          return name;
-        }
-        ofOtherClusters.putIfAbsent(source.cluster(), name);
+        unreadable.add(name);
+      } else if (source.cluster().equals(cluster) && isTarget.test(source.path())) {
+        return orNewer(name, unreadable);
+      } else {
+        latestOfEach.putIfAbsent(source, name);
       }
     }
-    if (ofOtherClusters.size() == 1) {
-      return ofOtherClusters.values().iterator().next();
-    }
-    if (sources.size() == 1) {
+    List<Manifest.Source> ofTarget =
+        latestOfEach.keySet().stream().filter(source -> isTarget.test(source.path())).toList();
+    if (ofTarget.size() == 1) {
+      return orNewer(requireNonNull(latestOfEach.get(ofTarget.getFirst())), unreadable);
+    } else if (unreadable.contains(latest) || (latestOfEach.size() == 1 && unreadable.isEmpty())) {
       return latest;
     }
+    List<String> choices = new ArrayList<>();
+    latestOfEach.forEach(
+        (source, name) ->
+            choices.add(
+                "%s (/%s of %s)"
+                    .formatted(
+                        name,
+                        String.join("/", source.path()),
+                        source.cluster().equals(cluster)
+                            ? "this cluster"
+                            : "cluster " + source.cluster())));
+    unreadable.forEach(name -> choices.add(name + " (corrupt)"));
     throw new PosixException(
         Errno.EINVAL,
-        ("cannot choose a backup to overwrite %s: the repository has backups of %d directories;"
-                + " pass a full name from 'sandstore backup --list' to --backup")
-            .formatted(target, sources.size()));
+        "the repository has backups of several directories; pass one to --backup: "
+            + String.join(", ", choices.subList(0, Math.min(choices.size(), CHOICES_MAX)))
+            + (choices.size() > CHOICES_MAX ? ", ...; see 'sandstore backup --list'" : ""));
+  }
+
+  /** A newer backup that cannot be read may be of the same source, so the caller must report it. */
+  private static String orNewer(String name, List<String> unreadable) {
+    return unreadable.stream().filter(each -> each.compareTo(name) > 0).findFirst().orElse(name);
   }
 
   /**

@@ -64,7 +64,7 @@ final class DirectoryBatches {
         };
     Planned child =
         new Planned(
-            path, batch.mkdir(parent.target, entry.name(), EntryWriter.OWNER_ACCESS, result));
+            path, batch.mkdir(parent.target, entry.name(), EntryWriter.UNFINISHED_DIRECTORY, result));
     pending.add(new Pending(parent, child, entry));
     return child;
   }
@@ -72,7 +72,7 @@ final class DirectoryBatches {
   private @Nullable Planned createAlone(Location at, Entry entry) throws IOException {
     Directory created;
     try {
-      created = writer.createDirectory(at, entry.metadata().getAttributes());
+      created = writer.createDirectory(at, entry);
     } catch (IOException e) {
       log.failOrThrow(at.path() + " and its contents", e);
       return null;
@@ -89,7 +89,7 @@ final class DirectoryBatches {
       Directory above = next.parent.directory;
       if (inode != 0 && above != null) {
         next.child.directory =
-            new Directory(client.directory(inode), next.child.path, above.before(), true);
+            new Directory(client.directory(inode), next.child.path, above.before(), true, false);
         listener.created(next.entry, inode, next.child.path);
       }
     }

@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
@@ -26,7 +27,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class EntryWriter {
 
-  static final int OWNER_ACCESS = 0700;
+  /** Private modes that no finished entry has in practice, so that a later run knows its own. */
+  static final int UNFINISHED_DIRECTORY = 01700;
+
+  static final int UNFINISHED_FILE = 0200;
+
+  private static final int OWNER_ACCESS = 0700;
   private static final int SET_ID_BITS = 06000;
 
   /** With up to four bytes each, this leaves space for a suffix in a name of 255 bytes. */
@@ -38,10 +44,11 @@ final class EntryWriter {
    * @param before its attributes before its contents were restored. For one that a batch created,
    *     those of the ancestor whose set-group-ID bit and group it inherits
    * @param wasEmpty none of its entries can have a conflict
+   * @param existed it was not created by this run
    */
-  record Directory(SandDirectory handle, TreePath path, FileStat before, boolean wasEmpty) {
+  record Directory(SandDirectory handle, TreePath path, FileStat before, boolean wasEmpty, boolean existed) {
     Directory withEntries() {
-      return new Directory(handle, path, before, false);
+      return new Directory(handle, path, before, false, existed);
     }
   }
 
@@ -60,76 +67,108 @@ final class EntryWriter {
     FileStat create(String name) throws IOException;
   }
 
+  /** The existing entries that stay, and count as failures, if they differ from the backup. */
+  enum Keep {
+    NONE,
+    /** Those that have changed since the restore first started, unless it left them unfinished. */
+    NEWER,
+    /** All that the restore has not left unfinished. */
+    FOREIGN,
+    ALL
+  }
+
   private final SandstoreClient client;
-  private final boolean emptyTarget;
-  private final boolean keepExisting;
-  private final boolean keepForeign;
+  private final Keep keep;
+  private final boolean exactModes;
   private final long resumedSinceMs;
   private final RestoreLog log;
 
   /**
-   * @param emptyTarget no entry can have a conflict
-   * @param keepExisting a conflict is an error, and the existing entry stays
+   * @param exactModes an existing path may get a wider mode
    * @param resumedSinceMs when the restore that is being resumed started, or {@code Long.MAX_VALUE}
    */
   EntryWriter(
-      SandstoreClient client,
-      boolean emptyTarget,
-      boolean keepExisting,
-      long resumedSinceMs,
-      RestoreLog log) {
-    this(client, emptyTarget, keepExisting, false, resumedSinceMs, log);
-  }
-
-  private EntryWriter(
-      SandstoreClient client,
-      boolean emptyTarget,
-      boolean keepExisting,
-      boolean keepForeign,
-      long resumedSinceMs,
-      RestoreLog log) {
+      SandstoreClient client, Keep keep, boolean exactModes, long resumedSinceMs, RestoreLog log) {
     this.client = client;
-    this.emptyTarget = emptyTarget;
-    this.keepExisting = keepExisting;
-    this.keepForeign = keepForeign;
+    this.keep = keep;
+    this.exactModes = exactModes;
     this.resumedSinceMs = resumedSinceMs;
     this.log = log;
   }
 
-  /**
-   * Returns a writer that keeps the files that were completed since a time of the cluster.
-   *
-   * @param onlyOwn replace only what an earlier attempt may have left unfinished
-   */
-  EntryWriter resuming(long sinceMs, boolean onlyOwn) {
-    return new EntryWriter(client, false, keepExisting, onlyOwn, sinceMs, log);
-  }
-
   /** Opens the directory that a backup is restored into. */
-  Directory openTarget(String path, Attributes wanted) throws IOException {
-    SandDirectory handle = client.openDirectory(path);
-    FileStat old = client.inode(handle.inode()).stat();
-    reportIfWider(() -> path, old, wanted);
-    return new Directory(handle, new TreePath(path), old, emptyTarget);
+  Directory openTarget(String path, boolean empty, Attributes wanted) throws IOException {
+    FileStat old = client.inode(client.openDirectory(path).inode()).stat();
+    return reuse(new TreePath(path), old, empty, wanted);
   }
 
   /** Creates or reuses a directory, which its owner can write until it gets its attributes. */
-  Directory createDirectory(Location at, Attributes wanted) throws IOException {
+  Directory createDirectory(Location at, Entry entry) throws IOException {
     FileStat old = existing(at);
-    if (old == null || !old.isDirectory()) {
-      if (old != null) {
-        requireReplaceable(old, FromWire.stat(wanted));
-        at.directory().unlink(at.name);
-      }
-      FileStat created = at.directory().mkdir(at.name, OWNER_ACCESS);
-      return new Directory(client.directory(created.inode()), at.path(), created, true);
+    if (old != null && old.isDirectory()) {
+      return reuse(at.path(), old, false, entry.metadata().getAttributes());
+    } else if (old != null) {
+      requireReplaceable(old, entry);
+      at.directory().unlink(at.name);
     }
-    reportIfWider(at.path()::toString, old, wanted);
-    if ((old.mode() & OWNER_ACCESS) != OWNER_ACCESS) {
-      tryChange(
-          client.inode(old.inode()), AttributeChange.NONE.withMode(old.mode() | OWNER_ACCESS));
+    FileStat created = at.directory().mkdir(at.name, UNFINISHED_DIRECTORY);
+    return new Directory(client.directory(created.inode()), at.path(), created, true, false);
+  }
+
+  /** Closes a directory as far as the backup's was, before it is filled. */
+  private Directory reuse(TreePath path, FileStat old, boolean empty, Attributes wanted)
+      throws IOException {
+    int mode = (old.mode() & (wanted.getMode() | ~077)) | OWNER_ACCESS;
+    if (mode != old.mode()) {
+      tryChange(client.inode(old.inode()), AttributeChange.NONE.withMode(mode));
     }
-    return new Directory(client.directory(old.inode()), at.path(), old, false);
+    return new Directory(client.directory(old.inode()), path, old, empty, true);
+  }
+
+  /** Gives a directory its attributes, after its contents. */
+  void finish(Directory directory, DirectoryEntry entry) throws IOException {
+    setAttributes(
+        directory.handle.inode(),
+        directory.existed ? limited(directory.path, directory.before, entry, !directory.wasEmpty) : entry);
+  }
+
+  /**
+   * Returns the attributes for an existing path, which does not become more open.
+   *
+   * @param keepsOwner it may have entries that the backup's owner has never seen
+   */
+  private DirectoryEntry limited(TreePath path, FileStat old, DirectoryEntry entry, boolean keepsOwner)
+      throws IOException {
+    FileStat wanted = stat(entry);
+    if (exactModes || old.type() != wanted.type() || old.isSymlink() || isUnfinished(old)) {
+      return entry;
+    }
+    Attributes.Builder result = entry.getAttributes().toBuilder();
+    if (keepsOwner) {
+      result.setUid(old.uid()).setGid(old.gid());
+    }
+    int mode = wanted.mode();
+    if (old.gid() != wanted.gid()) { // Either group would gain what the other had.
+      mode &= ModeLimit.forAnyGroup(keepsOwner ? mode & ~SET_ID_BITS : old.mode() | ~077);
+    }
+    result.setMode(ModeLimit.noWiderThan(old, mode));
+    if (!result.build().equals(entry.getAttributes())) {
+      log.warnOfAccess(
+          "%s: has owner %d:%d and mode %03o, so that no one gains access; -p restores %d:%d and %03o"
+              .formatted(
+                  path,
+                  result.getUid(),
+                  result.getGid(),
+                  result.getMode(),
+                  wanted.uid(),
+                  wanted.gid(),
+                  wanted.mode()));
+    }
+    return entry.toBuilder().setAttributes(result).build();
+  }
+
+  private static boolean isUnfinished(FileStat entry) {
+    return (entry.mode() & 01777) == (entry.isDirectory() ? UNFINISHED_DIRECTORY : UNFINISHED_FILE);
   }
 
   /** Returns the file at a location if an earlier run completed it. Its times are set last. */
@@ -157,70 +196,59 @@ final class EntryWriter {
     // A batch may not set all attributes. After an interruption, the next run would report its
     // files
     // as conflicts if it keeps existing ones, and files that it replaced would lack their modes.
-    return !keepExisting && existing(at) == null;
+    return keep != Keep.ALL && existing(at) == null;
   }
 
-  /** Creates anything but a directory, without its attributes. */
+  /** Checks that an entry may be created, and returns the attributes to give it afterwards. */
+  DirectoryEntry admit(Location at, Entry stored) throws IOException {
+    FileStat old = existing(at);
+    if (old == null) {
+      return stored.metadata();
+    }
+    requireReplaceable(old, stored);
+    return limited(at.path(), old, stored.metadata(), false);
+  }
+
+  /** Creates anything but a directory, without its attributes. Call {@link #admit} first. */
   FileStat create(Location at, Entry stored, FileData data) throws IOException {
     DirectoryEntry entry = stored.metadata();
     Attributes attributes = entry.getAttributes();
     FileStat.Type type = stat(entry).type();
-    FileStat old = keepExisting || keepForeign ? existing(at) : null;
-    if (old != null) {
-      requireReplaceable(old, stat(entry));
-    }
     if (type == FileStat.Type.FILE) {
       return createFile(at, stored, data);
     }
     return replace(
         at,
-        keepExisting || keepForeign ? old : existing(at),
+        existing(at),
         name ->
             type == FileStat.Type.SYMLINK
                 ? at.directory().symlink(entry.getTarget(), name)
-                : at.directory().makeNode(name, type, 0600, attributes.getDevice()));
+                : at.directory().makeNode(name, type, UNFINISHED_FILE, attributes.getDevice()));
   }
 
   private FileStat createFile(Location at, Entry entry, FileData data) throws IOException {
     WholeFiles.Condition condition =
-        at.parent.wasEmpty || keepExisting ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
+        at.parent.wasEmpty || keep == Keep.ALL ? WholeFiles.NOTHING : WholeFiles.ANYTHING;
     byte[] small = data.readIfSmall(entry);
     if (small != null) {
-      prepareToReplace(at, entry);
-      return at.directory().publish(at.name, small, 0600, condition);
+      displaceIfDirectory(at, existing(at));
+      return at.directory().publish(at.name, small, UNFINISHED_FILE, condition);
     }
-    try (SandFile file = at.directory().createUnnamed(0600)) {
+    try (SandFile file = at.directory().createUnnamed(UNFINISHED_FILE)) {
       data.write(entry, file);
       file.fsync();
-      prepareToReplace(at, entry);
+      displaceIfDirectory(at, existing(at));
       return at.directory().publish(at.name, file, condition);
     }
   }
 
-  private void prepareToReplace(Location at, Entry entry) throws IOException {
-    FileStat old = existing(at);
-    displaceIfDirectory(at, old);
-    if (old != null && old.isFile()) {
-      reportIfWider(at.path()::toString, old, entry.metadata().getAttributes());
-    }
-  }
-
-  /** Logs an entry that predates the restore, if the backup opens it to other users. */
-  private void reportIfWider(Supplier<String> path, FileStat old, Attributes wanted) {
-    boolean wider =
-        (wanted.getMode() & ~old.mode() & 077) != 0
-            || wanted.getUid() != old.uid()
-            || wanted.getGid() != old.gid();
-    if (wider && !emptyTarget && old.ctimeMs() < resumedSinceMs) {
-      log.widened(path);
-    }
-  }
-
-  void link(long inode, Location at) throws IOException {
+  void link(long inode, Location at, Entry entry) throws IOException {
     FileStat old = existing(at);
     if (old == null || old.inode() != inode) {
-      if (old != null && (keepExisting || keepForeign)) {
-        requireReplaceable(old, client.inode(inode).stat());
+      int mode = admit(at, entry).getAttributes().getMode();
+      if (mode != entry.metadata().getAttributes().getMode()) {
+        SandInode file = client.inode(inode);
+        file.setattr(AttributeChange.NONE.withMode(file.stat().mode() & mode));
       }
       replace(at, old, name -> client.inode(inode).link(at.directory(), name));
     }
@@ -245,17 +273,34 @@ final class EntryWriter {
     return created;
   }
 
-  /** A file gets its name with all its data, and is private unless it has its time as well. */
-  private static boolean mayBeUnfinished(FileStat old, FileStat wanted) {
-    return old.type() == wanted.type()
-        && old.size() == wanted.size()
-        && (old.isSymlink() || (old.mode() & ~0600) == 0 || old.mtimeMs() == wanted.mtimeMs());
+  /** A file gets its name with all its data, and has a mode of its own until it has its time. */
+  private boolean hasOnlyRestoredData(FileStat old, Entry entry) throws IOException {
+    FileStat wanted = stat(entry.metadata());
+    if (old.type() != wanted.type() || old.size() != wanted.size()) {
+      return false;
+    }
+    return old.isSymlink()
+        ? client.inode(old.inode()).readlink().equals(entry.metadata().getTarget())
+        : isUnfinished(old) || old.mtime().equals(wanted.mtime());
   }
 
-  private void requireReplaceable(FileStat old, FileStat wanted) throws PosixException {
-    if (keepExisting || (keepForeign && !mayBeUnfinished(old, wanted))) {
+  private void requireReplaceable(FileStat old, Entry entry) throws IOException {
+    // Replacing one name of a file changes the ctime of its others.
+    boolean newer =
+        old.ctimeMs() > resumedSinceMs && (!entry.isLinked() || old.mtimeMs() > resumedSinceMs);
+    boolean kept =
+        switch (keep) {
+          case NONE -> false;
+          case NEWER -> newer && !hasOnlyRestoredData(old, entry);
+          case FOREIGN -> !hasOnlyRestoredData(old, entry);
+          case ALL -> true;
+        };
+    if (kept) {
       throw new PosixException(
-          Errno.EEXIST, "exists and differs from the backup; use --overwrite to replace it");
+          Errno.EEXIST,
+          keep == Keep.NEWER
+              ? "was changed after this restore first started; restore again to replace it"
+              : "exists and differs from the backup; use --overwrite to replace it");
     }
   }
 

@@ -63,12 +63,16 @@ final class Manifest {
 
   private final Set<Long> aboveSelected;
 
+  private final @Nullable EntryRules rules;
+
   /** The directory of which a backup was made. */
   record Source(String cluster, List<String> path) {}
 
-  private Manifest(Manifest whole, Entry selected, Set<Long> aboveSelected) {
+  private Manifest(
+      Manifest whole, @Nullable Entry selected, Set<Long> aboveSelected, @Nullable EntryRules rules) {
     this.tree = whole.tree;
-    this.root = whole.root;
+    this.rules = rules;
+    this.root = rules == null || selected != null ? whole.root : rules.apply(whole.root, true);
     this.directories = whole.directories;
     this.selected = selected;
     this.aboveSelected = aboveSelected;
@@ -83,6 +87,7 @@ final class Manifest {
   Manifest(String file, BackupTree tree) throws DamagedBackupException {
     this.tree = tree;
     this.directories = new HashMap<>();
+    this.rules = null;
     this.selected = null;
     this.aboveSelected = Set.of();
     if (!tree.hasTop()) {
@@ -182,7 +187,12 @@ final class Manifest {
       }
       at = child;
     }
-    return path.isEmpty() ? this : new Manifest(this, at, above);
+    return path.isEmpty() ? this : new Manifest(this, at, above, null);
+  }
+
+  /** Returns a view whose root and walks have adapted entries. */
+  Manifest adapted(EntryRules adaptation) {
+    return new Manifest(this, selected, aboveSelected, adaptation);
   }
 
   /** A corrupt page is an error only if no other page has the name. */
@@ -237,6 +247,9 @@ final class Manifest {
       } catch (DamagedBackupException e) {
         visitor.damaged(at.state, e);
         continue;
+      }
+      if (entry != null && rules != null) {
+        entry = rules.apply(entry, isPartial() && path.size() == 1);
       }
       if (entry == null) {
         ancestors.remove(path.pop().entry.contents());

@@ -75,11 +75,11 @@ final class Omissions {
     }
   }
 
-  /** Reports the only omission that an option avoids, and so the only one that a backup prints. */
+  /** Reports the only omission that can be avoided, and so the only one that a backup prints. */
   static void reportAccounts(BackupTreeOrBuilder tree, Consumer<String> warnings) {
     if (tree.getInventory().getAccountsOmitted()) {
       warnings.accept(
-          "the backup omits accounts with their grants, keys and quotas; back up with --accounts,"
+          "the backup omits accounts with their grants, keys and quotas; back up as an admin,"
               + " or add them to a new cluster with 'sandstore user add NAME --uid UID'");
     }
   }

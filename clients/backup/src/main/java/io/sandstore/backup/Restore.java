@@ -1,5 +1,10 @@
 package io.sandstore.backup;
 
+import java.util.ArrayList;
+import io.sandstore.wire.Account;
+import io.sandstore.backup.EntryWriter.Keep;
+import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.SandstoreClient;
@@ -28,13 +33,18 @@ public final class Restore {
   private final int parallel;
   private final Duration outageLimit;
   private final Consumer<String> notices;
+  private final Protection protection;
 
   /** Options of one restore. */
   public enum Option {
     /** Allow a non-empty target, and replace conflicting entries and accounts. */
     OVERWRITE,
     /** Also restore the users, groups and S3 keys, and the quotas of users. */
-    ACCOUNTS
+    ACCOUNTS,
+    /** Give every entry the backup's mode and owner, even if that opens a path to more users. */
+    EXACT_MODES,
+    /** Keep the uids and gids of the backup, whichever accounts have them in the cluster. */
+    NUMERIC_OWNERS
   }
 
   /**
@@ -93,7 +103,7 @@ public final class Restore {
   }
 
   public Restore(SandstoreClient client, BackupPlace place, int parallel) {
-    this(client, place, parallel, Duration.ZERO, _ -> {});
+    this(client, place, parallel, Duration.ZERO, _ -> {}, new Protection(client));
   }
 
   private Restore(
@@ -101,12 +111,14 @@ public final class Restore {
       BackupPlace place,
       int parallel,
       Duration outageLimit,
-      Consumer<String> notices) {
+      Consumer<String> notices,
+      Protection protection) {
     this.client = client;
     this.place = place;
     this.parallel = parallel;
     this.outageLimit = outageLimit;
     this.notices = notices;
+    this.protection = protection;
   }
 
   /**
@@ -115,7 +127,12 @@ public final class Restore {
    * @param listener receives a message when an outage starts and when it ends
    */
   public Restore waitingForCluster(Duration limit, Consumer<String> listener) {
-    return new Restore(client, place, parallel, limit, listener);
+    return new Restore(client, place, parallel, limit, listener, protection);
+  }
+
+  /** Returns a restore that saves what it overwrites in another way. Not a stable API. */
+  public Restore protectedBy(Protection other) {
+    return new Restore(client, place, parallel, outageLimit, notices, other);
   }
 
   /**
@@ -134,7 +151,7 @@ public final class Restore {
    * Restores a backup. The caller must check the report for failures.
    *
    * @param backup a name or name prefix; empty for the backup of an interrupted restore into the
-   *     target, or else the latest; with OVERWRITE, the latest of the target
+   *     target, or else the latest of the target, or of the repository's only directory
    * @param target a directory, which is created if it is missing
    */
   public Report run(String backup, String target, Set<Option> options, Progress progress)
@@ -150,21 +167,24 @@ public final class Restore {
             .filter(catalog.names()::contains)
             .orElse(backup);
     boolean overwrite = options.contains(Option.OVERWRITE);
-    String name = choose(catalog, wanted, overwrite, target, List.of());
+    String name = choose(catalog, wanted, target, List.of());
     RestoreLog log = new RestoreLog();
-    Manifest manifest = readManifest(catalog, name, log);
+    Manifest stored = readManifest(catalog, name, log);
     AccountRestore accounts = null;
     if (options.contains(Option.ACCOUNTS)) {
-      if (!manifest.tree().hasAccounts()) {
-        throw new IllegalArgumentException(
-            "backup " + name + " has no accounts, because it was made without --accounts");
+      if (!stored.tree().hasAccounts()) {
+        throw new IllegalArgumentException("backup " + name + " has no accounts: omit --accounts");
       }
-      accounts = new AccountRestore(new AccountBook(client), manifest, overwrite, log);
-    } else if (manifest.tree().hasAccounts()) {
-      log.warn("this backup also has users, groups and keys; --accounts restores them");
+      accounts = new AccountRestore(new AccountBook(client), stored, overwrite, log);
     }
+    OwnerMap owners = owners(stored, accounts, options);
+    if (accounts == null && owners != null && owners.lacksAccounts()) {
+      log.warn("this backup has users or groups that the cluster lacks; --accounts restores them");
+    }
+    EntryRules rules = rules(stored, owners, List.of(), target, options);
+    Manifest manifest = stored.adapted(rules);
 
-    client.mkdirs(target);
+    createTarget(target);
     boolean empty = client.readdir(target, "", 1).entries().isEmpty();
     Optional<RestoreMarker> resumed = earlier.filter(marker -> marker.backup().equals(name));
     if (!empty && !overwrite && resumed.isEmpty()) {
@@ -173,19 +193,24 @@ public final class Restore {
           "cannot restore into %s: it is not empty; choose an empty directory or use --overwrite"
               .formatted(target));
     }
+    if (overwrite && !empty) {
+      protection.beforeReplacing(target);
+    }
     ExtendedAttributes xattrs = client.xattrs(target);
     long startMs = resumed.isPresent() ? resumed.get().startMs() : clusterTime(target);
     // After a restore that ran to its end, the target may have been in use for a long time.
-    boolean keepExisting = !overwrite && resumed.filter(RestoreMarker::finished).isPresent();
-    new RestoreMarker(name, startMs, keepExisting).write(xattrs);
+    boolean ended = resumed.filter(RestoreMarker::finished).isPresent();
+    Keep keep =
+        overwrite ? (ended ? Keep.NONE : Keep.NEWER) : (ended ? Keep.ALL : Keep.FOREIGN);
+    new RestoreMarker(name, startMs, keep == Keep.ALL).write(xattrs);
 
+    boolean exact = options.contains(Option.EXACT_MODES);
+    EntryWriter later = new EntryWriter(client, keep, exact, startMs, log);
     EntryWriter writer =
-        new EntryWriter(
-            client, empty, keepExisting, resumed.isPresent() ? startMs : Long.MAX_VALUE, log);
+        resumed.isPresent() ? later : new EntryWriter(client, keep, exact, Long.MAX_VALUE, log);
     EntryWriter.Directory top =
-        writer.openTarget(target, manifest.root().metadata().getAttributes());
-    Job job = new Job(name, manifest, accounts, log, new RepeatedProgress(progress));
-    EntryWriter later = writer.resuming(startMs, empty && !overwrite);
+        writer.openTarget(target, empty, manifest.root().metadata().getAttributes());
+    Job job = new Job(name, manifest, rules, accounts, log, new RepeatedProgress(progress));
     Report report = writeThroughOutages(job, top, writer, later, outages);
     if (report.failures.isEmpty()) {
       outages.run(() -> Attempts.run(() -> xattrs.remove(RestoreMarker.XATTR), Errno.ENODATA));
@@ -195,18 +220,70 @@ public final class Restore {
     return report;
   }
 
-  private String choose(
-      Catalog catalog, String prefix, boolean overwrite, String target, List<String> below)
+  private String choose(Catalog catalog, String prefix, String target, List<String> below)
       throws IOException {
-    return overwrite
-        ? catalog.findToOverwrite(prefix, client.clusterId(), target, below)
-        : catalog.find(prefix);
+    return catalog.choose(
+        prefix, client.clusterId(), source -> join(source, below).equals(TreePath.names(target)));
+  }
+
+  private static List<String> join(List<String> first, List<String> second) {
+    List<String> all = new ArrayList<>(first);
+    all.addAll(second);
+    return all;
+  }
+
+  /** Returns null to keep the numbers. Only root can give a file to another user. */
+  private @Nullable OwnerMap owners(
+      Manifest manifest, @Nullable AccountRestore accounts, Set<Option> options)
+      throws IOException {
+    if (options.contains(Option.NUMERIC_OWNERS)) {
+      return null;
+    }
+    Optional<List<Account>> known =
+        accounts == null ? OwnerMap.accountsOf(client) : Optional.of(accounts.outcome());
+    return known.isEmpty() && client.effectiveIdentity().uid() != 0
+        ? null
+        : new OwnerMap(manifest.tree(), client.clusterId(), known);
+  }
+
+  /**
+   * @param selected the path in the backup that goes into the target, or empty for everything
+   */
+  private static EntryRules rules(
+      Manifest manifest,
+      @Nullable OwnerMap owners,
+      List<String> selected,
+      String target,
+      Set<Option> options) {
+    List<String> original = join(manifest.source().path(), selected);
+    List<String> restored =
+        join(TreePath.names(target), selected.isEmpty() ? selected : List.of(selected.getLast()));
+    boolean elsewhere = !original.equals(restored);
+    // The backup does not have the modes of the directories above its source.
+    boolean privateTop = elsewhere && original.size() > 1 && !options.contains(Option.EXACT_MODES);
+    if (privateTop && restored.isEmpty()) {
+      throw new IllegalArgumentException(
+          "the root would become private, because %s may have been hidden by its directories; choose another target, or pass -p"
+              .formatted(manifest.tree().getSource()));
+    }
+    return new EntryRules(owners, elsewhere, privateTop);
+  }
+
+  /** Missing ancestors are private, because the lost ones may have been. */
+  private void createTarget(String target) throws IOException {
+    List<String> names = TreePath.names(target);
+    if (!Attempts.run(() -> client.stat(target), Errno.ENOENT)) {
+      String parent = "/" + String.join("/", names.subList(0, names.size() - 1));
+      client.mkdirs(parent, DefaultMode.PRIVATE_DIRECTORY);
+      client.mkdirs(target, EntryWriter.UNFINISHED_DIRECTORY);
+    }
   }
 
   /** The state that the attempts of one restore share. */
   private record Job(
       String name,
       Manifest manifest,
+      EntryRules rules,
       @Nullable AccountRestore accounts,
       RestoreLog log,
       Progress progress) {}
@@ -246,6 +323,7 @@ public final class Restore {
         quotas.finishUsers(accounts::isForeign);
       }
       inventory.finish(top.path().toString());
+      job.rules.report(log);
       return new Report(
           job.name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
     }
@@ -270,16 +348,27 @@ public final class Restore {
     }
   }
 
+  /** Like {@link #runPath(String, String, String, Set, Progress)}, with one option. */
+  public Report runPath(
+      String backup, String path, String target, boolean overwrite, Progress progress)
+      throws IOException, InterruptedException {
+    return runPath(backup, path, target, overwrite ? Set.of(Option.OVERWRITE) : Set.of(), progress);
+  }
+
   /**
    * Restores one file or subtree into a directory, under its own name. The directory keeps its
    * attributes and other entries. The caller must check the report for failures.
    *
    * @param path relative to the backup's source
-   * @throws PosixException EEXIST if the name exists in the target, unless {@code overwrite} is set
+   * @throws PosixException EEXIST if the name exists in the target, unless OVERWRITE is set
    */
   public Report runPath(
-      String backup, String path, String target, boolean overwrite, Progress progress)
+      String backup, String path, String target, Set<Option> options, Progress progress)
       throws IOException, InterruptedException {
+    if (options.contains(Option.ACCOUNTS)) {
+      throw new IllegalArgumentException("--path and --accounts exclude each other");
+    }
+    boolean overwrite = options.contains(Option.OVERWRITE);
     List<String> names = TreePath.names(path);
     if (names.isEmpty()) {
       throw new IllegalArgumentException("--path names no entry: omit it to restore everything");
@@ -288,23 +377,31 @@ public final class Restore {
     outages.run(client::ping);
     Catalog catalog = new Catalog(place);
     List<String> parent = names.subList(0, names.size() - 1);
-    String name = choose(catalog, backup, overwrite, target, parent);
+    String name = choose(catalog, backup, target, parent);
     RestoreLog log = new RestoreLog();
-    Manifest manifest =
+    Manifest stored =
         readManifest(catalog, name, log).select(new SuspectPacks(new PrunedPlace(place)), names);
-    client.mkdirs(target);
+    EntryRules rules = rules(stored, owners(stored, null, options), names, target, options);
+    client.mkdirs(target, DefaultMode.PRIVATE_DIRECTORY);
     var handle = client.openDirectory(target);
-    var top = new EntryWriter.Directory(handle, new TreePath(target), client.stat(target), false);
-    if (!overwrite && Attempts.run(() -> handle.lstat(names.getLast()), Errno.ENOENT)) {
-      throw new PosixException(
-          Errno.EEXIST,
-          "cannot restore %s: it exists; choose another directory or use --overwrite"
-              .formatted(top.path().resolve(names.getLast())));
+    var top =
+        new EntryWriter.Directory(handle, new TreePath(target), client.stat(target), false, true);
+    if (Attempts.run(() -> handle.lstat(names.getLast()), Errno.ENOENT)) {
+      String present = top.path().resolve(names.getLast()).toString();
+      if (!overwrite) {
+        throw new PosixException(
+            Errno.EEXIST,
+            "cannot restore %s: it exists; choose another directory or use --overwrite"
+                .formatted(present));
+      }
+      protection.beforeReplacing(present);
     }
-    EntryWriter writer = new EntryWriter(client, false, false, Long.MAX_VALUE, log);
-    Job job = new Job(name, manifest, null, log, new RepeatedProgress(progress));
+    boolean exact = options.contains(Option.EXACT_MODES);
+    Keep keep = overwrite ? Keep.NONE : Keep.FOREIGN;
+    EntryWriter writer = new EntryWriter(client, keep, exact, Long.MAX_VALUE, log);
+    Job job = new Job(name, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
     // Without a marker, a file that was there before cannot be told from a restored one.
-    EntryWriter later = writer.resuming(overwrite ? Long.MAX_VALUE : 0, !overwrite);
+    EntryWriter later = overwrite ? writer : new EntryWriter(client, keep, exact, 0, log);
     return writeThroughOutages(job, top, writer, later, outages);
   }
 

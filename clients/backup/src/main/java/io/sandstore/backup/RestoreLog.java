@@ -31,13 +31,13 @@ final class RestoreLog {
           Errno.ENAMETOOLONG,
           Errno.EOPNOTSUPP);
 
-  private static final int WIDENED_PATHS_MAX = 100;
+  private static final int ACCESS_WARNINGS_MAX = 100;
   private static final int MESSAGES_MAX = 10_000;
 
   private final List<Restore.Failure> failures = new ArrayList<>();
   private final List<String> warnings = new ArrayList<>();
   private Set<String> earlierWarnings = Set.of();
-  private long widened;
+  private long accessWarnings;
   private long unlistedFailures;
   private long unlistedWarnings;
 
@@ -84,11 +84,12 @@ final class RestoreLog {
     }
   }
 
-  synchronized void widened(Supplier<String> path) {
-    if (++widened <= WIDENED_PATHS_MAX) {
-      warn(path.get() + ": the backup gives it a wider mode, or another owner or group");
-    } else if (widened == WIDENED_PATHS_MAX + 1) {
-      warn("further paths get a wider mode, or another owner or group");
+  /** Warns of the access to an existing path, which may concern any number of them. */
+  synchronized void warnOfAccess(String message) {
+    if (++accessWarnings <= ACCESS_WARNINGS_MAX) {
+      warn(message);
+    } else if (accessWarnings == ACCESS_WARNINGS_MAX + 1) {
+      warn("further paths keep their owner or a narrower mode");
     }
   }
 

@@ -321,7 +321,7 @@ final class TreeRestore implements Closeable {
         if (file.batched) {
           completeBatched(file);
         } else if (file.inode != 0) {
-          writer.link(file.inode, name);
+          writer.link(file.inode, name, file.entry);
         } else {
           create(file, name);
         }
@@ -349,8 +349,9 @@ final class TreeRestore implements Closeable {
     Entry entry = file.entry;
     FileStat present = writer.findRestored(name, entry.metadata());
     if (present == null) {
+      DirectoryEntry attributes = writer.admit(name, entry);
       file.inode = writer.create(name, entry, data).inode();
-      writer.setAttributes(file.inode, entry.metadata());
+      writer.setAttributes(file.inode, attributes);
     } else {
       file.inode = present.inode();
       progress.bytes(entry.bytes());
@@ -360,7 +361,7 @@ final class TreeRestore implements Closeable {
 
   private void setAttributes(Finished done) throws IOException {
     try {
-      writer.setAttributes(done.directory.handle().inode(), done.entry.metadata());
+      writer.finish(done.directory, done.entry.metadata());
     } catch (IOException e) {
       log.failOrThrow(done.directory.path().toString(), e);
     }

@@ -196,11 +196,11 @@ class ShellHabitsTest {
     assertThat(local.resolve("copy/obsolete")).doesNotExist();
     assertThat(localMode("copy/open")).isEqualTo("755");
 
-    for (String command : List.of("find", "du", "chmod -R o-r", "find -name f -delete")) {
+    for (String command : List.of("find -mtime 0", "du", "chmod -R o-r", "find -name f -delete")) {
       Run run = run(command + " /partly --as 1000:1000");
       assertThat(run.err()).as(command).contains("/partly/blind", "/partly/closed");
       assertThat(run.code()).as(command).isEqualTo(ExitCode.NOT_PERMITTED.number());
-      assertThat(run.out().contains("/partly/open")).as(command).isEqualTo(!command.contains("-"));
+      assertThat(run.out().contains("/partly/open")).as(command).isEqualTo(command.matches("du|.*mtime.*"));
     }
     assertThat(mode("/partly/open")).isEqualTo("751");
     assertThat(names("/partly/open")).isEmpty();
@@ -251,6 +251,10 @@ class ShellHabitsTest {
     succeed("cp -q /top-file /top-copy");
     assertThat(List.of(mode("/top"), mode("/top/sub"), mode("/top-file"), mode("/top-copy")))
         .containsExactly("700", "755", "600", "600");
+    fail("mv -n /top/f /top-file", ExitCode.NOT_CREATED, "EEXIST");
+    assertThat(mode("/top/f")).isEqualTo("644");
+    succeed("mv /top/f /top-moved");
+    assertThat(mode("/top-moved")).isEqualTo("600");
     succeed("chmod 2770 /top");
     succeed("sync -q ./top sand:/top");
     assertThat(mode("/top")).isEqualTo("2770");

@@ -1,5 +1,11 @@
 package io.sandstore.sim;
 
+import io.sandstore.client.Snapshots;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import java.io.UncheckedIOException;
+import java.util.zip.CRC32C;
+import java.nio.ByteBuffer;
+import io.sandstore.client.FileStat;
 import static io.sandstore.sim.BackupTest.write;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -61,6 +67,7 @@ class BackupAccountsTest {
     Simulated.cluster(
         (host, client) -> {
           AccountBook book = new AccountBook(client);
+          client.mkdir("/data", 0755);
           for (String directory : List.of("/data/old/read-only", "/data/other", "/outside")) {
             client.mkdirs(directory);
             write(client, directory + "/f", "text");
@@ -164,6 +171,145 @@ class BackupAccountsTest {
           assertThat(restore(client, Restore.Option.OVERWRITE).warnings())
               .anyMatch(warning -> warning.startsWith("/back/team/new: kept its quota"));
           assertThat(quotas.at("/back/team/new").getFirst().bytesMax()).isEqualTo(1000);
+        });
+  }
+
+  private static String access(SandstoreClient client, String path) throws IOException {
+    FileStat stat = client.stat(path);
+    return "%d:%d %o".formatted(stat.uid(), stat.gid(), stat.mode());
+  }
+
+  private static void store(SandstoreClient client, String path, int uid, int gid, int mode)
+      throws IOException {
+    write(client, path, "text");
+    client.setattr(path, AttributeChange.NONE.withOwner(uid, gid).withMode(mode));
+  }
+
+  @Test
+  void ownersFollowTheirNamesAndNeverGoToAStranger() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          AccountBook book = new AccountBook(client);
+          client.mkdir("/data", 0755);
+          book.addGroup("lab", 50);
+          book.addUser("ann", user().setUid(501).setGid(501));
+          book.addUser("bob", user().setUid(502).setGid(502));
+          store(client, "/data/ann", 501, 50, 0640);
+          store(client, "/data/own", 501, 501, 0640);
+          store(client, "/data/bob", 502, 502, 06750);
+          store(client, "/data/nameless", 7, 8, 0640);
+          backup(client);
+
+          book.revoke(KindCase.USER, "ann");
+          book.revoke(KindCase.USER, "bob");
+          book.revoke(KindCase.GROUP, "lab");
+          book.addGroup("lab", 60);
+          book.addUser("ann", user().setUid(502).setGid(502));
+          assertThat(restore(client).failures())
+              .extracting(Restore.Failure::what)
+              .containsExactly("gid 502", "uid 502");
+          assertThat(access(client, "/back/ann")).isEqualTo("502:60 640");
+          assertThat(access(client, "/back/own")).isEqualTo("502:502 640");
+          assertThat(access(client, "/back/bob")).isEqualTo("0:0 700");
+          assertThat(access(client, "/back/nameless")).isEqualTo("7:8 640");
+
+          book.addUser("bob", user().setUid(503).setGid(503));
+          restore(client, Restore.Option.OVERWRITE, Restore.Option.EXACT_MODES).requireComplete();
+          assertThat(access(client, "/back/bob")).isEqualTo("503:503 6750");
+        });
+  }
+
+  @Test
+  void backupWithoutAccountsGivesNoFileToAnAccountOfAnotherCluster() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdir("/data", 0755);
+          store(client, "/data/f", 501, 0, 0600);
+          backup(client);
+        });
+    place.files.replaceAll(
+        (name, bytes) -> name.contains("trees/") ? ofAnotherCluster(bytes) : bytes);
+    Simulated.cluster(
+        (host, client) -> {
+          new AccountBook(client).addUser("eve", user().setUid(501).setGid(501));
+          assertThat(restore(client).failures())
+              .singleElement()
+              .asString()
+              .contains("uid 501", "user eve", "--numeric-owners");
+          assertThat(access(client, "/back/f")).isEqualTo("0:0 600");
+          restore(client, Restore.Option.OVERWRITE, Restore.Option.NUMERIC_OWNERS)
+              .requireComplete();
+          assertThat(access(client, "/back/f")).isEqualTo("501:0 600");
+        });
+  }
+
+  @Test
+  void keptSnapshotLeavesNoFileReadableAfterAChmod() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          AccountBook book = new AccountBook(client);
+          book.addUser("eve", user());
+          client.mkdir("/data", 0755);
+          store(client, "/data/f", 0, 0, 0644);
+          String name = backup(client, Backup.Option.KEEP_SNAPSHOT).done().name();
+          client.setattr("/data/f", AttributeChange.NONE.withMode(0600));
+          String kept = "/data/.snapshots/" + Backup.snapshotName(name) + "/f";
+          assertThat(client.readAll(kept)).isNotEmpty();
+          assertThatThrownBy(() -> book.as("eve", 0).readAll(kept))
+              .isInstanceOf(PosixException.class);
+        });
+  }
+
+  /** Simulated clusters may have the same ID. */
+  private static byte[] ofAnotherCluster(byte[] file) {
+    try {
+      byte[] tree =
+          BackupTree.parseFrom(Arrays.copyOf(file, file.length - 16)).toBuilder()
+              .setClusterId("another")
+              .build()
+              .toByteArray();
+      CRC32C crc = new CRC32C();
+      crc.update(tree);
+      return ByteBuffer.allocate(tree.length + 16)
+          .put(tree)
+          .putInt(tree.length)
+          .putInt((int) crc.getValue())
+          .put(file, file.length - 8, 8)
+          .array();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
+  void restoreOpensNoPathWithoutExactModesAndACopyIsNoCache() throws Exception {
+    String mark = "user.sandstore.cache";
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdir("/data", 0700);
+          client.mkdir("/data/sub", 0755);
+          client.xattrs("/data/sub").set(mark, "ttl=86400".getBytes(UTF_8));
+          store(client, "/data/sub/f", 0, 0, 0644);
+          backup(client);
+          Restore restore = new Restore(client, place, 1);
+          client.mkdir("/public", 0755);
+          restore.runPath("", "sub", "/public", false, Progress.NONE).requireComplete();
+          assertThat(access(client, "/public/sub")).isEqualTo("0:0 700");
+          assertThat(client.xattrs("/public/sub").list()).isEmpty();
+
+          client.xattrs("/data/sub").remove(mark);
+          client.setattr("/data/sub", AttributeChange.NONE.withMode(0750));
+          client.setattr("/data/sub/f", AttributeChange.NONE.withMode(0600));
+          write(client, "/data/sub/f", "newer");
+          restore.run("", "/data", true, Progress.NONE);
+          String undo = client.readdir("/data/" + Snapshots.DIRECTORY).getFirst().name();
+          assertThat(client.readAll("/data/.snapshots/" + undo + "/sub/f")).asString().isEqualTo("newer");
+          assertThat(access(client, "/data/sub")).isEqualTo("0:0 750");
+          assertThat(access(client, "/data/sub/f")).isEqualTo("0:0 600");
+          assertThat(client.xattrs("/data/sub").list()).containsExactly(mark);
+          Set<Restore.Option> exact = Set.of(Restore.Option.OVERWRITE, Restore.Option.EXACT_MODES);
+          restore.run("", "/data", exact, Progress.NONE).requireComplete();
+          assertThat(access(client, "/data/sub/f")).isEqualTo("0:0 644");
         });
   }
 

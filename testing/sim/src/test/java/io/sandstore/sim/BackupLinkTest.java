@@ -105,7 +105,7 @@ class BackupLinkTest {
                 }
               });
           new Restore(cluster.client, place, 1)
-              .runPath("", "top", "/back", false, Progress.NONE)
+              .runPath("", "top", "/back", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)
               .requireComplete();
           assertThat(commands.size()).isLessThan(DIRECTORIES / 10);
           assertThat(place.reads).isLessThan(DIRECTORIES / 10);

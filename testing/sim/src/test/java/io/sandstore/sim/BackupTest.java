@@ -1,5 +1,9 @@
 package io.sandstore.sim;
 
+import io.sandstore.wire.Errno;
+import java.util.Set;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -389,6 +393,40 @@ class BackupTest {
           restore(client, "/back");
           assertThat(all(client, "/back")).isEqualTo(before);
           assertThat(place.reads - reads).as("not all is read again").isLessThan(allReads);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void repeatedRestoreKeepsAndListsEditsMadeAfterItsInterruption(boolean overwrite)
+      throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdirs("/data/sub");
+          write(client, "/data/private", "old");
+          client.setattr("/data/private", AttributeChange.NONE.withMode(0600));
+          write(client, "/data/sub/large", bytes(1, 300_000));
+          backup(client, "/data");
+          Restore restore = new Restore(client, place, 1);
+          Set<Restore.Option> options = overwrite ? Set.of(Restore.Option.OVERWRITE) : Set.of();
+          place.beforeReadingData =
+              () -> {
+                if (Attempts.run(() -> client.stat("/back/private"), Errno.ENOENT)) {
+                  throw new IOException("killed");
+                }
+              };
+          assertThatThrownBy(() -> restore.run("", "/back", options, Progress.NONE))
+              .hasMessageContaining("killed");
+          place.beforeReadingData = () -> {};
+          host.clock().sleep(Duration.ofSeconds(1));
+          write(client, "/back/private", "new");
+
+          assertThat(restore.run("", "/back", options, Progress.NONE).failures())
+              .extracting(Restore.Failure::what)
+              .containsExactly("/back/private");
+          assertThat(client.readAll("/back/private")).asString().isEqualTo("new");
+          assertThat(client.readAll("/back/sub/large")).hasSize(300_000);
+          assertThat(client.stat("/back/sub").mode()).isEqualTo(client.stat("/data/sub").mode());
         });
   }
 

@@ -85,7 +85,7 @@ class BackupTotalLossTest {
 
   private static void populate(SandstoreClient client) throws IOException {
     AccountBook book = new AccountBook(client);
-    client.mkdirs("/data/home");
+    client.mkdirs("/data/home", 0755);
     client.setattr("/data/home", AttributeChange.NONE.withMode(0777).withOwner(ANN, ANN));
     write(client, "/data/home/notes", "text");
     new Workspaces(client).clone("/data/home", "/data/draft");

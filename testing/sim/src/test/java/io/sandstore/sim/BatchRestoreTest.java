@@ -203,7 +203,7 @@ class BatchRestoreTest {
           assertThat(cluster.client.readdir("/back")).hasSize(16);
           long complete = cluster.client.stat("/back/0").inode();
           // The state of a file whose batch was committed just before the interruption.
-          cluster.client.setattr("/back/1", AttributeChange.NONE.withMode(0600));
+          cluster.client.setattr("/back/1", AttributeChange.NONE.withMode(0200));
 
           restore(false);
           // One batch, and the existing file alone in blocks of 64 KiB.

@@ -38,6 +38,11 @@ public final class KeptXattrs {
     return kept;
   }
 
+  /** Returns true for a cache mark that lets the cluster delete files. */
+  public static boolean evicts(String name, byte[] value) {
+    return name.equals(CACHE_MARK) && !isPin(new String(value, UTF_8));
+  }
+
   private static boolean isOfUser(String name) {
     return name.startsWith("user.")
         && !name.startsWith("user.s3.")

@@ -1,5 +1,7 @@
 package io.sandstore.client.nio;
 
+import io.sandstore.client.DefaultMode;
+import io.sandstore.client.internal.tree.Placement;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
@@ -66,18 +68,19 @@ final class Transfer {
     }
     checkHasName(to);
     boolean withAttributes = options.contains(COPY_ATTRIBUTES);
+    int mode = withAttributes ? source.stat().mode() : modeOfCopy(from, source, to, old);
     if (source.isRegularFile() && old.filter(SandAttributes::isDirectory).isEmpty()) {
-      copyFile(from, source.stat(), to, old.isPresent(), withAttributes);
+      copyFile(from, source.stat(), mode, to, old.isPresent(), withAttributes);
       return;
     }
     if (old.isEmpty() && !withAttributes) {
-      make(from, source.stat(), to, to);
+      make(from, source.stat(), mode, to, to);
       return;
     }
     SandPath made = beside(to);
     boolean placed = false;
     try {
-      make(from, source.stat(), made, to);
+      make(from, source.stat(), mode, made, to);
       if (withAttributes) {
         to.run(() -> copyAttributes(from, source.stat(), made, follow));
       }
@@ -88,6 +91,17 @@ final class Transfer {
         discard(made);
       }
     }
+  }
+
+  private static int modeOfCopy(
+      SandPath from, SandAttributes source, SandPath to, Optional<SandAttributes> old)
+      throws IOException {
+    if (!from.sand().sameCluster(to.sand())) {
+      return DefaultMode.atMost(source.stat().mode());
+    }
+    FileStat replaced = old.map(SandAttributes::stat).orElse(null);
+    return to.call(
+        () -> Placement.modeOfCopy(to.client(), from.inCluster(), source.stat(), to.inCluster(), replaced));
   }
 
   static void move(SandPath from, SandPath to, CopyOption[] given) throws IOException {
@@ -168,26 +182,26 @@ final class Transfer {
   }
 
   /** Makes a copy, whole and durable. */
-  private static void make(SandPath from, FileStat source, SandPath made, SandPath to)
+  private static void make(SandPath from, FileStat source, int mode, SandPath made, SandPath to)
       throws IOException {
     SandstoreClient client = made.client();
     String path = to.call(made::inCluster);
     switch (source.type()) {
-      case DIRECTORY -> to.run(() -> client.mkdir(path, source.mode()));
+      case DIRECTORY -> to.run(() -> client.mkdir(path, mode));
       case SYMLINK -> {
         String target = ProviderOperations.target(from);
         to.run(() -> client.symlink(target, path));
       }
-      case FILE -> copyFile(from, source, made, false, false);
+      case FILE -> copyFile(from, source, mode, made, false, false);
       case FIFO, SOCKET, CHARACTER_DEVICE, BLOCK_DEVICE ->
-          to.run(() -> client.makeNode(path, source.type(), source.mode(), source.device()));
+          to.run(() -> client.makeNode(path, source.type(), mode & 07777, source.device()));
     }
   }
 
   private static void copyFile(
-      SandPath from, FileStat source, SandPath to, boolean replace, boolean withAttributes)
+      SandPath from, FileStat source, int mode, SandPath to, boolean replace, boolean withAttributes)
       throws IOException {
-    AtomicFile copy = new AtomicFile(to.client(), to.call(to::inCluster)).mode(source.mode());
+    AtomicFile copy = new AtomicFile(to.client(), to.call(to::inCluster)).mode(mode);
     if (!replace) {
       copy.exclusive();
     }

@@ -32,6 +32,10 @@ final class BackupFeature implements Feature {
       expected.update(
           RESTORED + path.substring(Tree.ROOT.length()), entry -> entry.with(Entry.QUOTA, quota));
     }
+    for (String path :
+        expected.paths(RESTORED, entry -> CachesFeature.isEvictable(entry.get(Entry.CACHE)))) {
+      expected.update(path, entry -> entry.with(Entry.CACHE, Entry.NONE));
+    }
     Schedules schedules = new Schedules(world.admin());
     // An enclosing feature's schedule must stay, and a restore does not duplicate it.
     boolean ownSchedule = schedules.covering(Tree.ROOT).isEmpty();

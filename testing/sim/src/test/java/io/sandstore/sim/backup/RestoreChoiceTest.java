@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RestoreChoiceTest {
 
   @Test
-  void overwriteTakesTheBackupOfItsTargetOrRequiresAName(@TempDir Path directory) throws Exception {
+  void restoreTakesTheBackupOfItsTargetOrRequiresAName(@TempDir Path directory) throws Exception {
     BackupPlace place = new BackupDirectory(directory);
     Simulated.cluster(
         (host, client) -> {
@@ -37,8 +37,14 @@ class RestoreChoiceTest {
           assertThat(restore.run("", "/a", true, Progress.NONE)).isEqualTo(names.getFirst());
           assertThat(restore.run("1970", "/a", true, Progress.NONE)).isEqualTo(names.getFirst());
           assertThat(client.readdir("/a")).hasSize(1);
-          assertThatThrownBy(() -> restore.run("", "/c", true, Progress.NONE))
-              .hasMessageContaining("--backup");
+          client.rmdir("/a/a");
+          client.rmdir("/a");
+          assertThat(restore.run("", "/a", false, Progress.NONE)).isEqualTo(names.getFirst());
+          for (boolean overwrite : List.of(false, true)) {
+            assertThatThrownBy(() -> restore.run("", "/c", overwrite, Progress.NONE))
+                .hasMessageContainingAll(
+                    "--backup", names.getFirst() + " (/a", names.getLast() + " (/b");
+          }
           restore.run(names.getLast(), "/a", true, Progress.NONE);
           assertThat(client.readdir("/a")).hasSize(2);
         });

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Identity;
@@ -26,7 +27,9 @@ final class ModeLimits {
    */
   private record Level(@Nullable FileStat old, List<Directory> hiding) {}
 
-  private final CopyContext context;
+  private final SandstoreClient client;
+  private final Outages outages;
+  private final boolean preserve;
   private final CopySource target;
   private final boolean withinCluster;
   private final Ancestors ancestors;
@@ -34,11 +37,13 @@ final class ModeLimits {
   private final Map<String, Optional<FileStat>> parentsOfTops = new HashMap<>();
   private @Nullable Identity caller;
 
-  ModeLimits(CopyContext context, CopySource source, CopySource target) {
-    this.context = context;
+  ModeLimits(SandstoreClient client, Outages outages, boolean preserve, CopySource source, CopySource target) {
+    this.client = client;
+    this.outages = outages;
+    this.preserve = preserve;
     this.target = target;
     this.withinCluster = source instanceof ClusterSource && target instanceof ClusterSource;
-    this.ancestors = new Ancestors(context.client(), context.outages());
+    this.ancestors = new Ancestors(client, outages);
   }
 
   /** Saves the lookup of a source that is known to be no link. */
@@ -56,7 +61,7 @@ final class ModeLimits {
     while (levels.size() > step.entry().depth()) {
       levels.pop();
     }
-    if (context.options().preserve || source.isSymlink()) {
+    if (preserve || source.isSymlink()) {
       return ModeLimit.NONE;
     }
     List<Directory> hiding = withinCluster ? hiding(step) : List.of();
@@ -117,7 +122,7 @@ final class ModeLimits {
     }
     if (caller == null) {
       caller =
-          local ? Identity.ofProcess() : context.outages().get(context.client()::effectiveIdentity);
+          local ? Identity.ofProcess() : outages.get(client::effectiveIdentity);
     }
     return caller.gid();
   }

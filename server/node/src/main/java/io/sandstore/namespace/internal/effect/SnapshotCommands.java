@@ -268,8 +268,12 @@ public final class SnapshotCommands {
     } else if (!op.getKeepAsBase()) {
       snapshots.delete(snapshot);
     } else if (SnapshotPurposes.of(snapshot) == SnapshotPurpose.BACKUP) {
-      state.copies.put(
-          snapshot.getRoot(), snapshot.toBuilder().setPurpose(SnapshotPurpose.BACKUP_BASE).build());
+      TreeRecord.Builder base = snapshot.toBuilder().setPurpose(SnapshotPurpose.BACKUP_BASE);
+      if (state.semantics().keepsUndo()) {
+        // It must not keep a file readable after a chmod. Until now, the backup needed its mode.
+        base.setReaders(TreeRecord.Readers.CREATOR_AND_OWNER);
+      }
+      state.copies.put(snapshot.getRoot(), base.build());
     }
     return Outcome.getDefaultInstance();
   }

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
@@ -26,7 +27,7 @@ record FileRoutes(SandstoreClient client) {
     routes.get("files/search", this::search);
     routes.change("files/mkdir", call -> client.mkdir(call.path(), DefaultMode.DIRECTORY));
     routes.change(
-        "files/rename", call -> client.rename(call.path(), call.path("to"), !call.flag("replace")));
+        "files/rename", call -> Placement.move(client, call.path(), call.path("to"), !call.flag("replace")));
     routes.change("files/delete", this::delete);
   }
 

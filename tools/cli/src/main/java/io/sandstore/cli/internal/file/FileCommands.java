@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
@@ -203,7 +204,7 @@ public final class FileCommands {
   @Command(
       description =
           "An existing target file is replaced. If the target is a directory, the sources "
-              + "are moved into it.")
+              + "are moved into it. What leaves a private directory for / stays private.")
   public static final class Mv extends FileCommand {
     @Parameters(
         arity = "2..*",
@@ -229,7 +230,7 @@ public final class FileCommands {
             if (!into) {
               checkSlash(paths.getLast(), client.lstat(source).isDirectory());
             }
-            client.rename(
+            Placement.move(client,
                 source,
                 into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal,
                 noReplace);

@@ -95,8 +95,8 @@ public final class BackupCommand extends RepositoryCommand {
   @Option(
       names = "--accounts",
       description =
-          "include the users with their grants and quotas, groups and S3 keys; secrets and tokens "
-              + "are never included")
+          "fail unless the users, groups and S3 keys can be included, as they are in every backup "
+              + "of an admin")
   boolean accounts;
 
   @Override

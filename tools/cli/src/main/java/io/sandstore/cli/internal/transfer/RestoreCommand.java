@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
+import picocli.CommandLine.Mixin;
 import io.sandstore.backup.Restore;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
@@ -19,7 +20,7 @@ import picocli.CommandLine.Parameters;
 /** Restores a backup into a cluster. */
 @Command(
     description =
-        "Restore a backup from PLACE into the directory TARGET, with all file metadata and quotas. "
+        "Restore a backup from PLACE into the directory TARGET, with all file metadata and quotas. Owners are matched by the names of their accounts. "
             + "The cluster can have any profile. TARGET is created if it is missing. To resume "
             + "an interrupted restore, run the same command again. Files that cannot be "
             + "restored are listed, and all others are restored.")
@@ -38,7 +39,7 @@ public final class RestoreCommand extends RepositoryCommand {
       names = "--backup",
       paramLabel = "NAME",
       description =
-          "name or name prefix of the backup (default: the latest; with --overwrite, that of TARGET)")
+          "name or name prefix of the backup (default: the latest of TARGET, or of the only directory in PLACE)")
   String backup = "";
 
   @Option(
@@ -57,8 +58,20 @@ public final class RestoreCommand extends RepositoryCommand {
 
   @Option(
       names = "--accounts",
-      description = "also restore the users, groups and S3 keys of a backup made with --accounts")
+      description = "also restore the users, groups and S3 keys, and the quotas of users")
   boolean accounts;
+
+  @Option(
+      names = "-p",
+      description = "restore exact modes and owners, even if that opens a path to more users")
+  boolean exactModes;
+
+  @Option(
+      names = "--numeric-owners",
+      description = "keep the backup's uids and gids, whichever accounts have them in the cluster")
+  boolean numericOwners;
+
+  @Mixin final UndoSnapshots undo = new UndoSnapshots();
 
   @Override
   protected boolean isDestructive() {
@@ -74,19 +87,22 @@ public final class RestoreCommand extends RepositoryCommand {
     if (accounts) {
       options.add(Restore.Option.ACCOUNTS);
     }
-    if (path != null && accounts) {
-      throw new IllegalArgumentException("--path and --accounts exclude each other");
+    if (exactModes) {
+      options.add(Restore.Option.EXACT_MODES);
+    }
+    if (numericOwners) {
+      options.add(Restore.Option.NUMERIC_OWNERS);
     }
     String directory = absolute(to);
     Restore restore =
         new Restore(client, repository(from, false), parallel)
-            .waitingForCluster(outageLimit(), RepositoryCommand::notice);
+            .waitingForCluster(outageLimit(), RepositoryCommand::notice).protectedBy(undo.protection(client));
     Restore.Report report;
     try (ProgressBar bar = bar("restore")) {
       report =
           path == null
               ? restore.run(backup, directory, options, bar)
-              : restore.runPath(backup, path, directory, overwrite, bar);
+              : restore.runPath(backup, path, directory, options, bar);
     }
     report.warnings().forEach(BackupPlaces::warn);
     report.failures().forEach(failure -> fail("not restored: " + failure));

@@ -159,6 +159,8 @@ class ContextCommandsTest {
   void localClusterThatHidesTheContextIsReported() throws IOException {
     Files.createDirectory(directory.resolve(".cluster"));
     assertThat(run(0, "add a -t a1")).contains("takes precedence", "--context a");
+    assertThat(run(0, "use a")).doesNotContain("takes precedence");
+    assertThat(contexts().isChosen()).isTrue();
   }
 
   @Test

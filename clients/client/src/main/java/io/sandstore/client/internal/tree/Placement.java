@@ -1,0 +1,73 @@
+package io.sandstore.client.internal.tree;
+
+import io.sandstore.client.SandInode;
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DefaultMode;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/** Applies the {@link ModeLimit} to one entry that is copied or moved within a cluster. */
+public final class Placement {
+  private Placement() {}
+
+  /**
+   * Returns the mode to create a copy with.
+   *
+   * @param old what the copy replaces
+   */
+  public static int modeOfCopy(
+      SandstoreClient client, String from, FileStat source, String to, @Nullable FileStat old)
+      throws IOException {
+    ModeLimit limit = limit(client, from, source, to);
+    int mode = limit.mode(source, null);
+    return limit.toCreate(old != null && old.type() == source.type() ? ModeLimit.noWiderThan(old, mode) : mode);
+  }
+
+  /**
+   * Renames an entry. If only its directories hid it, and the new one shares nothing, it becomes
+   * private first: every user could read it there, although it was given to none.
+   */
+  public static void move(SandstoreClient client, String from, String to, boolean noReplace)
+      throws IOException {
+    boolean exposes =
+        Attempts.get(() -> client.stat(NamedEntry.directoryOf(to)), Errno.ENOENT, Errno.EACCES)
+            .filter(DefaultMode::sharesNothing)
+            .isPresent();
+    FileStat entry = exposes ? client.lstat(from) : null;
+    int mode = entry == null ? 0 : entry.mode() & limit(client, from, entry, to).allowed();
+    if (entry == null || mode == entry.mode()) {
+      client.rename(from, to, noReplace);
+      return;
+    }
+    SandInode file = client.inode(entry.inode());
+    if (!Attempts.run(() -> file.setattr(AttributeChange.NONE.withMode(mode)), Errno.EPERM)) {
+      throw new PosixException(
+          Errno.EPERM,
+          "moving %s to %s would open it to every user, and only its owner can make it private"
+              .formatted(from, to));
+    }
+    try {
+      client.rename(from, to, noReplace);
+    } catch (PosixException e) {
+      if (!Outages.isOutage(e)) {
+        file.setattr(AttributeChange.NONE.withMode(entry.mode()));
+      }
+      throw e;
+    }
+  }
+
+  private static ModeLimit limit(SandstoreClient client, String from, FileStat source, String to)
+      throws IOException {
+    Outages outages = new Outages(client, Duration.ZERO, _ -> {});
+    ClusterSource cluster = new ClusterSource(client, outages, 0);
+    CopyEntry top = new CopyEntry("", 0, 0, source, "", null);
+    return new ModeLimits(client, outages, false, cluster, cluster)
+        .of(new CopyStep(CopyStep.Kind.FILE, new CopyStep.Root(from, to), top, null, 0));
+  }
+}
