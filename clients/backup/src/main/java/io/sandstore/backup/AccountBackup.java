@@ -1,6 +1,5 @@
 package io.sandstore.backup;
 
-import java.util.Optional;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
@@ -15,14 +14,15 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.LongUnaryOperator;
 
 /**
- * Records the quotas of directories and, if the caller may list them, a cluster's groups, users, S3 keys and the
- * quotas of users. The cluster gives clients no secrets, so tokens, which consist of a secret hash,
- * cannot be included.
+ * Records the quotas of directories and, if the caller may list them, a cluster's groups, users, S3
+ * keys and the quotas of users. The cluster gives clients no secrets, so tokens, which consist of a
+ * secret hash, cannot be included.
  */
 final class AccountBackup {
 

@@ -1,24 +1,22 @@
 package io.sandstore.backup;
 
 import static java.util.Objects.requireNonNull;
-import java.util.function.Predicate;
-import java.util.LinkedHashMap;
+
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * The backups of a repository at one point in time. Each manifest is stored twice, because one

@@ -64,7 +64,8 @@ final class DirectoryBatches {
         };
     Planned child =
         new Planned(
-            path, batch.mkdir(parent.target, entry.name(), EntryWriter.UNFINISHED_DIRECTORY, result));
+            path,
+            batch.mkdir(parent.target, entry.name(), EntryWriter.UNFINISHED_DIRECTORY, result));
     pending.add(new Pending(parent, child, entry));
     return child;
   }

@@ -1,6 +1,5 @@
 package io.sandstore.backup;
 
-import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
@@ -10,6 +9,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.DirectoryEntry;
@@ -17,7 +17,6 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.Xattr;
 import java.io.IOException;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +45,8 @@ final class EntryWriter {
    * @param wasEmpty none of its entries can have a conflict
    * @param existed it was not created by this run
    */
-  record Directory(SandDirectory handle, TreePath path, FileStat before, boolean wasEmpty, boolean existed) {
+  record Directory(
+      SandDirectory handle, TreePath path, FileStat before, boolean wasEmpty, boolean existed) {
     Directory withEntries() {
       return new Directory(handle, path, before, false, existed);
     }
@@ -129,7 +129,9 @@ final class EntryWriter {
   void finish(Directory directory, DirectoryEntry entry) throws IOException {
     setAttributes(
         directory.handle.inode(),
-        directory.existed ? limited(directory.path, directory.before, entry, !directory.wasEmpty) : entry);
+        directory.existed
+            ? limited(directory.path, directory.before, entry, !directory.wasEmpty)
+            : entry);
   }
 
   /**
@@ -137,8 +139,8 @@ final class EntryWriter {
    *
    * @param keepsOwner it may have entries that the backup's owner has never seen
    */
-  private DirectoryEntry limited(TreePath path, FileStat old, DirectoryEntry entry, boolean keepsOwner)
-      throws IOException {
+  private DirectoryEntry limited(
+      TreePath path, FileStat old, DirectoryEntry entry, boolean keepsOwner) throws IOException {
     FileStat wanted = stat(entry);
     if (exactModes || old.type() != wanted.type() || old.isSymlink() || isUnfinished(old)) {
       return entry;

@@ -69,7 +69,10 @@ final class Manifest {
   record Source(String cluster, List<String> path) {}
 
   private Manifest(
-      Manifest whole, @Nullable Entry selected, Set<Long> aboveSelected, @Nullable EntryRules rules) {
+      Manifest whole,
+      @Nullable Entry selected,
+      Set<Long> aboveSelected,
+      @Nullable EntryRules rules) {
     this.tree = whole.tree;
     this.rules = rules;
     this.root = rules == null || selected != null ? whole.root : rules.apply(whole.root, true);

@@ -1,20 +1,20 @@
 package io.sandstore.backup;
 
-import java.util.ArrayList;
-import io.sandstore.wire.Account;
 import io.sandstore.backup.EntryWriter.Keep;
-import io.sandstore.client.internal.tree.Protection;
-import io.sandstore.client.DefaultMode;
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.Outages;
+import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -200,8 +200,7 @@ public final class Restore {
     long startMs = resumed.isPresent() ? resumed.get().startMs() : clusterTime(target);
     // After a restore that ran to its end, the target may have been in use for a long time.
     boolean ended = resumed.filter(RestoreMarker::finished).isPresent();
-    Keep keep =
-        overwrite ? (ended ? Keep.NONE : Keep.NEWER) : (ended ? Keep.ALL : Keep.FOREIGN);
+    Keep keep = overwrite ? (ended ? Keep.NONE : Keep.NEWER) : (ended ? Keep.ALL : Keep.FOREIGN);
     new RestoreMarker(name, startMs, keep == Keep.ALL).write(xattrs);
 
     boolean exact = options.contains(Option.EXACT_MODES);
@@ -399,7 +398,8 @@ public final class Restore {
     boolean exact = options.contains(Option.EXACT_MODES);
     Keep keep = overwrite ? Keep.NONE : Keep.FOREIGN;
     EntryWriter writer = new EntryWriter(client, keep, exact, Long.MAX_VALUE, log);
-    Job job = new Job(name, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
+    Job job =
+        new Job(name, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
     // Without a marker, a file that was there before cannot be told from a restored one.
     EntryWriter later = overwrite ? writer : new EntryWriter(client, keep, exact, 0, log);
     return writeThroughOutages(job, top, writer, later, outages);

@@ -112,7 +112,9 @@ final class SmallFiles {
     DirectoryEntry entry = item.entry().metadata();
     Publish.Builder file =
         FileBatches.newFile(
-            MetadataClient.location(at.directory().inode(), at.name()), bytes, EntryWriter.UNFINISHED_FILE);
+            MetadataClient.location(at.directory().inode(), at.name()),
+            bytes,
+            EntryWriter.UNFINISHED_FILE);
     if (!fitsXattrs(entry)) {
       // Without its times, a resumed restore sees it as incomplete.
       return Compound.Step.newBuilder().setPublish(file).build();
@@ -121,7 +123,8 @@ final class SmallFiles {
     FileStat directory = at.parent().before();
     // Set-ID bits, and access for a group that the directory imposes, wait for the right owner.
     boolean otherGroup = (directory.mode() & SET_GROUP_ID) != 0 && directory.gid() != wanted.gid();
-    file.addAllXattrs(entry.getXattrsList()).setMode(otherGroup ? EntryWriter.UNFINISHED_FILE : wanted.mode() & 0777);
+    file.addAllXattrs(entry.getXattrsList())
+        .setMode(otherGroup ? EntryWriter.UNFINISHED_FILE : wanted.mode() & 0777);
     return FileBatches.step(file, wanted, true);
   }
 

@@ -206,10 +206,13 @@ class FileCommandsTest {
     Path tree = Files.createDirectories(local.resolve("tree"));
     Files.writeString(tree.resolve("ä"), "one");
     Files.writeString(tree.resolve("ö"), "two");
-    Run refused = shell(Map.of("LC_ALL", "C"), "$S put -q tree /locale");
+    Run refused = shell(Map.of("LC_ALL", "C"), "$S put -q tree /ascii");
     assertThat(refused.code()).isEqualTo(ExitCode.DATA.number());
     assertThat(refused.err()).contains("cannot be decoded in this locale").contains("UTF-8");
     assertThat(shell(Map.of("LC_ALL", "C.UTF-8"), "$S put -q tree /locale").code()).isZero();
+    assertThat(names("/locale")).containsExactlyInAnyOrder("ä", "ö");
+    Run sync = shell(Map.of("LC_ALL", "C"), "$S sync -q --delete tree sand:/locale");
+    assertThat(sync.code()).isEqualTo(ExitCode.DATA.number());
     assertThat(names("/locale")).containsExactlyInAnyOrder("ä", "ö");
     Run out = shell(Map.of("LC_ALL", "C"), "$S get -q /locale out");
     assertThat(out.code()).isEqualTo(ExitCode.DATA.number());
@@ -223,7 +226,7 @@ class FileCommandsTest {
             Map.of("LC_ALL", "C.UTF-8"),
             "mkdir tree; echo 1 > tree/$'x\\xe4'; echo 2 > tree/$'x\\xf6'; $S put -q tree /bytes");
     assertThat(run.code()).isEqualTo(ExitCode.DATA.number());
-    assertThat(run.err()).contains("cannot be decoded in this locale");
+    assertThat(run.err()).contains("x%E4 is not valid UTF-8", "x%F6 is not valid UTF-8");
   }
 
   // --- What is copied ---
@@ -274,7 +277,7 @@ class FileCommandsTest {
     Files.setAttribute(tree, "unix:mode", 03777);
     assertThat(run("put", "-q", tree.toString(), "/without-p").code()).isZero();
     assertThat(client.stat("/without-p/program").mode()).isEqualTo(0755);
-    assertThat(client.stat("/without-p").mode()).isEqualTo(01777);
+    assertThat(client.stat("/without-p").mode()).isEqualTo(01700);
     assertThat(run("put", "-q", "-p", tree.toString(), "/kept-bits").code()).isZero();
     FileStat kept = client.stat("/kept-bits/program");
     assertThat(kept.mode()).isEqualTo(06755);

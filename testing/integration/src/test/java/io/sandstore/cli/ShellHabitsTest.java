@@ -200,7 +200,9 @@ class ShellHabitsTest {
       Run run = run(command + " /partly --as 1000:1000");
       assertThat(run.err()).as(command).contains("/partly/blind", "/partly/closed");
       assertThat(run.code()).as(command).isEqualTo(ExitCode.NOT_PERMITTED.number());
-      assertThat(run.out().contains("/partly/open")).as(command).isEqualTo(command.matches("du|.*mtime.*"));
+      assertThat(run.out().contains("/partly/open"))
+          .as(command)
+          .isEqualTo(command.matches("du|.*mtime.*"));
     }
     assertThat(mode("/partly/open")).isEqualTo("751");
     assertThat(names("/partly/open")).isEmpty();

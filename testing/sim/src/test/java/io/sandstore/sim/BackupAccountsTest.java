@@ -1,12 +1,7 @@
 package io.sandstore.sim;
 
-import io.sandstore.client.Snapshots;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import java.io.UncheckedIOException;
-import java.util.zip.CRC32C;
-import java.nio.ByteBuffer;
-import io.sandstore.client.FileStat;
 import static io.sandstore.sim.BackupTest.write;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -15,8 +10,10 @@ import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
@@ -24,6 +21,8 @@ import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.BackupTree;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -32,6 +31,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -303,7 +303,9 @@ class BackupAccountsTest {
           write(client, "/data/sub/f", "newer");
           restore.run("", "/data", true, Progress.NONE);
           String undo = client.readdir("/data/" + Snapshots.DIRECTORY).getFirst().name();
-          assertThat(client.readAll("/data/.snapshots/" + undo + "/sub/f")).asString().isEqualTo("newer");
+          assertThat(client.readAll("/data/.snapshots/" + undo + "/sub/f"))
+              .asString()
+              .isEqualTo("newer");
           assertThat(access(client, "/data/sub")).isEqualTo("0:0 750");
           assertThat(access(client, "/data/sub/f")).isEqualTo("0:0 600");
           assertThat(client.xattrs("/data/sub").list()).containsExactly(mark);

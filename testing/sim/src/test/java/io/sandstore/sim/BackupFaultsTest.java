@@ -539,7 +539,8 @@ class BackupFaultsTest {
           create(client, "file", "/data/" + "\u00e4".repeat(127), "new");
           create(client, "tree", "/back/" + "\u00e4".repeat(127), "old");
           backup(client);
-          restore(client, "/back", true);
+          Set<Restore.Option> exact = Set.of(Restore.Option.OVERWRITE, Restore.Option.EXACT_MODES);
+          new Restore(client, place, 1).run("", "/back", exact, Progress.NONE).requireComplete();
           NavigableMap<String, String> restored = all(client, "/back");
           List<String> kept =
               restored.keySet().stream().filter(n -> n.matches(".*\\.displaced-.*/inner")).toList();

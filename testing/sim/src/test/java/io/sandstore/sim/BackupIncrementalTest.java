@@ -394,7 +394,9 @@ class BackupIncrementalTest {
           InstantSource clock = InstantSource.fixed(Instant.EPOCH);
           new Backup(client, place, new Backup.Settings(1, 99, false, false, clock, new Random(1)))
               .run("/d/.snapshots/monday/a", Progress.NONE);
-          new Restore(client, place, 1).run("", "/back", false, Progress.NONE);
+          new Restore(client, place, 1)
+              .run("", "/back", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)
+              .requireComplete();
           assertThat(all(client, "/back")).isEqualTo(expected);
         });
   }

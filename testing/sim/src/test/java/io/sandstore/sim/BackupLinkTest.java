@@ -165,7 +165,9 @@ class BackupLinkTest {
           Predicate<Header> midway =
               h -> duringData ? h.hasWriteBlock() : h.getMutate().getCommand().hasCompound();
           outageAt(midway);
-          restore.runPath("", "top", "/one", false, Progress.NONE).requireComplete();
+          restore
+              .runPath("", "top", "/one", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)
+              .requireComplete();
           outageAt(midway);
           restore.run("", "/all", false, Progress.NONE);
           assertThat(notices).hasSize(6);

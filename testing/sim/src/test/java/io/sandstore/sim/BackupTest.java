@@ -1,9 +1,5 @@
 package io.sandstore.sim;
 
-import io.sandstore.wire.Errno;
-import java.util.Set;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -23,6 +19,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.host.Host;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.FileType;
@@ -39,12 +36,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Trees go to a place of backups as they were at one moment, and come back as they were. */
 class BackupTest {
@@ -269,7 +269,9 @@ class BackupTest {
     chain.inClient(
         () -> {
           try {
-            restore(chain.client, "/"); // which is as good a directory as another
+            new Restore(chain.client, place, 1)
+                .run("", "/", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)
+                .requireComplete();
             assertThat(all(chain.client, "/")).isEqualTo(before);
             assertThatThrownBy(() -> restore(chain.client, "/")).hasMessageContaining("not empty");
           } catch (IOException e) {

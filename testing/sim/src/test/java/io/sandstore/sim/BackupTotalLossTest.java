@@ -151,9 +151,7 @@ class BackupTotalLossTest {
         (host, client) -> {
           populate(client);
           new Schedules(client.as(Identity.of(77, 77))).set("/data/home", HOUR, HOUR);
-          List<String> warnings = backup(client, "/data/home");
-          assertReported(warnings, "omits accounts", "--accounts");
-          assertThat(warnings).hasSize(1);
+          assertThat(backup(client, "/data/home")).isEmpty();
         });
     Simulated.cluster(
         (host, client) -> {
@@ -164,7 +162,7 @@ class BackupTotalLossTest {
           assertReported(warnings, "/back: ", "uid 77", "--every 3600s --keep 3600s");
           assertReported(warnings, "/back: ", "was on /data,", "--every 3600s --keep 86400s");
           assertReported(warnings, "/back: ", "monday");
-          assertReported(warnings, "omits accounts");
+          assertReported(warnings, "the cluster lacks", "--accounts");
         });
   }
 

@@ -113,7 +113,7 @@ class BatchRestoreTest {
           }
           backup();
           cluster.client.mkdir("/back", 0755);
-          cluster.client.setattr("/back", AttributeChange.NONE.withGid(9).withMode(02755));
+          cluster.client.setattr("/back", AttributeChange.NONE.withGid(9).withMode(02777));
           restore(false);
           assertRestored();
         });

@@ -1,18 +1,18 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.client.DefaultMode;
-import io.sandstore.client.internal.tree.Placement;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -101,7 +101,9 @@ final class Transfer {
     }
     FileStat replaced = old.map(SandAttributes::stat).orElse(null);
     return to.call(
-        () -> Placement.modeOfCopy(to.client(), from.inCluster(), source.stat(), to.inCluster(), replaced));
+        () ->
+            Placement.modeOfCopy(
+                to.client(), from.inCluster(), source.stat(), to.inCluster(), replaced));
   }
 
   static void move(SandPath from, SandPath to, CopyOption[] given) throws IOException {
@@ -199,7 +201,12 @@ final class Transfer {
   }
 
   private static void copyFile(
-      SandPath from, FileStat source, int mode, SandPath to, boolean replace, boolean withAttributes)
+      SandPath from,
+      FileStat source,
+      int mode,
+      SandPath to,
+      boolean replace,
+      boolean withAttributes)
       throws IOException {
     AtomicFile copy = new AtomicFile(to.client(), to.call(to::inCluster)).mode(mode);
     if (!replace) {

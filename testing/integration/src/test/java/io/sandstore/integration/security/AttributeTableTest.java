@@ -22,7 +22,6 @@ import io.sandstore.wire.Account;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -133,8 +132,9 @@ class AttributeTableTest {
           String column = rows.getFirst().get(i);
           if (!column.equals(skipped)) {
             String found = has(column, SOURCE) ? "source" : has(column, OLD) ? "old" : "new";
-            if (row.get(i).equals("both") && has(column, OLD)) {
-              found = "both"; // The old mode is a subset of the source's.
+            if (row.get(i).equals("both")
+                && (client.stat(dst + "/x").mode() & ~(SOURCE.mode & OLD.mode)) == 0) {
+              found = "both";
             }
             cells
                 .assertThat(found)

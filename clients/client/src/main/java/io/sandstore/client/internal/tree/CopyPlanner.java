@@ -38,7 +38,8 @@ final class CopyPlanner {
     this.options = context.options();
     this.source = source;
     this.target = target;
-    this.limits = new ModeLimits(context.client(), context.outages(), options.preserve, source, target);
+    this.limits =
+        new ModeLimits(context.client(), context.outages(), options.preserve, source, target);
   }
 
   /** Returns a planner for the same sides whose warnings and failures go unreported. */

@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Identity;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Ancestors.Directory;
 import io.sandstore.host.internal.Platform;
 import java.io.IOException;
@@ -37,7 +37,12 @@ final class ModeLimits {
   private final Map<String, Optional<FileStat>> parentsOfTops = new HashMap<>();
   private @Nullable Identity caller;
 
-  ModeLimits(SandstoreClient client, Outages outages, boolean preserve, CopySource source, CopySource target) {
+  ModeLimits(
+      SandstoreClient client,
+      Outages outages,
+      boolean preserve,
+      CopySource source,
+      CopySource target) {
     this.client = client;
     this.outages = outages;
     this.preserve = preserve;
@@ -121,8 +126,7 @@ final class ModeLimits {
       return parent.get().gid();
     }
     if (caller == null) {
-      caller =
-          local ? Identity.ofProcess() : outages.get(client::effectiveIdentity);
+      caller = local ? Identity.ofProcess() : outages.get(client::effectiveIdentity);
     }
     return caller.gid();
   }

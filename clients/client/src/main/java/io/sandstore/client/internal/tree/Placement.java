@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.client.SandInode;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
+import io.sandstore.client.SandInode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
@@ -26,7 +26,8 @@ public final class Placement {
       throws IOException {
     ModeLimit limit = limit(client, from, source, to);
     int mode = limit.mode(source, null);
-    return limit.toCreate(old != null && old.type() == source.type() ? ModeLimit.noWiderThan(old, mode) : mode);
+    return limit.toCreate(
+        old != null && old.type() == source.type() ? ModeLimit.noWiderThan(old, mode) : mode);
   }
 
   /**

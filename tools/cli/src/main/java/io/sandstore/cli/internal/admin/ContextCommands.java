@@ -194,7 +194,9 @@ public final class ContextCommands {
     }
   }
 
-  @Command(name = "use", description = "Set the current context. It takes precedence over a local cluster.")
+  @Command(
+      name = "use",
+      description = "Set the current context. It takes precedence over a local cluster.")
   static final class Use extends Subcommand {
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "name as shown by 'list'")
     String name = "";

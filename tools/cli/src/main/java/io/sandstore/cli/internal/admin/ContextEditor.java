@@ -120,7 +120,8 @@ final class ContextEditor {
                     .filter(_ -> !contexts.isChosen())
                     .map(
                         local ->
-                            local + precedes
+                            local
+                                + precedes
                                 + ", or run 'sandstore context use %s'".formatted(current)))
         .ifPresent(text -> Output.warn(Escapes.value(text)));
   }

@@ -184,7 +184,9 @@ public final class Contexts {
     return context.name().equalsIgnoreCase(current());
   }
 
-  /** Returns true if the user has chosen the current context, so that it precedes a local cluster. */
+  /**
+   * Returns true if the user has chosen the current context, so that it precedes a local cluster.
+   */
   public boolean isChosen() {
     TextFile.Line line = preamble.get(CHOSEN_KEY);
     return line != null && line.text().equals("true") && !current().isEmpty();

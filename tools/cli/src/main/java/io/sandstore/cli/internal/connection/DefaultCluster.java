@@ -16,8 +16,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Chooses between the local cluster and the current context, for a command that names no cluster.
- * A context that the user has chosen wins. Otherwise any sign of a local cluster does, so that
+ * Chooses between the local cluster and the current context, for a command that names no cluster. A
+ * context that the user has chosen wins. Otherwise any sign of a local cluster does, so that
  * creating a context does not redirect a script.
  *
  * @param environment the process's variables

@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.internal.tree.Placement;
 import java.io.IOException;
 import java.text.Normalizer;
 import java.util.ArrayList;
@@ -27,7 +27,8 @@ record FileRoutes(SandstoreClient client) {
     routes.get("files/search", this::search);
     routes.change("files/mkdir", call -> client.mkdir(call.path(), DefaultMode.DIRECTORY));
     routes.change(
-        "files/rename", call -> Placement.move(client, call.path(), call.path("to"), !call.flag("replace")));
+        "files/rename",
+        call -> Placement.move(client, call.path(), call.path("to"), !call.flag("replace")));
     routes.change("files/delete", this::delete);
   }
 

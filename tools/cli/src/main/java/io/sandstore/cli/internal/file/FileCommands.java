@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
@@ -14,6 +13,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
@@ -230,7 +230,8 @@ public final class FileCommands {
             if (!into) {
               checkSlash(paths.getLast(), client.lstat(source).isDirectory());
             }
-            Placement.move(client,
+            Placement.move(
+                client,
                 source,
                 into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal,
                 noReplace);

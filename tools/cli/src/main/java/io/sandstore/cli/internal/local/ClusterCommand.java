@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.cli.internal.connection.DefaultCluster;
 import io.sandstore.cli.internal.admin.DataDirectory;
+import io.sandstore.cli.internal.connection.DefaultCluster;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.BucketOptions;

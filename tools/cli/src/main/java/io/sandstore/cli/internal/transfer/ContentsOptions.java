@@ -24,7 +24,8 @@ final class ContentsOptions {
   @Option(
       names = "--backup",
       paramLabel = "NAME",
-      description = "with --ls, name or name prefix of the backup (default: the latest, if all are of one directory)")
+      description =
+          "with --ls, name or name prefix of the backup (default: the latest, if all are of one directory)")
   String backup = "";
 
   @Option(

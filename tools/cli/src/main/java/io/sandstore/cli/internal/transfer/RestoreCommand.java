@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.transfer;
 
-import picocli.CommandLine.Mixin;
 import io.sandstore.backup.Restore;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
@@ -14,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -96,7 +96,8 @@ public final class RestoreCommand extends RepositoryCommand {
     String directory = absolute(to);
     Restore restore =
         new Restore(client, repository(from, false), parallel)
-            .waitingForCluster(outageLimit(), RepositoryCommand::notice).protectedBy(undo.protection(client));
+            .waitingForCluster(outageLimit(), RepositoryCommand::notice)
+            .protectedBy(undo.protection(client));
     Restore.Report report;
     try (ProgressBar bar = bar("restore")) {
       report =
