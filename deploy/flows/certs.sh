@@ -24,7 +24,7 @@ change_authorities() {
     certs create "$authorities/store" --node "$pod"
     new_keys="$new_keys $pod"
   done
-  [ -d "$authorities/store/client" ] || certs create "$authorities/store" --client client
+  [ -d "$authorities/store/client" ] || certs create "$authorities/store" --client client --role admin
 }
 
 publish() {
