@@ -51,6 +51,7 @@ def agent_keys(cluster):
     """The keys of a user who may only write in the bucket `agents` and read in `library`."""
     for bucket in ("agents", "library"):
         cluster.client().create_bucket(bucket)
+        cluster.run("chmod", "755", f"/{bucket}")
     return cluster.add_user("agent", "--tree", "/agents=user", "--tree", "/library=reader")
 
 

@@ -45,7 +45,7 @@ class BatchWriteTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1, 0, 1024", "1, 1048576, 4", "250, 30, 868"})
+  @CsvSource({"1, 0, 1024", "1, 1048576, 4", "250, 30, 865"})
   void batchAtALimitCommitsAndTakesNoFurtherFile(int nameLength, int bytes, int expected)
       throws Exception {
     cluster.run(

@@ -86,7 +86,7 @@ class ChangeFeedTest {
         host -> {
           cluster.awaitAll(host);
           try (SandstoreClient client = CalmCluster.client(host)) {
-            client.mkdirs("/d/a/b");
+            client.mkdirs("/d/a/b", 0755);
             client.mkdir("/d/private", 0700);
             write(client, "/d/a/b/f");
             write(client, "/d/private/f");

@@ -128,6 +128,7 @@ class ShardIndexStoreTest {
         () -> {
           new Snapshots(cluster.client).create("/d", "s");
           new Workspaces(cluster.client).clone("/d", "/clone");
+          cluster.client.setattr("/clone", AttributeChange.NONE.withMode(0755));
           assertThat(restartAndOpen("/d/.snapshots/s/s.tar")).isEqualTo("4 scanned");
           assertThat(restartAndOpen("/clone/s.tar")).isEqualTo("4 loaded");
           assertThat(restartAndOpen(SHARD)).isEqualTo("4 loaded");

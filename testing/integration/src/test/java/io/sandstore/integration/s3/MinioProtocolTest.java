@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.client.AccountBook;
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.Snapshots;
@@ -167,6 +168,7 @@ class MinioProtocolTest {
   void userSeesOnlyWhatItMayListUntilItsKeyIsRevoked() throws Exception {
     door.client.mkdirs("/shared");
     door.client.mkdirs("/foreign");
+    door.client.setattr("/shared", AttributeChange.NONE.withMode(0755));
     door.client.mkdir("/shared/private", 0700);
     AccountBook accounts = new AccountBook(door.client);
     accounts.addUser(
@@ -220,7 +222,7 @@ class MinioProtocolTest {
       String listing =
           "/plain?AWSAccessKeyId=%s&Expires=%d&Signature=%s&"
               .formatted(S3Door.KEY, expires, signature);
-      assertThat(visitor.status(listing)).isEqualTo(200);
+      assertThat(visitor.status(listing)).isEqualTo(403);
       assertThat(visitor.status(listing + ALL)).isEqualTo(403);
       assertThat(visitor.status(listing + "metadata=true")).isEqualTo(403);
       assertThat(visitor.send("POST", "/", "Action=AssumeRole").body())

@@ -12,6 +12,7 @@ final class DefaultModes {
   private static final int NOT_OWNER = 077;
   private static final int OTHER_READ = 004;
   private static final int OTHER_WRITE = 002;
+  private static final int TEAM = Access.SET_GID | 020;
 
   private final NamespaceState state;
 
@@ -79,6 +80,6 @@ final class DefaultModes {
     return implicit
         || (decides(requested)
             && (requested & OTHER_READ) != 0
-            && (parent.mode() & OTHER_WRITE) == 0);
+            && (parent.mode() & (TEAM | OTHER_WRITE)) == TEAM);
   }
 }
