@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.client.Undo;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
@@ -63,13 +64,30 @@ final class AutoSnapshots {
   /** The snapshots of this process, oldest first. */
   private final Deque<Taken> recent = new ArrayDeque<>();
 
+  private Optional<Taken> undo = Optional.empty();
+
   AutoSnapshots(Cluster cluster, Duration ttl) {
     this.cluster = cluster;
     this.ttl = ttl;
   }
 
+  /** Records the snapshot that the client library has taken for the running action. */
+  void recordUndo(String directory, String name) {
+    undo = Optional.of(new Taken(directory, name));
+  }
+
+  void recordUndo(Undo saved) {
+    recordUndo(saved.directory(), saved.snapshot());
+  }
+
+  /** Returns the way back from the last action that lasts seven days, if it has one. */
+  Optional<Taken> undo() {
+    return undo;
+  }
+
   /** Takes a snapshot and runs an action. Without a snapshot the action does not run. */
   Taken around(Scope scope, Attempts.Task action) throws IOException {
+    undo = Optional.empty();
     Taken taken = take(scope);
     recent.addLast(taken);
     try {

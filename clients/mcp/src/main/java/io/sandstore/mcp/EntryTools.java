@@ -1,5 +1,7 @@
 package io.sandstore.mcp;
 
+import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Undo;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.client.internal.tree.TreeDelete;
@@ -15,7 +17,10 @@ import java.util.List;
 final class EntryTools {
   private final Cluster cluster;
 
-  EntryTools(Cluster cluster) {
+  private final AutoSnapshots automatic;
+
+  EntryTools(Cluster cluster, AutoSnapshots automatic) {
+    this.automatic = automatic;
     this.cluster = cluster;
   }
 
@@ -89,17 +94,16 @@ final class EntryTools {
     // These are slow, so they precede the version that is checked.
     int snapshots = new TreeDelete(cluster.client()).check(path);
     Size size = size(entry);
-    String also = snapshots == 0 ? "" : ", with %d automatic snapshot(s)".formatted(snapshots);
     return new Change.Destructive(
         entry.state(cluster),
         () ->
-            Change.summary("Delete " + entry.describe() + " and all its contents" + also + ".")
+            Change.summary("Delete " + entry.describe() + " and all its contents.")
                 .put("files", size.files())
                 .put("bytes", size.bytes()),
         AutoSnapshots.Scope.containing(path),
         () -> {
           if (recursive) {
-            new TreeDelete(cluster.client()).remove(path);
+            TreeRemoval.remove(cluster.client(), path, Undo.Mode.SNAPSHOT).forEach(automatic::recordUndo);
           } else {
             removeEmpty(path, snapshots);
           }
@@ -110,11 +114,11 @@ final class EntryTools {
    * Of the directory's snapshots, deletes only those of tool calls. Any other prevents the removal.
    */
   private void removeEmpty(String path, int snapshots) throws IOException {
-    AutomaticSnapshots automatic = new AutomaticSnapshots(cluster.client());
-    List<TreeRecord> own = automatic.list(path, AutoSnapshots.PURPOSE);
+    AutomaticSnapshots all = new AutomaticSnapshots(cluster.client());
+    List<TreeRecord> own = all.list(path, AutoSnapshots.PURPOSE);
     if (own.size() >= snapshots) {
       for (TreeRecord snapshot : own) {
-        automatic.delete(snapshot);
+        all.delete(snapshot);
       }
     }
     cluster.client().rmdir(path);

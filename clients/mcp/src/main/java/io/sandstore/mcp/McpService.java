@@ -50,7 +50,7 @@ public final class McpService implements Closeable {
       Planner planner =
           new Planner(cluster, new PlanTokens(options.planTtl(), System::nanoTime), snapshots);
       tools.addAll(new WriteTools(cluster).tools(planner));
-      tools.addAll(new EntryTools(cluster).tools(planner));
+      tools.addAll(new EntryTools(cluster, snapshots).tools(planner));
       tools.addAll(new WorkspaceTools(cluster, snapshots).tools(planner));
     }
     dispatcher =

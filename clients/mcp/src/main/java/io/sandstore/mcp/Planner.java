@@ -96,6 +96,10 @@ final class Planner {
             change.scope().get(), () -> requireState(state, proposal.of(arguments)).action().run());
     ObjectNode result = Change.done();
     result.putObject("snapshot").put("path", taken.directory()).put("name", taken.name());
+    snapshots
+        .undo()
+        .ifPresent(
+            undo -> result.putObject("undo").put("path", undo.directory()).put("name", undo.name()));
     return result;
   }
 

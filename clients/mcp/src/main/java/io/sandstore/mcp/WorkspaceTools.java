@@ -1,5 +1,7 @@
 package io.sandstore.mcp;
 
+import io.sandstore.client.internal.merge.Promoter;
+import io.sandstore.client.Undo;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
@@ -59,7 +61,7 @@ final class WorkspaceTools {
                 "Merge with the source's changes, as git does; a conflict changes nothing")),
         planner.tool(
             "discard",
-            "Remove a clone with its changes and snapshots. Returns a plan first.",
+            "Remove a clone with its changes. Returns a plan first.",
             this::discard,
             clone));
   }
@@ -85,7 +87,7 @@ final class WorkspaceTools {
           () -> cluster.snapshots().delete(directory, name));
     }
     TreeState state = TreeState.of(cluster, directory);
-    Attempts.Task restore = () -> cluster.snapshots().restore(directory, name);
+    Attempts.Task restore = () -> cluster.snapshots().restore(directory, name, Undo.Mode.SNAPSHOT).ifPresent(snapshots::recordUndo);
     Attempts.Task checkedRestore =
         () -> {
           if (!TreeState.of(cluster, directory).equals(state)) {
@@ -148,12 +150,13 @@ final class WorkspaceTools {
           source + " has changed since it was cloned: set merge to keep both sides' changes");
     }
     TreeState state = TreeState.of(cluster, path);
+    Promoter promoter = new Promoter(cluster.client());
     Attempts.Task promotion =
         merge
-            ? () -> workspaces.merge(path, source, state.version())
-            : () -> workspaces.promote(path, source, false, state.version());
+            ? () -> recordUndo(source, promoter.merge(path, source, state.version()).snapshot())
+            : () -> recordUndo(source, promoter.promote(path, source, false, state.version()));
     String summary =
-        "Apply the changes to %s, and remove %s with its snapshots.%s"
+        "Apply the changes to %s, and remove %s.%s"
             .formatted(
                 source,
                 path,
@@ -168,11 +171,11 @@ final class WorkspaceTools {
   private Change merge(MergePlan plan, String clone, String source) throws IOException {
     String summary =
         plan.conflicts().isEmpty()
-            ? "Merge the changes into %s, and remove %s with its snapshots."
+            ? "Merge the changes into %s, and remove %s."
                 .formatted(source, clone)
             : "The merge into %s will fail: %d path(s) conflict. Change them in %s first."
                 .formatted(source, plan.conflicts().size(), clone);
-    Attempts.Task merge = () -> cluster.workspaces().merge(plan);
+    Attempts.Task merge = () -> recordUndo(source, cluster.workspaces().merge(plan).snapshot());
     return new Change.Destructive(
         plan.version() + snapshotsOf(clone),
         () ->
@@ -182,17 +185,21 @@ final class WorkspaceTools {
         () -> replaceTree(source, clone, merge, merge));
   }
 
+  private void recordUndo(String source, Optional<String> snapshot) {
+    snapshot.ifPresent(name -> snapshots.recordUndo(source, name));
+  }
+
   private Change discard(Arguments arguments) throws IOException {
     Observed clone = ownClone(arguments);
     String path = clone.path();
     String summary =
-        "Remove %s, a clone of %s, with its changes and snapshots."
+        "Remove %s, a clone of %s, with its changes."
             .formatted(path, cluster.workspaces().source(path));
     return new Change.Destructive(
         clone.state(cluster) + snapshotsOf(path),
         () -> Change.summary(summary),
         AutoSnapshots.Scope.containing(path),
-        () -> cluster.workspaces().discard(path));
+        () -> cluster.workspaces().discard(path, clone.stat().inode(), Undo.Mode.SNAPSHOT).ifPresent(snapshots::recordUndo));
   }
 
   /** An agent that is confined to a workspace cannot end it, and needs to know who can. */

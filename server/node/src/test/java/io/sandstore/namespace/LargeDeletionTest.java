@@ -157,14 +157,14 @@ class LargeDeletionTest {
   }
 
   @Test
-  void snapshotsInsideAreProtectedAndGoWithTheTree() {
+  void snapshotsInsideAreProtectedAndOutliveTheTree() {
     trees.ok(snapshot("/w", "empty"));
     fill("/w/d", LIMIT + 1);
     trees.ok(as(7, mkdir("/w/d/e")), as(7, mkdir("/w/d/e/f")), snapshot("/w/d/e/f", "s"));
     trees.fails(Errno.ENOTEMPTY, restore("/w", "empty"));
     trees.ok(deleteSnapshot("/w", "empty"));
     trees.fails(Errno.EPERM, as(7, discard("/w")));
-    trees.ok(discard("/w"));
+    trees.ok(discard("/w"), deleteSnapshot("/", "s"));
     trees.reap();
     assertThat(trees.state.copies.live).isEmpty();
     assertThat(trees.state.tree.inodes.size()).isEqualTo(2);

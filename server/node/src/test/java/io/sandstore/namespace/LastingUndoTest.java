@@ -138,6 +138,16 @@ class LastingUndoTest {
   }
 
   @Test
+  void restoreSavesInTheSameCommandAndOnlyIfItSucceeds() {
+    trees.ok(mkdir("/d"), snapshot("/d", "s"), mkdir("/d/u"), snapshot("/d/u", "named"), put("/d/f", "x"));
+    Command restore = command("restore_snapshot { directory { path: '/d' } name: 's' save_as: 'b' }");
+    trees.fails(Errno.ENOTEMPTY, restore);
+    assertThat(snapshotsOf("/d")).containsExactly("s:");
+    trees.ok(TestTrees.deleteSnapshot("/d/u", "named"), restore);
+    assertThat(trees.inode("/d/.snapshots/b/f").size()).isOne();
+  }
+
+  @Test
   void everyPromotionKeepsItsSnapshot() {
     trees.ok(mkdir("/d"));
     for (int i = 0; i < 20; i++) {
@@ -186,6 +196,16 @@ class LastingUndoTest {
     assertThat(trees.inode("/top").mode()).isEqualTo(0700);
     assertThat(lookUp(7, "/open/y/f")).isEqualTo(Errno.EACCES);
     assertThat(trees.inode("/private/y").mode()).isEqualTo(0777);
+  }
+
+  @Test
+  void undeleteIntoADirectoryThatWasCreatedAgainKeepsFilesPrivate() {
+    trees.ok(mkdir("/p"), mkdir("/p/t"), put("/p/t/f", "x"), put("/p/g", "x"));
+    trees.ok(set("/p", "mode: 0700"), undo("/p/t", "inner"), undo("/p", "s"), deleteTree("/p"));
+    trees.ok(mkdir("/p"), restore("/", "inner"));
+    trees.ok(command("restore_snapshot { directory { path: '/' } name: 's' undelete: '' }"));
+    assertThat(lookUp(7, "/p/t/f")).isEqualTo(Errno.EACCES);
+    assertThat(trees.inode("/p/g").mode()).isEqualTo(0600);
   }
 
   @Test

@@ -362,6 +362,25 @@ class SnapshotFormatTest {
   }
 
   @Test
+  void storedSnapshotOfLevel13OutlivesItsDirectory() throws IOException {
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_6);
+    Path file = Path.of("src/test/resources/formats/namespace-level13-relocated");
+    if (Boolean.getBoolean("formats.write") && Files.notExists(file)) {
+      trees.ok(
+          TestTrees.mkdir("/t"),
+          TestTrees.put("/t/f", "data"),
+          TestTrees.command(
+              "create_snapshot { directory { path: '/t' } name: 's' purpose: BEFORE_DELETE }"),
+          TestTrees.deleteTree("/t"));
+      Files.write(file, written(trees.namespace));
+    }
+    trees.namespace.restore(new ByteArrayInputStream(Files.readAllBytes(file)));
+    assertThat(trees.inode("/.snapshots/s").admits(7)).isFalse();
+    trees.ok(TestTrees.restore("/", "s"));
+    assertThat(trees.inode("/t/f").size()).isEqualTo(4);
+  }
+
+  @Test
   void storedCloneOfLevel12KeepsItsMoveTargets() throws IOException {
     TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_5);
     Path file = Path.of("src/test/resources/formats/namespace-level12-moves");

@@ -213,7 +213,7 @@ class TreeAttributesTest {
 
   @Test
   void diffOfAnAdminsCloneShowsEveryAttribute() {
-    trees.ok(link("/t/g", "/t/h"), put("/t/i", ""), cloneOf("/t", "/w"));
+    trees.ok(link("/t/g", "/t/h"), put("/t/i", ""), cloneOf("/t", "/w"), set("/w", "mode: 0777"));
     assertThat(diff("/t", "/w")).isEmpty();
     trees.ok(
         unlink("/w/h"),

@@ -167,7 +167,11 @@ class TreeModelTest {
               : command("symlink { location { path: '%s' } target: 'nowhere%d' }", place, n);
       case 20 ->
           n < 9 ? quota(directory, n / 3 * 15L, n % 3 * 6L) : userQuota(7, n % 3 * 15L, n % 2 * 8L);
-      case 21, 22 -> restore(saved, name());
+      case 21 -> restore(saved, name());
+      case 22 ->
+          command(
+              "restore_snapshot { directory { path: '%s' } name: '%s' save_as: '%s' }",
+              saved, name(), n < 6 ? "" : name());
       case 23 -> deleteSnapshot(saved, name());
       case 24 -> discard(clone);
       case 25, 26 -> {
@@ -284,7 +288,9 @@ class TreeModelTest {
     results.add(command.getOpCase() + " " + outcome.getFault().getErrno());
     Map<String, String> actual = contents(trees.inode("/"));
     if (outcome.hasFault()) {
-      assertThat(trees.state.tree.inodes.all()).isEqualTo(inodes);
+      if (command.getRestoreSnapshot().getSaveAs().isEmpty()) { // That touches `.snapshots`.
+        assertThat(trees.state.tree.inodes.all()).isEqualTo(inodes);
+      }
       assertThat(actual).isEqualTo(model);
     } else if (TreeCommands.includes(command)) {
       if (command.getPromoteClone().getForce()) {
@@ -319,8 +325,11 @@ class TreeModelTest {
         var op = command.getRestoreSnapshot();
         Inode saved = trees.inode(op.getDirectory().getPath() + "/.snapshots/" + op.getName());
         String removed = removedPath(saved);
+        String path = op.getDirectory().getPath() + (removed.isEmpty() ? "" : "/" + removed);
+        if (copy != 0) {
+          originals.put(copy, below(model, TestNamespace.at(path)));
+        }
         if (!removed.isEmpty()) {
-          String path = op.getDirectory().getPath() + "/" + removed;
           replace(model, TestNamespace.at(path), originals.get(saved.id()));
           model.put(path, describe(saved));
           return;

@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.Undo;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
@@ -102,11 +103,11 @@ class UndeleteTest {
   void stateBeforeARestoreComesBackAsPrinted() throws IOException {
     write("/back/f", "old");
     ok("snapshot create /back s");
-    ok("snapshot schedule /back --every 1d --keep 2d");
     write("/back/f", "late");
     String note = ok("snapshot restore /back s").err();
-    ok(note.substring(note.indexOf("undelete")).strip().replace("NEW", "/back-late"));
-    assertThat(text("/back/f") + text("/back-late/f")).isEqualTo("oldlate");
+    assertThat(text("/back/f")).isEqualTo("old");
+    ok(note.substring(note.indexOf("snapshot restore")).strip());
+    assertThat(text("/back/f")).isEqualTo("late");
   }
 
   @Test
@@ -119,15 +120,18 @@ class UndeleteTest {
   }
 
   @Test
-  void deletionWarnsOnceTheScheduleHasItsMostSnapshots() throws IOException {
-    write("/busy/f", "data");
-    ok("snapshot schedule /busy --every 1d --keep 2d");
-    long directory = client.stat("/busy").inode();
-    for (int i = 0; i < ScheduleCommands.TRIGGERED_MAX; i++) {
-      new Schedules(client).trigger(directory, "/busy");
-    }
-    assertThat(ok("rm -r /busy/f").err()).contains("without a snapshot");
-    assertThat(names("/busy")).isEmpty();
+  void removedTreeIsNewerThanItsParentsSnapshotAndStaysPrivateElsewhere() throws IOException {
+    write("/nest/a/t/f", "old");
+    ok("snapshot create /nest s");
+    write("/nest/a/t/f", "late");
+    ok("rm -r /nest/a/t");
+    assertThat(ok("undelete /nest").lines()).containsExactly("/nest/a/t");
+    assertThat(text("/nest/a/t/f")).isEqualTo("late");
+
+    client.mkdirs("/open", 0755);
+    client.setattr("/nest", AttributeChange.NONE.withMode(0700));
+    ok("undelete /nest/a/t/f --to /open/f");
+    assertThat(client.stat("/open/f").mode()).isEqualTo(0600);
   }
 
   @Test
@@ -142,7 +146,6 @@ class UndeleteTest {
     ok("snapshot schedule /all --every 1d --keep 2d");
     ok("rm -r /all/* --no-snapshot");
     assertThat(names("/all")).isEmpty();
-    assertThat(run("rm -r /all").err()).contains("deleted earlier");
     ok("snapshot create /all empty");
     write("/all/kept", "newer");
 
@@ -188,7 +191,7 @@ class UndeleteTest {
     ok("snapshot create /mid whole");
     client.unlink("/mid/d/a");
     ok("snapshot create /mid half");
-    TreeRemoval.remove(client, "/mid/d");
+    TreeRemoval.remove(client, "/mid/d", Undo.Mode.NO_SNAPSHOT);
     assertThat(ok("history /mid/d").out()).contains("+0 -1 ~0  /mid/.snapshots/half/d");
 
     assertThat(follow(ok("undelete /mid/d")).lines()).containsExactly("/mid/d/a");
@@ -225,7 +228,7 @@ class UndeleteTest {
 
   @Test
   void patchNamesWhatItOmitsAndContinues() throws IOException {
-    client.mkdirs("/omit/old");
+    client.mkdirs("/omit/old", 0755);
     write("/omit/new/empty", "");
     write("/omit/new/private", "secret\n");
     write("/omit/new/text", "text\n");
@@ -253,7 +256,7 @@ class UndeleteTest {
   @Test
   void deletionsUnderAScheduleCanBeUndoneAsPrinted(@TempDir Path empty) throws IOException {
     write("/free/d/f", "f");
-    assertThat(ok("rm -r /free/d").err()).isEmpty();
+    assertThat(follow(ok("rm -r /free/d")).lines()).containsExactly("/free/d");
     client.mkdirs("/safe");
     ok("snapshot schedule /safe --every 1d --keep 36h");
     write("/safe/d/f", "after the last snapshot");

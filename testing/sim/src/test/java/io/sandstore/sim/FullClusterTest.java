@@ -3,6 +3,7 @@ package io.sandstore.sim;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.Undo;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.BackupDirectory;
 import io.sandstore.backup.Progress;
@@ -51,7 +52,7 @@ class FullClusterTest {
   private static final int SEEDS = Integer.getInteger("full.seeds", 1);
   private static final int ROUNDS_MAX = 40;
   private static final Pattern COMMAND =
-      Pattern.compile("sandstore (?:snapshot delete (\\S+) ([\\w.-]+)|discard ([\\w/]+))");
+      Pattern.compile("sandstore (?:snapshot delete (\\S+) ([\\w.-]+)|discard --no-snapshot ([\\w/]+))");
 
   enum Resource {
     DISK,
@@ -80,7 +81,7 @@ class FullClusterTest {
     cluster.inClient(
         () -> {
           for (int i = 0; i < DIRECTORIES; i++) {
-            client.mkdirs("/q/" + i);
+            client.mkdirs("/q/" + i, 0755);
           }
           if (scarce == Resource.QUOTA) {
             new Quotas(client).setForDirectory("/q", 6 * MIB, Quotas.UNLIMITED);
@@ -252,7 +253,7 @@ class FullClusterTest {
       if (command.group(3) == null) {
         new Snapshots(client).delete(command.group(1), command.group(2));
       } else {
-        new Workspaces(client).discard(command.group(3));
+        new Workspaces(client).discard(command.group(3), 0, Undo.Mode.NO_SNAPSHOT);
       }
     } catch (PosixException e) {
       if (e.errno() != Errno.ENOENT) { // The advice can be a second old.

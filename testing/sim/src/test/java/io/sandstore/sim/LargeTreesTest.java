@@ -54,7 +54,7 @@ class LargeTreesTest {
           cluster.awaitAll(host);
           admin = CalmCluster.client(host);
           workspaces = new Workspaces(admin);
-          admin.mkdirs("/src/0");
+          admin.mkdirs("/src/0", 0755);
           admin.mkdir("/home", 0777);
           for (int i = 0; i < 99; i++) {
             try (SandFile file = admin.open("/src/0/" + i, CREATE, 0644)) {

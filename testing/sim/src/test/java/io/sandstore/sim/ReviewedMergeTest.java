@@ -310,7 +310,7 @@ class ReviewedMergeTest {
             client.rmdir(path.substring(0, path.lastIndexOf('/')));
           }
           assertThatThrownBy(() -> workspaces.merge("/w", "/src", Optional.empty()))
-              .hasMessageContaining("no snapshot can keep");
+              .hasMessageContaining("--no-snapshot");
           assertThat(read("/src/same.o")).isEqualTo("theirs");
           client.unlink("/w/.snapshots");
           workspaces.merge("/w", "/src", Optional.empty());
@@ -400,9 +400,9 @@ class ReviewedMergeTest {
   }
 
   @Test
-  void undoSnapshotIsDeletedBeforeTheClusterIsFull() throws Exception {
+  void undoSnapshotIsDeletedBeforeAClusterOfLevel12IsFull() throws Exception {
     run(
-        new CalmCluster(Map.of("SANDSTORE_PROFILE", "memory", "SANDSTORE_MEMORY_MB", "8")),
+        new CalmCluster(Map.of("SANDSTORE_PROFILE", "memory", "SANDSTORE_MEMORY_MB", "8"), new Build(FeatureLevel.RELEASE_0_5, Duration.ofHours(1))),
         () -> {
           String block = "x".repeat(60_000);
           for (int i = 0; i < 80; i++) {

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.Undo;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
@@ -73,7 +74,7 @@ class WorkspaceTest {
           snapshots = new Snapshots(admin);
           workspaces = new Workspaces(admin);
           quotas = new Quotas(admin);
-          admin.mkdirs("/src/d");
+          admin.mkdirs("/src/d", 0755);
           admin.mkdir("/home", 0777);
           write("/src/d/f", "old");
           action.run();
@@ -146,7 +147,8 @@ class WorkspaceTest {
 
           snapshots.restore("/src", "s");
           assertThat(mount.read("d/f")).isEqualTo("old");
-          assertThat(mount.list(".snapshots")).hasSize(2).endsWith("s");
+          assertThat(mount.list(".snapshots")).hasSize(3).endsWith("s");
+          snapshots.delete("/src", mount.list(".snapshots").getFirst());
           snapshots.delete("/src", mount.list(".snapshots").getFirst());
           snapshots.create("/src", "t");
           snapshots.delete("/src", "s");
@@ -390,7 +392,7 @@ class WorkspaceTest {
           snapshots.create("/src", "s", Duration.ofMinutes(3));
           sleep(60); // The sparse block is compacted.
           long inode = admin.stat("/src/log").inode();
-          snapshots.restore("/src", "s");
+          snapshots.restore("/src", "s", Undo.Mode.NO_SNAPSHOT);
           assertThat(admin.stat("/src/log").inode()).isEqualTo(inode);
           assertThat(workspaces.diff("/src/.snapshots/s", "/src")).isEmpty();
           for (String name : List.of("log", "sparse", "d/f")) {
@@ -511,7 +513,8 @@ class WorkspaceTest {
           cluster.fillMemory();
           assertFails(Errno.ENOSPC, () -> workspaces.clone("/src", "/x"));
           assertFails(Errno.ENOSPC, () -> snapshots.create("/src", "t"));
-          workspaces.discard("/w");
+          assertThatThrownBy(() -> workspaces.discard("/w")).hasMessageContaining("--no-snapshot");
+          workspaces.discard("/w", 0, Undo.Mode.NO_SNAPSHOT);
           snapshots.delete("/src", "s");
         });
   }

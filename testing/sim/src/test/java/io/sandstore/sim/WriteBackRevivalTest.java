@@ -25,7 +25,7 @@ class WriteBackRevivalTest extends WriteBackFixture {
     }
     sync();
     new Snapshots(other).create("/d", "s");
-    deleteAndUndelete(0);
+    deleteAndUndelete(40);
     sleep(10);
     ColdTreeFixture.walk(mount, "t");
   }
@@ -51,9 +51,9 @@ class WriteBackRevivalTest extends WriteBackFixture {
     mount.link("t/linked", "t/second");
   }
 
-  /** After 40 seconds the deleted files have been reaped. */
+  /** After 40 seconds the deleted files have been reaped. Earlier, they return as copies. */
   @ParameterizedTest
-  @CsvSource({"raft, 0, false", "raft, 40, true", "large, 40, false"})
+  @CsvSource({"raft, 40, true", "large, 40, false"})
   void pendingChangesLeaveRevivedFilesAlone(String profile, int seconds, boolean replayed)
       throws Exception {
     run(

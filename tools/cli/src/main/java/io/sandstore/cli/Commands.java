@@ -240,7 +240,7 @@ final class Commands {
                   "Apply the changes in a clone to its source.",
                   "sandstore promote /clones/fix"),
               new Entry(
-                  "discard", "Remove a clone and its snapshots.", "sandstore discard /clones/fix"),
+                  "discard", "Remove a clone.", "sandstore discard /clones/fix"),
               new Entry(
                   "quota",
                   "Limit the bytes and files of a directory or a user.",

@@ -49,6 +49,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @EnabledOnOs(OS.LINUX)
 class DeletionContractTest {
   private static final String PARENT = "/.csi/volumes";
+  private static final String TRASH = "/.csi/trash";
   private static final Duration DAY = Duration.ofDays(1);
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -114,13 +115,13 @@ class DeletionContractTest {
 
   @ParameterizedTest
   @EnumSource
-  void unscheduledTreeGoesAndWhatItLinksToStays(FrontEnd front) throws Exception {
+  void treeIsSavedAloneAndWhatItLinksToStays(FrontEnd front) throws Exception {
     client.mkdirs("/" + name);
     client.link(tree + "/a", "/" + name + "/a");
     client.symlink("/" + name, tree + "/link");
     delete(front);
     assertThat(client.stat("/" + name + "/a").links()).isOne();
-    assertThat(snapshots.list(PARENT)).isEmpty();
+    assertSaved("/z/b", front);
   }
 
   @ParameterizedTest
@@ -135,7 +136,7 @@ class DeletionContractTest {
 
   @ParameterizedTest
   @EnumSource
-  void automaticSnapshotsGoWithTheTree(FrontEnd front) throws Exception {
+  void automaticSnapshotsDoNotPreventTheDelete(FrontEnd front) throws Exception {
     Workspaces workspaces = new Workspaces(client);
     workspaces.clone(tree + "/z", "/" + name);
     assertThat(workspaces.forcePromote("/" + name, tree + "/z", Optional.empty())).isPresent();
@@ -149,27 +150,26 @@ class DeletionContractTest {
   }
 
   @ParameterizedTest
-  @EnumSource(names = {"CLI", "CONSOLE", "MCP"})
+  @EnumSource
   void scheduleInsideEndsAndTheLatestStateIsSaved(FrontEnd front) throws Exception {
     assertSavedWithScheduleAt(tree + "/z", front);
     assertThat(new Schedules(client).list()).noneMatch(each -> each.path().equals(tree + "/z"));
-  }
-
-  @Test
-  void volumeWithItsOwnScheduleGoesWithoutASnapshotOfAllVolumes() throws Exception {
-    new Schedules(client).set(tree, DAY, DAY);
-    delete(FrontEnd.CSI);
-    assertThat(snapshots.list(PARENT)).isEmpty();
   }
 
   private void assertSavedWithScheduleAt(String scheduled, FrontEnd front) throws Exception {
     new Schedules(client).set(scheduled, DAY, DAY.multipliedBy(3));
     write("/z/late");
     delete(front);
-    Snapshots.Snapshot saved = snapshots.list(PARENT).getLast();
-    assertThat(client.readAll(Snapshots.path(PARENT, saved.name()) + "/" + name + "/z/late"))
-        .hasSize(3);
-    assertThat(saved.expires().orElseThrow()).isAfter(saved.created().plus(DAY.multipliedBy(2)));
+    assertSaved("/z/late", front);
+  }
+
+  /** The CSI driver first moves a volume out of the way. */
+  private void assertSaved(String file, FrontEnd front) throws Exception {
+    String holder = front == FrontEnd.CSI ? TRASH : PARENT;
+    Snapshots.Details saved = snapshots.details(holder).getLast();
+    assertThat(saved.removedPath()).isNotEmpty();
+    assertThat(client.readAll(Snapshots.path(holder, saved.name()) + file)).hasSize(3);
+    assertThat(saved.expires()).contains(saved.created().plus(DAY.multipliedBy(7)));
   }
 
   private void write(String path) throws IOException {

@@ -220,16 +220,7 @@ final class PromotionSender {
       try {
         return sendOnce();
       } catch (PosixException e) {
-        boolean limit =
-            List.of(noRoom).contains(e.errno())
-                || String.valueOf(e.getMessage()).contains("would undo");
-        if (!limit || mode == Undo.Mode.NO_SNAPSHOT) {
-          throw e;
-        }
-        throw new PosixException(
-            e.errno(),
-            e.getMessage()
-                + "; on the command line, --no-snapshot goes without the snapshot that undoes it");
+        throw mode == Undo.Mode.SNAPSHOT ? Protection.withWaiver(e) : e;
       }
     }
     if (op.getUndoable() && !op.getOnlyUndoably()) {

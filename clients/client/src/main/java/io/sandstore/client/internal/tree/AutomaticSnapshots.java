@@ -50,7 +50,7 @@ public final class AutomaticSnapshots {
     return take(directory, purpose, newSuffix(), ttl);
   }
 
-  private String newSuffix() {
+  String newSuffix() {
     return parts.host().clock().millis()
         + "-"
         + HexFormat.of().toHexDigits(parts.host().random().nextInt());

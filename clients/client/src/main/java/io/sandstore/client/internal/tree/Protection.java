@@ -17,8 +17,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Takes the snapshot that undoes a recursive delete, a discard, a restore or a sync (decision 124).
- * If it cannot be taken, the caller must change nothing. A promotion takes its own, atomically.
+ * Takes the snapshot that undoes a recursive delete, a discard or an overwriting copy (decision 124).
+ * If it cannot be taken, the caller must change nothing. A promotion and a snapshot restore take theirs in the same command.
  *
  * <p>Use one instance for one command of a user. Not thread-safe.
  */
@@ -99,22 +99,14 @@ public final class Protection {
   }
 
   /** Saves a directory before files in it are overwritten. */
-  public void beforeReplacing(String directory) throws IOException {
-    replacing(directory).ifPresent(this::report);
-  }
-
-  /** As {@link #beforeReplacing}, but the caller must {@link #report} or {@link #drop} it. */
-  Optional<Undo> replacing(String path) throws IOException {
-    if (isWaived()) {
-      return Optional.empty();
-    }
-    if (!isLasting()) {
-      scheduled.before(path, path);
-      return Optional.empty();
+  public void beforeReplacing(String path) throws IOException {
+    if (isWaived() || !isLasting()) {
+      before(path, path);
+      return;
     }
     String directory = directoryAt(path);
     AutomaticSnapshots.Taken snapshot = take(directory, SnapshotPurpose.BEFORE_RESTORE, path);
-    return Optional.of(new Undo(directory, snapshot.name(), path, snapshot.time(), false));
+    report(new Undo(directory, snapshot.name(), path, snapshot.time(), false));
   }
 
   /**
@@ -177,7 +169,7 @@ public final class Protection {
   }
 
   /** Deletes the snapshot of a command that has changed nothing. */
-  void drop(Undo undo, PosixException failure) {
+  private void drop(Undo undo, PosixException failure) {
     Snapshots snapshots = new Snapshots(client);
     try {
       Attempts.run(() -> snapshots.delete(undo.path(), undo.snapshot()), Errno.ENOENT);
@@ -206,8 +198,22 @@ public final class Protection {
     }
   }
 
+  /** Adds the way out to the error of a command that takes its snapshot itself. */
+  public static PosixException withWaiver(PosixException e) {
+    String message = String.valueOf(e.getMessage());
+    boolean mayHelp =
+        e.errno() == Errno.ENOSPC || message.contains("would undo") || message.contains("named .snapshots");
+    if (!mayHelp) {
+      return e;
+    }
+    PosixException extended =
+        new PosixException(e.errno(), message + "; on the command line, --no-snapshot skips the snapshot that undoes it");
+    extended.initCause(e.getCause());
+    return extended;
+  }
+
   /** Returns the error of a command whose snapshot has failed, with the way out. */
-  public static PosixException failed(String subject, PosixException cause) {
+  static PosixException failed(String subject, PosixException cause) {
     if (cause.errno() == Errno.ETIMEDOUT || cause.errno() == Errno.ENOENT) {
       return cause;
     }

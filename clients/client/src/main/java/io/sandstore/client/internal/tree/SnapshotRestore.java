@@ -2,6 +2,10 @@ package io.sandstore.client.internal.tree;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
+import io.sandstore.wire.SnapshotPurpose;
+import io.sandstore.tree.internal.SnapshotPurposes;
+import java.util.List;
+import java.time.Instant;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -36,6 +40,9 @@ public final class SnapshotRestore {
   private final MetadataClient metadata;
   private final Consumer<String> notices;
 
+  /** Gets the time of the snapshot that a command has taken first. */
+  private Consumer<Instant> saved = _ -> {};
+
   public SnapshotRestore(SandstoreClient client) {
     this(client, _ -> {});
   }
@@ -63,32 +70,34 @@ public final class SnapshotRestore {
     restoreInParts(request(directory, name).setUndelete(path));
   }
 
-  /** Returns a directory to a snapshot, under the same protection as a delete. */
+  /** Returns a directory to a snapshot, after saving its present state. */
   public void run(String directory, String name, Protection protection) throws IOException {
-    Optional<Undo> undo;
-    try {
-      Optional<String> replaced = replacedDirectory(directory, name);
-      undo = replaced.isEmpty() ? Optional.empty() : protection.replacing(replaced.get());
-    } catch (PosixException e) {
-      throw warnedIfFull(e, name);
-    }
+    Optional<String> replaced = replacedDirectory(directory, name);
     RestoreSnapshot.Builder op = request(directory, name);
+    if (replaced.isPresent() && !protection.isLasting()) {
+      try {
+        protection.before(directory, directory);
+      } catch (PosixException e) {
+        throw warnedIfFull(e, name);
+      }
+    } else if (replaced.isPresent() && !protection.isWaived()) {
+      String saveAs =
+          SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_RESTORE) + new AutomaticSnapshots(client).newSuffix();
+      op.setSaveAs(saveAs);
+      saved = time -> protection.report(new Undo(replaced.get(), saveAs, replaced.get(), time, false));
+    }
     try {
       restore(op);
     } catch (PosixException e) {
-      if (undo.isEmpty()) {
-        throw e;
+      if (!op.getSaveAs().isEmpty()) {
+        throw Protection.withWaiver(e);
       }
-      if (op.getAfter().isEmpty() && e.errno() != Errno.ETIMEDOUT) {
-        protection.drop(undo.get(), e);
-        throw e;
-      }
-      throw extended(e, "to return to the previous state: " + undo.get().command());
+      List<Undo> undos = protection.undos();
+      throw undos.isEmpty() ? e : extended(e, "to return to the previous state: " + undos.getLast().command());
     }
-    undo.ifPresent(protection::report);
   }
 
-  /** Returns empty if nothing is replaced. The command itself reports a wrong name. */
+  /** Returns empty for a wrong name, which the command reports. Creates missing parents. */
   private Optional<String> replacedDirectory(String directory, String name) throws IOException {
     Optional<String> removed =
         new Snapshots(client)
@@ -104,9 +113,7 @@ public final class SnapshotRestore {
       client.access(Snapshots.path(directory, name), SandstoreClient.READ);
       client.mkdirs(NamedEntry.directoryOf(path), 0700); // Their former modes are unknown.
     }
-    return Attempts.get(() -> client.lstat(path), Errno.ENOENT, Errno.ENOTDIR)
-        .filter(FileStat::isDirectory)
-        .map(_ -> path);
+    return Optional.of(path);
   }
 
   private void restore(RestoreSnapshot.Builder op) throws IOException {
@@ -166,6 +173,10 @@ public final class SnapshotRestore {
     while (true) {
       Outcome outcome = metadata.copyTree(Command.newBuilder().setRestoreSnapshot(op));
       if (!outcome.getPostponed()) {
+        op.clearSaveAs(); // Only the first part saves.
+        if (outcome.hasAttributes()) {
+          saved.accept(Instant.ofEpochMilli(outcome.getValue()));
+        }
         return outcome;
       }
       if (pauses == 0) {

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.client.Schedules;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
@@ -223,7 +224,7 @@ public final class TreeDelete {
     }
   }
 
-  /** A single file is all that its removal names. Several may be the matches of a pattern. */
+  /** A single file is all that its removal names, so only a schedule asks for more. */
   private void save(List<Checked> siblings, String subject) throws IOException {
     List<NamedEntry> entries =
         siblings.stream().filter(each -> !each.check.expendable()).map(Checked::entry).toList();
@@ -232,7 +233,8 @@ public final class TreeDelete {
       for (NamedEntry tree : entries) {
         protection.beforeRemoval(tree.path());
       }
-    } else if (siblings.size() > 1) {
+    } else if (siblings.size() > 1
+ || !new Schedules(client).covering(entries.getFirst().directory()).isEmpty()) {
       protection.before(entries.getFirst().directory(), subject);
     }
   }

@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.command;
 import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 
+import io.sandstore.namespace.internal.effect.UndoableRestore;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.MergeDirectives;
@@ -117,6 +118,9 @@ final class WorkspaceOperations {
       if (op.hasUndelete() || op.getAwaitDeletion()) {
         level = FeatureLevel.RELEASE_0_5;
       }
+      if (!op.getSaveAs().isEmpty()) {
+        level = FeatureLevel.RELEASE_0_6;
+      }
       super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
@@ -125,6 +129,9 @@ final class WorkspaceOperations {
       super.validate();
       Tree.checkPath(op.getAfter());
       Tree.checkPath(op.getUndelete());
+      if (!op.getSaveAs().isEmpty()) {
+        checkName(op.getSaveAs());
+      }
       checkName(op.getName());
     }
 
@@ -174,7 +181,7 @@ final class WorkspaceOperations {
 
     @Override
     public Outcome apply(Effects effects) {
-      return effects.snapshots().restore(op, command.getHeapBytesMax());
+      return new UndoableRestore(effects.state(), effects.snapshots()).apply(op, command.getHeapBytesMax());
     }
 
     @Override

@@ -81,7 +81,7 @@ public final class CloneCommands {
       bases.requireRoom(place.directory());
     }
     sync.apply();
-    if (state.semantics().narrowsClones()) {
+    if (state.semantics().narrowsCopies()) {
       Inode top = tree.inode(clone.getRoot());
       tree.inodes.put(top.id(), CloneModes.narrowed(tree, source, place.directory(), top));
       if (sync.opensToGroup()) {

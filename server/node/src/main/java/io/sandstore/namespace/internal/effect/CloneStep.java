@@ -249,7 +249,7 @@ final class CloneStep {
                 .tagged(Inode.CLONED, target.project()));
     state.requireQuota(null, result);
     tree.add(result);
-    if (state.semantics().narrowsClones()
+    if (state.semantics().narrowsCopies()
         && progress.getSince() == 0
         && CloneModes.opensToGroup(source, result)) {
       CloneModes.close(tree, root);

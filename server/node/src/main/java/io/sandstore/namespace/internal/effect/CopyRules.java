@@ -68,7 +68,7 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top, boolean c
 
   /** A clone is no cache, and its promotion leaves the marks of the source as they are. */
   private CopyRules forClone(TreeSemantics semantics) {
-    return preserves() && semantics.narrowsClones() ? new CopyRules(owner, user, top, false) : this;
+    return preserves() && semantics.narrowsCopies() ? new CopyRules(owner, user, top, false) : this;
   }
 
   /** Returns false for an attribute that configures the source, such as the policy of a bucket. */

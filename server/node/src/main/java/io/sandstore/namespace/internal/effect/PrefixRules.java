@@ -74,7 +74,9 @@ final class PrefixRules {
     Keys.Xattr mark = new Keys.Xattr(directory.id(), ObjectRules.IMPLICIT);
     if (inForce()
         && state.xattrs.values.get(mark) != null
-        && state.tree.isEmpty(directory)
+        && (state.semantics().keepsUndo()
+            ? TreeWalk.count(state.tree, directory, 0) == 0 // It may hold snapshots.
+            : state.tree.isEmpty(directory))
         && new ObjectRules(state).isImplicit(directory)) {
       state.xattrs.drop(mark);
     }

@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
+import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
@@ -35,6 +36,9 @@ final class RestorePart {
     final Listing present;
     int subdirectories;
 
+    /** The live directories down to this one let in a user whom those of the snapshot keep out. */
+    final boolean exposes;
+
     Level(String name, Inode source, Inode target, String after) {
       this.name = name;
       this.source = source;
@@ -43,6 +47,10 @@ final class RestorePart {
       if (!sync.isNew(target.id())) {
         TreeWalk.requireRead(state.caller, target, name);
       }
+      this.exposes =
+          (target.mode() & 077) != 0
+              && ((!levels.isEmpty() && levels.getLast().exposes)
+                  || (!sync.isNew(target.id()) && Access.hidesMore(source, target)));
       LongPredicate skipped = sync.skipped(source, target);
       // The depth is the number of levels so far.
       String only = levels.size() < scope.size() ? scope.get(levels.size()) : "";
@@ -244,6 +252,9 @@ final class RestorePart {
     if (wanted == null) {
       sync.planRemoval(level.target, Objects.requireNonNull(present));
       return;
+    }
+    if (op.hasUndelete() && level.exposes && state.semantics().narrowsCopies()) {
+      sync.close(wanted.inode().id());
     }
     sync.planOrPostpone(wanted, level.target, present);
     if (wanted.inode().isDirectory()) {

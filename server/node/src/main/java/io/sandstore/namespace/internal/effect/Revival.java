@@ -49,6 +49,9 @@ final class Revival {
   /** Caches the results of {@link #needsNewCtimes}. */
   private final Map<Long, Boolean> newCtimes = new HashMap<>();
 
+  /** Directories whose quota still counts deleted files. A revived one would seem to have it. */
+  private final Set<Long> limited = new HashSet<>();
+
   private boolean postponed;
 
   /** The files that are copied although they could be revived once they are reaped. */
@@ -67,6 +70,9 @@ final class Revival {
       if (copy.getName().isEmpty()) {
         promotionTargets.add(copy.getSource());
       }
+    }
+    if (state.semantics().copiesOrphans()) {
+      state.quotas.records.live.values().forEach(quota -> limited.add(quota.getDirectory()));
     }
     for (var unnamed : tree.unnamed.records.live.values()) {
       cloned.add(unnamed.getClone().getRecord().getSource());
@@ -180,6 +186,7 @@ final class Revival {
   private boolean canReviveDirectory(long id) {
     return tree.inodes.get(id) == null
         && !cloned.contains(id)
+        && !limited.contains(id)
         && state.quotas.records.get(-id) == null // It held the parts of an upload.
         && (bound.contains(id) || !bindings.isGranted(id));
   }

@@ -24,8 +24,9 @@ public final class SnapshotRelocation {
   /**
    * @param path of the removed directory that holds the snapshot, relative to the new holder
    * @param sealed a removed directory above it kept its creator or owner out
+   * @param guarded such a directory kept anyone out
    */
-  private record Move(long root, long holder, String path, boolean sealed, @Nullable Binding top) {}
+  private record Move(long root, long holder, String path, boolean sealed, boolean guarded, @Nullable Binding top) {}
 
   private final NamespaceState state;
   private final Tree tree;
@@ -65,15 +66,17 @@ public final class SnapshotRelocation {
     int owner = tree.inode(snapshot.getRoot()).uid();
     boolean relocated = SnapshotPurposes.isRelocated(snapshot);
     boolean sealed = false;
+    boolean guarded = snapshot.getGuarded();
     int depth = 0;
     for (Inode at = directory; at.id() != holder.id(); at = tree.inode(at.parent())) {
       if (depth++ > 0 || relocated) {
         sealed |= keepsOut(at, owner) || keepsOut(at, snapshot.getCreator());
+        guarded |= (at.mode() & 011) != 011;
       }
     }
     String path = directory.parent() == holder.id() ? removed.name() : lastNames(snapshot, depth);
     Binding binding = relocated ? null : bindings.of(directory);
-    moves.add(new Move(snapshot.getRoot(), holder.id(), path, sealed, binding));
+    moves.add(new Move(snapshot.getRoot(), holder.id(), path, sealed, guarded, binding));
   }
 
   /** The caller has passed the directory. The groups of any other user are unknown. */
@@ -149,6 +152,7 @@ public final class SnapshotRelocation {
             .setRemovedPath(path.length() > Tree.PATH_BYTES_MAX ? "snapshot-" + move.root : path)
             .setReaders(sealed ? TreeRecord.Readers.ROOT : TreeRecord.Readers.CREATOR_AND_OWNER)
             .setPurpose(named ? SnapshotPurpose.NAMED : SnapshotPurpose.BEFORE_DELETE)
+            .setGuarded(move.guarded)
             .clearScheduled()
             .clearTriggered();
     if (move.top != null) {

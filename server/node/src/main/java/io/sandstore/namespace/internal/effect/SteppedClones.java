@@ -43,7 +43,7 @@ public record SteppedClones(NamespaceState state, Names names) {
     TreeWalk.requireRead(state.caller, source, op.getSource().getPath());
     CopyRules rules = CopyRules.ofClone(state.semantics(), op, state.caller);
     Inode draft = rules.owned(source, parent, null, nowMs).tagged(Inode.CLONED, parent.project());
-    if (state.semantics().narrowsClones() && op.hasTarget()) {
+    if (state.semantics().narrowsCopies() && op.hasTarget()) {
       draft = CloneModes.narrowed(tree, source, parent, draft);
       draft = CloneModes.opensToGroup(source, draft) ? draft.withMode(draft.mode() & ~077) : draft;
     }

@@ -92,6 +92,9 @@ public final class TreeSync {
   /** Existing directories that get an ordinary entry named {@code .snapshots}. */
   private final List<Long> gainingSnapshotsName = new ArrayList<>();
 
+  /** The source's inodes whose copies are only for their owners. */
+  private final Set<Long> closed = new HashSet<>();
+
   private @Nullable PreparedCopy prepared;
   private OwnerTracking owners = OwnerTracking.NONE;
   private @Nullable Revival revival;
@@ -262,6 +265,11 @@ public final class TreeSync {
     revival = selection;
   }
 
+  /** Makes the copy of an inode private, because its new place hides less than its old one. */
+  void close(long source) {
+    closed.add(source);
+  }
+
   /** Lets the plan add hard links to the files that earlier commands have restored. */
   void linkTo(EarlierLinks files) {
     earlier = files;
@@ -305,10 +313,11 @@ public final class TreeSync {
     }
     planName(wanted.key(), directory, present);
     Inode counterpart = source.links() > 1 ? counterparts.get(linked(source, directory)) : null;
-    if (counterpart == null && revival != null && source.links() > 1 && !source.isDirectory()) {
+    boolean links = source.links() > 1 && !source.isDirectory() && !closed.contains(source.id());
+    if (counterpart == null && revival != null && links) {
       counterpart = revival.linkTarget(source, directory);
     }
-    if (counterpart == null && earlier != null && source.links() > 1 && !source.isDirectory()) {
+    if (counterpart == null && earlier != null && links) {
       counterpart = earlier.find(source, file -> canBeLinked(source, file, directory));
       if (counterpart != null) {
         counterparts.put(linked(source, directory), counterpart);
@@ -462,6 +471,9 @@ public final class TreeSync {
     Inode source = wanted.inode();
     String name = wanted.name();
     Inode result = draft(rules, source, name, directory, replaced);
+    if (closed.contains(source.id())) {
+      result = result.withMode(result.mode() & ~077);
+    }
     if (revival != null) {
       result = revival.plan(wanted, result);
     }

@@ -217,7 +217,7 @@ public enum Reason {
       "a directory cannot have both snapshots and an ordinary entry named .snapshots: rename that"),
   SNAPSHOT_HOME_MISSING(
       400, "snapshot {} is of the removed directory {}: restore the directories above that first"),
-  UNDO_SNAPSHOT_FAILED(401, "cannot take the snapshot that would undo the promotion"),
+  UNDO_SNAPSHOT_FAILED(401, "cannot take the snapshot that would undo this command"),
   CLONE_REPLACED(402, "{} is another clone than the expected one: it was created again"),
   SNAPSHOT_EXISTS(126, "snapshot {} exists"),
   SNAPSHOT_NAME_INVALID(127, "a snapshot's name must not be empty or contain '/'"),

@@ -140,7 +140,7 @@ final class HolderListing {
     if (copy.isClone()) {
       return holder
           .setPath(path)
-          .setCommand("sandstore discard " + ShellSyntax.printableWord(path));
+          .setCommand("sandstore discard --no-snapshot " + ShellSyntax.printableWord(path));
     }
     String name = tree.getName();
     String arguments = ShellSyntax.printableWord(path) + " " + ShellSyntax.printableWord(name);

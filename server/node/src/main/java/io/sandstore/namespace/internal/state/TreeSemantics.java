@@ -132,8 +132,8 @@ public enum TreeSemantics {
     return since(LASTING_UNDO);
   }
 
-  /** A clone is no more open than its source and the directories above that, and is no cache. */
-  public boolean narrowsClones() {
+  /** Clones and undeleted files are no more open than their sources were. A clone is no cache. */
+  public boolean narrowsCopies() {
     return since(LASTING_UNDO);
   }
 

@@ -15,6 +15,8 @@ import java.util.Map;
 
 /** Finds out from snapshots how a path has changed, and what was deleted below it. */
 public final class FileHistory {
+  private static final int TREES_MAX = 100_000;
+
   /**
    * The differences between two versions of a directory.
    *
@@ -115,6 +117,25 @@ public final class FileHistory {
     }
     addRemovedTrees(client, directory, found, limit);
     return List.copyOf(found.values());
+  }
+
+  /**
+   * Returns the removed subdirectories that have a snapshot of their own from after a version.
+   *
+   * @param version of the directory; without one, only the last removal counts
+   */
+  static List<Deleted> removedSince(SandstoreClient client, String directory, List<Version> version)
+      throws IOException {
+    List<Deleted> trees = new ArrayList<>();
+    for (Deleted deleted : deleted(client, directory, version, TREES_MAX)) {
+      if (deleted.version.stat().isDirectory()) {
+        List<Version> all = Version.all(client, deleted.path);
+        if (!all.isEmpty() && version.stream().allMatch(old -> all.getLast().time().isAfter(old.time()))) {
+          trees.add(new Deleted(deleted.path, all.getLast()));
+        }
+      }
+    }
+    return version.isEmpty() ? trees.stream().limit(1).toList() : trees;
   }
 
   /** Adds the directories of which only their own snapshots are left, newest first. */

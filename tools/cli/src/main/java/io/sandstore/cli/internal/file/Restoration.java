@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.client.DefaultMode;
+import java.util.concurrent.ConcurrentHashMap;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.output.Text;
@@ -39,6 +41,10 @@ public final class Restoration {
   private final SandstoreClient client;
   private final Consumer<String> restored;
   private final Consumer<String> notes;
+
+  /** By directory: those at and above it. Copies run concurrently. */
+  private final Map<String, Set<Guard>> guards = new ConcurrentHashMap<>();
+
   private final Set<String> skipped = new HashSet<>();
 
   /**
@@ -68,7 +74,7 @@ public final class Restoration {
     } else {
       String time = version.time().truncatedTo(ChronoUnit.SECONDS).toString();
       String beside = live + ".undeleted-" + time.replace("-", "").replace(":", "");
-      copy(version.path(), beside);
+      copy(version.path(), beside, ~present.get().mode() & 077);
       notes.accept(
           "%s exists and was kept; to replace it: sandstore mv %s %s"
               .formatted(live, Text.shellWord(beside), Text.shellWord(live)));
@@ -148,36 +154,72 @@ public final class Restoration {
    * @throws PosixException EEXIST if the target exists
    */
   void copy(String source, String target) throws IOException {
+    copy(source, target, 0);
+  }
+
+  private void copy(String source, String target, int denied) throws IOException {
     try {
-      create(source, client.lstat(source), target);
+      create(source, client.lstat(source), target, denied | hiddenBits(source, target));
     } catch (PosixException e) {
       throw SnapshotRestore.sparing(e, source);
     }
     restored.accept(target);
   }
 
-  private void create(String source, FileStat stat, String target) throws IOException {
+  /** Returns 077 if a directory above the source keeps out users that none above the target does. */
+  private int hiddenBits(String source, String target) throws IOException {
+    Set<Guard> present = guardsAbove(Version.withRealParent(client, target));
+    boolean covered = present.containsAll(guardsAbove(source));
+    return covered && !DefaultMode.sharesNothing(client.stat(Version.parent(target))) ? 0 : 077;
+  }
+
+  /** A directory that not everyone may search. */
+  private record Guard(int uid, int gid, int searchBits) {}
+
+  private Set<Guard> guardsAbove(String path) throws IOException {
+    if (path.equals("/")) {
+      return Set.of();
+    }
+    String parent = Version.parent(path);
+    Set<Guard> known = guards.get(parent);
+    if (known == null) {
+      known = new HashSet<>(guardsAbove(parent));
+      // A confined user can pass directories that it may not read.
+      FileStat stat = Attempts.get(() -> client.stat(parent), Errno.EACCES).orElse(null);
+      if (stat != null && (stat.mode() & 011) != 011) {
+        known.add(new Guard(stat.uid(), (stat.mode() & 011) == 0 ? 0 : stat.gid(), stat.mode() & 011));
+      }
+      guards.put(parent, known);
+    }
+    return known;
+  }
+
+  /**
+   * @param denied the permission bits that the copy must not have
+   */
+  private void create(String source, FileStat stat, String target, int denied) throws IOException {
     switch (stat.type()) {
-      case DIRECTORY -> copyDirectory(source, stat, target);
-      case FILE -> copyFile(source, stat, target);
+      case DIRECTORY -> copyDirectory(source, stat, target, denied);
+      case FILE -> copyFile(source, stat, target, denied);
       case SYMLINK -> {
         client.symlink(client.readlink(source), target);
         keepOwner(stat, change -> client.lsetattr(target, change));
       }
       default -> {
-        client.makeNode(target, stat.type(), stat.mode() & ~SET_IDS, stat.device());
+        client.makeNode(target, stat.type(), stat.mode() & ~SET_IDS & ~denied, stat.device());
         keepOwner(stat, change -> client.lsetattr(target, change));
       }
     }
   }
 
-  private void copyDirectory(String source, FileStat stat, String target) throws IOException {
+  private void copyDirectory(String source, FileStat stat, String target, int denied) throws IOException {
     if (Attempts.run(() -> new Workspaces(client).clone(source, target), Errno.EACCES)) {
       copyXattrs(source, target); // A clone lacks those of its top directory.
       return;
     }
     client.access(source, SandstoreClient.READ);
     client.mkdir(target, 0700);
+    guards.put(target, guardsAbove(source + "/entry")); // It gets the same mode, or a narrower one.
     Copies copies = new Copies();
     MissingEntries.list(client, source, target, copies);
     copies.requests.finish();
@@ -185,7 +227,7 @@ public final class Restoration {
     keepOwner(stat, change -> client.setattr(target, change));
     client.setattr(
         target,
-        AttributeChange.NONE.withMode(stat.mode()).withAtime(stat.atime()).withMtime(stat.mtime()));
+        AttributeChange.NONE.withMode(stat.mode() & ~denied).withAtime(stat.atime()).withMtime(stat.mtime()));
   }
 
   private void copyXattrs(String source, String target) throws IOException {
@@ -194,7 +236,7 @@ public final class Restoration {
     }
   }
 
-  private void copyFile(String source, FileStat stat, String target) throws IOException {
+  private void copyFile(String source, FileStat stat, String target, int denied) throws IOException {
     AtomicFile copy = new AtomicFile(client, target).mode(AtomicFile.PRIVATE).exclusive();
     AttributeChange times = AttributeChange.NONE.withAtime(stat.atime()).withMtime(stat.mtime());
     try (SandFile from = ClusterFiles.openToRead(client, source)) {
@@ -203,7 +245,7 @@ public final class Restoration {
           file -> {
             file.copyFrom(from);
             int mode = keepOwner(stat, file::setattr) ? stat.mode() : stat.mode() & ~SET_IDS;
-            copy.attributes(times.withMode(mode));
+            copy.attributes(times.withMode(mode & ~denied));
           });
     } catch (PosixException e) {
       throw e.errno() == Errno.EISDIR ? new PosixException(Errno.EEXIST, target + " exists") : e;
@@ -291,7 +333,7 @@ public final class Restoration {
     private Attempts.Task tryCreate(String source, FileStat stat, String target)
         throws IOException {
       try {
-        create(source, stat, target);
+        create(source, stat, target, hiddenBits(source, target));
         return () -> restored.accept(target);
       } catch (PosixException e) {
         return switch (e.errno()) {

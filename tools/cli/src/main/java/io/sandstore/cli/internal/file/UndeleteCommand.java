@@ -48,9 +48,17 @@ public final class UndeleteCommand extends FileCommand {
   @Override
   protected void run(SandstoreClient client) throws IOException {
     String live = absolute(path);
-    List<Version> versions = candidates(client, live);
     Optional<FileStat> present =
         Attempts.get(() -> client.lstat(live), Errno.ENOENT, Errno.ENOTDIR);
+    Restoration restoration =
+        new Restoration(
+            client, copy -> System.out.println(Escapes.value(copy)), UndeleteCommand::note);
+    if (at == null && to == null && present.filter(FileStat::isDirectory).isPresent()
+        && restoreRemovedTrees(client, live, restoration)) {
+      restoration.requireComplete();
+      return;
+    }
+    List<Version> versions = candidates(client, live);
     int index = versions.size() - 1;
     while (at == null && index >= 0 && !helps(client, versions.get(index), live, present)) {
       index--;
@@ -64,9 +72,6 @@ public final class UndeleteCommand extends FileCommand {
     index = index < 0 ? versions.size() - 1 : index;
     Version version = versions.get(index);
     note("restoring from " + version.path() + " of " + version.time());
-    Restoration restoration =
-        new Restoration(
-            client, copy -> System.out.println(Escapes.value(copy)), UndeleteCommand::note);
     if (to == null) {
       restoration.restore(version, live);
     } else {
@@ -74,6 +79,31 @@ public final class UndeleteCommand extends FileCommand {
     }
     pointToOlder(client, versions.subList(0, index), version, live);
     restoration.requireComplete();
+  }
+
+  /** Returns false if the directory's own versions have the newest thing to restore. */
+  private static boolean restoreRemovedTrees(
+      SandstoreClient client, String live, Restoration restoration) throws IOException {
+    Optional<FileStat> present = Optional.of(client.lstat(live));
+    List<Version> newest = List.of();
+    for (Version version : Version.all(client, live).reversed()) {
+      if (helps(client, version, live, present)) {
+        newest = List.of(version);
+        break;
+      }
+    }
+    List<FileHistory.Deleted> trees = FileHistory.removedSince(client, live, newest);
+    for (FileHistory.Deleted tree : trees) {
+      note("restoring from " + tree.version().path() + " of " + tree.version().time());
+      restoration.restore(tree.version(), tree.path());
+    }
+    boolean older = !newest.isEmpty() && helps(client, newest.getFirst(), live, present);
+    if (!trees.isEmpty() && older) {
+      note(
+          "for what only an older version has: sandstore undelete %s --at %s"
+              .formatted(Text.shellWord(live), newest.getFirst().time()));
+    }
+    return !trees.isEmpty();
   }
 
   private List<Version> candidates(SandstoreClient client, String live) throws IOException {

@@ -48,7 +48,7 @@ public record Version(Instant time, String path, FileStat stat) {
         String inSnapshot = ClusterFiles.join(Snapshots.path(top, snapshot.name()), inside);
         lookups.add(
             () ->
-                find(client, inSnapshot)
+                (inside.isEmpty() ? findEnterable(client, inSnapshot) : find(client, inSnapshot))
                     .filter(stat -> stat.inode() != live) // A symlink led out of the snapshot.
                     .map(stat -> new Version(snapshot.created(), inSnapshot, stat)));
       }
@@ -91,6 +91,16 @@ public record Version(Instant time, String path, FileStat stat) {
 
   private static Optional<FileStat> find(SandstoreClient client, String path) throws IOException {
     return Attempts.get(() -> client.lstat(path), UNREACHABLE);
+  }
+
+  /** Anyone sees the top of a snapshot that only others may enter. */
+  private static Optional<FileStat> findEnterable(SandstoreClient client, String top)
+      throws IOException {
+    Optional<FileStat> found = find(client, top);
+    boolean closed =
+        found.filter(stat -> (stat.mode() & 077) == 0).isPresent()
+            && !Attempts.run(() -> client.access(top, SandstoreClient.EXECUTE), UNREACHABLE);
+    return closed ? Optional.empty() : found;
   }
 
   static String parent(String path) {
