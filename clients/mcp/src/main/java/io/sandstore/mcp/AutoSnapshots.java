@@ -1,8 +1,8 @@
 package io.sandstore.mcp;
 
-import io.sandstore.client.Undo;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;

@@ -103,7 +103,8 @@ final class EntryTools {
         AutoSnapshots.Scope.containing(path),
         () -> {
           if (recursive) {
-            TreeRemoval.remove(cluster.client(), path, Undo.Mode.SNAPSHOT).forEach(automatic::recordUndo);
+            TreeRemoval.remove(cluster.client(), path, Undo.Mode.SNAPSHOT)
+                .forEach(automatic::recordUndo);
           } else {
             removeEmpty(path, snapshots);
           }

@@ -99,7 +99,8 @@ final class Planner {
     snapshots
         .undo()
         .ifPresent(
-            undo -> result.putObject("undo").put("path", undo.directory()).put("name", undo.name()));
+            undo ->
+                result.putObject("undo").put("path", undo.directory()).put("name", undo.name()));
     return result;
   }
 

@@ -1,13 +1,13 @@
 package io.sandstore.mcp;
 
-import io.sandstore.client.internal.merge.Promoter;
-import io.sandstore.client.Undo;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.SnapshotPurposes;
@@ -87,7 +87,12 @@ final class WorkspaceTools {
           () -> cluster.snapshots().delete(directory, name));
     }
     TreeState state = TreeState.of(cluster, directory);
-    Attempts.Task restore = () -> cluster.snapshots().restore(directory, name, Undo.Mode.SNAPSHOT).ifPresent(snapshots::recordUndo);
+    Attempts.Task restore =
+        () ->
+            cluster
+                .snapshots()
+                .restore(directory, name, Undo.Mode.SNAPSHOT)
+                .ifPresent(snapshots::recordUndo);
     Attempts.Task checkedRestore =
         () -> {
           if (!TreeState.of(cluster, directory).equals(state)) {
@@ -171,8 +176,7 @@ final class WorkspaceTools {
   private Change merge(MergePlan plan, String clone, String source) throws IOException {
     String summary =
         plan.conflicts().isEmpty()
-            ? "Merge the changes into %s, and remove %s."
-                .formatted(source, clone)
+            ? "Merge the changes into %s, and remove %s.".formatted(source, clone)
             : "The merge into %s will fail: %d path(s) conflict. Change them in %s first."
                 .formatted(source, plan.conflicts().size(), clone);
     Attempts.Task merge = () -> recordUndo(source, cluster.workspaces().merge(plan).snapshot());
@@ -199,7 +203,11 @@ final class WorkspaceTools {
         clone.state(cluster) + snapshotsOf(path),
         () -> Change.summary(summary),
         AutoSnapshots.Scope.containing(path),
-        () -> cluster.workspaces().discard(path, clone.stat().inode(), Undo.Mode.SNAPSHOT).ifPresent(snapshots::recordUndo));
+        () ->
+            cluster
+                .workspaces()
+                .discard(path, clone.stat().inode(), Undo.Mode.SNAPSHOT)
+                .ifPresent(snapshots::recordUndo));
   }
 
   /** An agent that is confined to a workspace cannot end it, and needs to know who can. */

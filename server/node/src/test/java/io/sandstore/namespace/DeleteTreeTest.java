@@ -51,7 +51,9 @@ class DeleteTreeTest {
     trees.ok(deleteTree("/d/t"));
     assertThat(trees.state.tree.unnamed.records.live).hasSize(1);
     assertThat(trees.state.schedules.records.live).isEmpty();
-    assertThat(trees.state.copies.live.values()).map(each -> each.getRemovedPath()).containsExactly("t/z");
+    assertThat(trees.state.copies.live.values())
+        .map(each -> each.getRemovedPath())
+        .containsExactly("t/z");
     int restartAt = trees.log.size();
     trees.reap();
     assertThat(trees.state.tree.inodes.size()).isEqualTo(3);

@@ -139,8 +139,14 @@ class LastingUndoTest {
 
   @Test
   void restoreSavesInTheSameCommandAndOnlyIfItSucceeds() {
-    trees.ok(mkdir("/d"), snapshot("/d", "s"), mkdir("/d/u"), snapshot("/d/u", "named"), put("/d/f", "x"));
-    Command restore = command("restore_snapshot { directory { path: '/d' } name: 's' save_as: 'b' }");
+    trees.ok(
+        mkdir("/d"),
+        snapshot("/d", "s"),
+        mkdir("/d/u"),
+        snapshot("/d/u", "named"),
+        put("/d/f", "x"));
+    Command restore =
+        command("restore_snapshot { directory { path: '/d' } name: 's' save_as: 'b' }");
     trees.fails(Errno.ENOTEMPTY, restore);
     assertThat(snapshotsOf("/d")).containsExactly("s:");
     trees.ok(TestTrees.deleteSnapshot("/d/u", "named"), restore);

@@ -3,7 +3,6 @@ package io.sandstore.sim;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sandstore.client.Undo;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.BackupDirectory;
 import io.sandstore.backup.Progress;
@@ -15,6 +14,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.client.internal.tree.SpaceReport;
@@ -52,7 +52,8 @@ class FullClusterTest {
   private static final int SEEDS = Integer.getInteger("full.seeds", 1);
   private static final int ROUNDS_MAX = 40;
   private static final Pattern COMMAND =
-      Pattern.compile("sandstore (?:snapshot delete (\\S+) ([\\w.-]+)|discard --no-snapshot ([\\w/]+))");
+      Pattern.compile(
+          "sandstore (?:snapshot delete (\\S+) ([\\w.-]+)|discard --no-snapshot ([\\w/]+))");
 
   enum Resource {
     DISK,

@@ -402,7 +402,9 @@ class ReviewedMergeTest {
   @Test
   void undoSnapshotIsDeletedBeforeAClusterOfLevel12IsFull() throws Exception {
     run(
-        new CalmCluster(Map.of("SANDSTORE_PROFILE", "memory", "SANDSTORE_MEMORY_MB", "8"), new Build(FeatureLevel.RELEASE_0_5, Duration.ofHours(1))),
+        new CalmCluster(
+            Map.of("SANDSTORE_PROFILE", "memory", "SANDSTORE_MEMORY_MB", "8"),
+            new Build(FeatureLevel.RELEASE_0_5, Duration.ofHours(1))),
         () -> {
           String block = "x".repeat(60_000);
           for (int i = 0; i < 80; i++) {

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.client.Undo;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
@@ -19,6 +18,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.StagedFiles;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;

@@ -239,8 +239,7 @@ final class Commands {
                   "promote",
                   "Apply the changes in a clone to its source.",
                   "sandstore promote /clones/fix"),
-              new Entry(
-                  "discard", "Remove a clone.", "sandstore discard /clones/fix"),
+              new Entry("discard", "Remove a clone.", "sandstore discard /clones/fix"),
               new Entry(
                   "quota",
                   "Limit the bytes and files of a directory or a user.",

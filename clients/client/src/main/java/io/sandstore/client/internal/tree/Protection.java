@@ -17,8 +17,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Takes the snapshot that undoes a recursive delete, a discard or an overwriting copy (decision 124).
- * If it cannot be taken, the caller must change nothing. A promotion and a snapshot restore take theirs in the same command.
+ * Takes the snapshot that undoes a recursive delete, a discard or an overwriting copy (decision
+ * 124). If it cannot be taken, the caller must change nothing. A promotion and a snapshot restore
+ * take theirs in the same command.
  *
  * <p>Use one instance for one command of a user. Not thread-safe.
  */
@@ -202,12 +203,16 @@ public final class Protection {
   public static PosixException withWaiver(PosixException e) {
     String message = String.valueOf(e.getMessage());
     boolean mayHelp =
-        e.errno() == Errno.ENOSPC || message.contains("would undo") || message.contains("named .snapshots");
+        e.errno() == Errno.ENOSPC
+            || message.contains("would undo")
+            || message.contains("named .snapshots");
     if (!mayHelp) {
       return e;
     }
     PosixException extended =
-        new PosixException(e.errno(), message + "; on the command line, --no-snapshot skips the snapshot that undoes it");
+        new PosixException(
+            e.errno(),
+            message + "; on the command line, --no-snapshot skips the snapshot that undoes it");
     extended.initCause(e.getCause());
     return extended;
   }

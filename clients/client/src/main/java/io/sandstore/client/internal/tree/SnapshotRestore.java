@@ -2,25 +2,23 @@ package io.sandstore.client.internal.tree;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
-import io.sandstore.wire.SnapshotPurpose;
-import io.sandstore.tree.internal.SnapshotPurposes;
-import java.util.List;
-import java.time.Instant;
-import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.RestoreSnapshot;
+import io.sandstore.wire.SnapshotPurpose;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -82,9 +80,11 @@ public final class SnapshotRestore {
       }
     } else if (replaced.isPresent() && !protection.isWaived()) {
       String saveAs =
-          SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_RESTORE) + new AutomaticSnapshots(client).newSuffix();
+          SnapshotPurposes.prefix(SnapshotPurpose.BEFORE_RESTORE)
+              + new AutomaticSnapshots(client).newSuffix();
       op.setSaveAs(saveAs);
-      saved = time -> protection.report(new Undo(replaced.get(), saveAs, replaced.get(), time, false));
+      saved =
+          time -> protection.report(new Undo(replaced.get(), saveAs, replaced.get(), time, false));
     }
     try {
       restore(op);
@@ -93,7 +93,9 @@ public final class SnapshotRestore {
         throw Protection.withWaiver(e);
       }
       List<Undo> undos = protection.undos();
-      throw undos.isEmpty() ? e : extended(e, "to return to the previous state: " + undos.getLast().command());
+      throw undos.isEmpty()
+          ? e
+          : extended(e, "to return to the previous state: " + undos.getLast().command());
     }
   }
 

@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.client.Schedules;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.rpc.PosixException;
@@ -234,7 +234,7 @@ public final class TreeDelete {
         protection.beforeRemoval(tree.path());
       }
     } else if (siblings.size() > 1
- || !new Schedules(client).covering(entries.getFirst().directory()).isEmpty()) {
+        || !new Schedules(client).covering(entries.getFirst().directory()).isEmpty()) {
       protection.before(entries.getFirst().directory(), subject);
     }
   }

@@ -3,7 +3,6 @@ package io.sandstore.namespace.internal.command;
 import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 
-import io.sandstore.namespace.internal.effect.UndoableRestore;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.MergeDirectives;
@@ -14,6 +13,7 @@ import io.sandstore.namespace.internal.effect.SnapshotCommands;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
 import io.sandstore.namespace.internal.effect.TreeVersion;
 import io.sandstore.namespace.internal.effect.TreeWalk;
+import io.sandstore.namespace.internal.effect.UndoableRestore;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -181,7 +181,8 @@ final class WorkspaceOperations {
 
     @Override
     public Outcome apply(Effects effects) {
-      return new UndoableRestore(effects.state(), effects.snapshots()).apply(op, command.getHeapBytesMax());
+      return new UndoableRestore(effects.state(), effects.snapshots())
+          .apply(op, command.getHeapBytesMax());
     }
 
     @Override

@@ -210,12 +210,17 @@ public final class SnapshotCommands {
       RestoreSnapshot op, TreeRecord snapshot, Inode holder, TreeSync sync) {
     List<String> path = RestorePart.names(snapshot.getRemovedPath());
     Inode at = holder;
+    boolean exposed = snapshot.getGuarded();
     for (String name : path.subList(0, path.size() - 1)) {
       at = tree.visibleChild(at, name);
       if (at == null || !at.isDirectory()) {
         throw new Refused(
             Errno.ENOENT, Reason.SNAPSHOT_HOME_MISSING, op.getName(), snapshot.getRemovedPath());
       }
+      exposed &= (at.mode() & 077) != 0;
+    }
+    if (exposed) {
+      sync.close(snapshot.getRoot());
     }
     Inode parent = at;
     Keys.Dentry name = new Keys.Dentry(parent.id(), path.getLast());

@@ -26,7 +26,13 @@ public final class SnapshotRelocation {
    * @param sealed a removed directory above it kept its creator or owner out
    * @param guarded such a directory kept anyone out
    */
-  private record Move(long root, long holder, String path, boolean sealed, boolean guarded, @Nullable Binding top) {}
+  private record Move(
+      long root,
+      long holder,
+      String path,
+      boolean sealed,
+      boolean guarded,
+      @Nullable Binding top) {}
 
   private final NamespaceState state;
   private final Tree tree;

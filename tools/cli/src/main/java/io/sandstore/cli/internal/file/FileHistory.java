@@ -130,7 +130,8 @@ public final class FileHistory {
     for (Deleted deleted : deleted(client, directory, version, TREES_MAX)) {
       if (deleted.version.stat().isDirectory()) {
         List<Version> all = Version.all(client, deleted.path);
-        if (!all.isEmpty() && version.stream().allMatch(old -> all.getLast().time().isAfter(old.time()))) {
+        if (!all.isEmpty()
+            && version.stream().allMatch(old -> all.getLast().time().isAfter(old.time()))) {
           trees.add(new Deleted(deleted.path, all.getLast()));
         }
       }

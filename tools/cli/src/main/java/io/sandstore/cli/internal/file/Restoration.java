@@ -1,11 +1,10 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.client.DefaultMode;
-import java.util.concurrent.ConcurrentHashMap;
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.AttributeChange;
+import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
@@ -26,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
@@ -166,7 +166,9 @@ public final class Restoration {
     restored.accept(target);
   }
 
-  /** Returns 077 if a directory above the source keeps out users that none above the target does. */
+  /**
+   * Returns 077 if a directory above the source keeps out users that none above the target does.
+   */
   private int hiddenBits(String source, String target) throws IOException {
     Set<Guard> present = guardsAbove(Version.withRealParent(client, target));
     boolean covered = present.containsAll(guardsAbove(source));
@@ -187,7 +189,8 @@ public final class Restoration {
       // A confined user can pass directories that it may not read.
       FileStat stat = Attempts.get(() -> client.stat(parent), Errno.EACCES).orElse(null);
       if (stat != null && (stat.mode() & 011) != 011) {
-        known.add(new Guard(stat.uid(), (stat.mode() & 011) == 0 ? 0 : stat.gid(), stat.mode() & 011));
+        known.add(
+            new Guard(stat.uid(), (stat.mode() & 011) == 0 ? 0 : stat.gid(), stat.mode() & 011));
       }
       guards.put(parent, known);
     }
@@ -212,7 +215,8 @@ public final class Restoration {
     }
   }
 
-  private void copyDirectory(String source, FileStat stat, String target, int denied) throws IOException {
+  private void copyDirectory(String source, FileStat stat, String target, int denied)
+      throws IOException {
     if (Attempts.run(() -> new Workspaces(client).clone(source, target), Errno.EACCES)) {
       copyXattrs(source, target); // A clone lacks those of its top directory.
       return;
@@ -227,7 +231,10 @@ public final class Restoration {
     keepOwner(stat, change -> client.setattr(target, change));
     client.setattr(
         target,
-        AttributeChange.NONE.withMode(stat.mode() & ~denied).withAtime(stat.atime()).withMtime(stat.mtime()));
+        AttributeChange.NONE
+            .withMode(stat.mode() & ~denied)
+            .withAtime(stat.atime())
+            .withMtime(stat.mtime()));
   }
 
   private void copyXattrs(String source, String target) throws IOException {
@@ -236,7 +243,8 @@ public final class Restoration {
     }
   }
 
-  private void copyFile(String source, FileStat stat, String target, int denied) throws IOException {
+  private void copyFile(String source, FileStat stat, String target, int denied)
+      throws IOException {
     AtomicFile copy = new AtomicFile(client, target).mode(AtomicFile.PRIVATE).exclusive();
     AttributeChange times = AttributeChange.NONE.withAtime(stat.atime()).withMtime(stat.mtime());
     try (SandFile from = ClusterFiles.openToRead(client, source)) {

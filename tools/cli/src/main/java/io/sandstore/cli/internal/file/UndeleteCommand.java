@@ -53,7 +53,9 @@ public final class UndeleteCommand extends FileCommand {
     Restoration restoration =
         new Restoration(
             client, copy -> System.out.println(Escapes.value(copy)), UndeleteCommand::note);
-    if (at == null && to == null && present.filter(FileStat::isDirectory).isPresent()
+    if (at == null
+        && to == null
+        && present.filter(FileStat::isDirectory).isPresent()
         && restoreRemovedTrees(client, live, restoration)) {
       restoration.requireComplete();
       return;
