@@ -105,7 +105,7 @@ class Client:
             timeout,
         )
         self.snapshots = Snapshots(self._transport)
-        self.workspaces = Workspaces(self._transport)
+        self.workspaces: Workspaces = Workspaces(self._transport)
         self.quotas = Quotas(self._transport)
         self._pins: dict[tuple[str, str], Listed] = {}
 

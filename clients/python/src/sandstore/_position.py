@@ -60,6 +60,8 @@ def new_state(order: dict[str, Any], **fields: Any) -> dict[str, Any]:
     state = {"version": _VERSION, "order": _arguments(order), **fields}
     if order.get("data"):
         state["data"] = order["data"]._asdict()
+        if not order["data"].contents:
+            del state["data"]["contents"]
     return state
 
 
