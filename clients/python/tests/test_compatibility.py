@@ -18,6 +18,9 @@ PACKAGE = "clients/python/src/sandstore"
 LIBRARIES = ["torch", "torch.distributed", "torch.distributed.checkpoint", "fsspec"]
 LIBRARIES += ["torch.utils", "torch.utils.data", "transformers", "transformers.trainer_utils"]
 
+# The arguments whose old defaults were unsafe. The changelog has their upgrade steps.
+NEW_DEFAULTS = {"if_resized": "own", "max_bytes": None, "max_files": None}
+
 
 def export(commit, directory):
     archive = directory / "release.zip"
@@ -76,7 +79,8 @@ def accepts_calls_of(new, old):
             return False
         if before.kind < before.KEYWORD_ONLY and positions.index(before.name) != position:
             return False
-        if before.default is not before.empty and now.default != before.default:
+        allowed = before.default, NEW_DEFAULTS.get(before.name, before.default)
+        if before.default is not before.empty and now.default not in allowed:
             return False
     added = [each for each in new.parameters.values() if each.name not in old.parameters]
     return all(p.default is not p.empty or p.kind in (p.VAR_POSITIONAL, p.VAR_KEYWORD) for p in added)
