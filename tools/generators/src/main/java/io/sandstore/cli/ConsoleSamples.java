@@ -42,6 +42,8 @@ final class ConsoleSamples {
       GET /api/history/versions?path=/console/d/f
       GET /api/history/deleted?path=/console/d
       POST /api/history/undelete?path=/console/d/f&version=/console/.snapshots/s/d/f
+      POST /api/history/replace?path=/console/d/f&version=/console/.snapshots/s/d/f
+      GET /api/history/frozen?path=/console/.snapshots/s
       POST /api/snapshots/restore?path=/console&name=s
       POST /api/snapshots/delete?path=/console&name=s
       POST /api/workspaces/create?path=/console/d&to=/console/w

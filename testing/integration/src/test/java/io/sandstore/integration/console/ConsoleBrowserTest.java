@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Quotas;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.integration.Browser;
@@ -459,7 +460,63 @@ class ConsoleBrowserTest {
     assertThat(store.read("/thesis/draft.tex")).isEqualTo("one");
     page.click("Delete monday");
     page.answer("Delete");
-    page.awaitText("no snapshots of its own");
+    page.awaitTrue("!document.querySelector('main').innerText.includes('monday')");
+  }
+
+  @Test
+  void recoveredImageIsPreviewedAndAVersionIsPutInPlace() throws Exception {
+    store.write("/album/cover.png", gradient(20));
+    store.client.setattr("/album/cover.png", AttributeChange.NONE.withMode(0600));
+    new Snapshots(store.client).create("/album", "small");
+    store.write("/album/cover.png", gradient(30));
+    store.client.setattr("/album/cover.png", AttributeChange.NONE.withMode(0644));
+    page.visit("history?path=/album/cover.png");
+    page.click("Recover");
+    page.answer("Recover");
+    page.click("Put in place");
+    page.screenshot("put-in-place");
+    page.answer("Replace");
+    assertThat(store.client.readAll("/album/cover.png")).isEqualTo(gradient(20));
+    assertThat(store.client.stat("/album/cover.png").mode()).isEqualTo(0600);
+    page.awaitTrue("document.querySelectorAll('tbody tr').length === 2");
+    browser.click("//tbody//a");
+    awaitImage(30);
+
+    String copy = store.names("/album").getLast();
+    page.visit("files?path=/album/" + copy);
+    awaitImage(20);
+    page.visit("files?path=/album");
+    page.click("Rename " + copy);
+    page.fill("New name", "cover.png");
+    page.submit("Rename");
+    page.answer("Replace");
+    assertThat(store.names("/album")).containsExactly("cover.png");
+
+    page.visit("files?path=/album/.snapshots/small");
+    page.awaitText("read-only snapshot");
+  }
+
+  @Test
+  void deletedDirectoryComesBackUnlessTheSnapshotIsWaived() throws Exception {
+    store.write("/attic/box/letter", "dear");
+    store.write("/attic/odd/.snapshots/file", "");
+    page.visit("files?path=/attic");
+    page.click("Delete box");
+    page.screenshot("delete-directory");
+    page.answer("Delete");
+    page.visit("history?path=/attic");
+    page.awaitText("only box");
+    page.screenshot("undo");
+    page.clickInToast("Undo");
+    page.answer("Undelete");
+    assertThat(store.read("/attic/box/letter")).isEqualTo("dear");
+
+    page.visit("files?path=/attic/odd");
+    page.click("Delete .snapshots");
+    browser.click("//dialog//input[@type='checkbox']");
+    page.answer("Delete");
+    assertThat(store.names("/attic/odd")).isEmpty();
+    assertThat(page.text()).doesNotContain("Undo");
   }
 
   @Test
@@ -472,7 +529,7 @@ class ConsoleBrowserTest {
     store.write("/repo/agent/RESULTS.md", "# Results\n\nThe loss no longer diverges.\n");
     store.client.unlink("/repo/agent/TODO");
 
-    page.visit("workspaces?path=/repo");
+    page.visit("workspaces?path=/repo/main");
     page.click("/repo/agent");
     page.awaitText("+RATE = 3e-4");
     page.awaitText("-Tune the learning rate.");
@@ -545,10 +602,13 @@ class ConsoleBrowserTest {
         .asString(ISO_8859_1)
         .isEqualTo("rem café\r\nset BY=both\r\n");
 
-    page.click("history");
-    page.click("Roll back");
+    store.write("/both/main/later.txt", "after the merge");
+    page.click("Undo");
     page.answer("Roll back");
     assertThat(store.read("/both/main/a.txt")).isEqualTo("main\n");
+    page.clickInToast("Undo");
+    page.answer("Roll back");
+    assertThat(store.read("/both/main/later.txt")).isEqualTo("after the merge");
   }
 
   private static void loseNextResponseOf(String route) throws Exception {
@@ -614,10 +674,29 @@ class ConsoleBrowserTest {
     page.screenshot("created");
     page.visit("users");
     page.awaitText("workspace.trial");
+    page.click("Revoke workspace.trial");
+    page.awaitText("No agent can run in the workspace trial again.");
+    page.answer("Cancel");
     page.visit("review?path=/workspaces/trial");
+
+    ConsoleApi otherTab = new ConsoleApi(store.server);
+    otherTab.post("workspaces/discard?path=/workspaces/trial");
+    otherTab.post("workspaces/create?path=/trial/main&to=/workspaces/trial");
+    store.write("/workspaces/trial/file", "newer work");
+    page.click("Discard");
+    page.submit("Discard");
+    page.awaitTrue("document.querySelector('dialog [role=alert]')");
+    page.screenshot("stale-discard");
+    assertThat(store.read("/workspaces/trial/file")).isEqualTo("newer work");
+
+    browser.reload();
+    page.awaitText("+newer work");
     page.click("Discard");
     page.answer("Discard");
     assertThat(store.names("/workspaces")).isEmpty();
+    page.clickInToast("Undo");
+    page.answer("Undelete");
+    assertThat(store.read("/workspaces/trial/file")).isEqualTo("newer work");
     page.visit("users");
     page.awaitText("No users.");
   }

@@ -212,6 +212,8 @@ class ConsoleRoutesTest {
     assertThat(api.post("files/cancel?upload=1").get("cancelled").asBoolean()).isTrue();
     assertThat(api.error("POST", upload + 1)).isEqualTo("EINTR");
     assertThat(store.read("/race/file")).isEqualTo("old");
+    store.client.symlink("file", "/race/link");
+    assertThat(api.error("POST", "files/upload?path=/race/link&replace=true")).isEqualTo("EINVAL");
     api.post(upload + 2, "new");
     assertThat(api.post("files/cancel?upload=2").get("cancelled").asBoolean()).isFalse();
   }
@@ -479,7 +481,7 @@ class ConsoleRoutesTest {
       for (ConsoleApi caller : List.of(api, user)) {
         assertThat(caller.get("snapshots/below?path=/rights").findValuesAsText("path"))
             .containsExactly("/rights/open/deep");
-        assertThat(caller.get("workspaces/list?path=/rights").findValuesAsText("path"))
+        assertThat(caller.get("workspaces/list?path=/rights/open").findValuesAsText("path"))
             .containsExactly("/rights/copy");
       }
       JsonNode found = user.get("files/search?path=/rights&text=secret");

@@ -18,6 +18,7 @@ import { cluster } from "./session.js";
  * @property {string} [hint]
  * @property {string[]} [choices] without a value, none is selected; without any, the field is omitted
  * @property {boolean} [optional]
+ * @property {boolean} [isSwitch] has the value "true" or ""
  */
 
 /**
@@ -107,7 +108,9 @@ function Dialog({ question, onClose }) {
 }
 
 /** @param {Field} field */
-function field({ name, title, value, hint, choices, optional }) {
+function field({ name, title, value, hint, choices, optional, isSwitch }) {
+  if (isSwitch)
+    return label({ class: "switch" }, input({ type: "checkbox", name, value: "true" }), title);
   const control = choices
     ? select(
         { name, required: !optional },

@@ -1,6 +1,6 @@
 // Hooks that load the data of a page, and load it again after a change.
 
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { errorText } from "../lib/format.js";
 import { p } from "../lib/tags.js";
 import { action, notice } from "../lib/widgets.js";
@@ -43,6 +43,20 @@ export function useLoad(key, request) {
     };
   }, [key]);
   return result.key === key ? result : {};
+}
+
+/**
+ * As `useLoad`, but `refresh` repeats only a request that has failed.
+ * @template Data
+ * @param {string} key
+ * @param {(signal: AbortSignal) => Promise<Data>} request
+ */
+export function useLoadOnce(key, request) {
+  const kept = useMemo(() => /** @type {{ data?: Data }} */ ({}), [key]);
+  return useLoad(key, async (signal) => {
+    kept.data ??= await request(signal);
+    return kept.data;
+  });
 }
 
 /**

@@ -27,6 +27,7 @@ export interface Queries {
   "keys/list": Key[];
   "snapshots/list": Snapshot[];
   "snapshots/below": Found<{ path: string; snapshots: number }>;
+  "history/frozen": { frozen: boolean };
   "history/versions": Version[];
   "history/deleted": { entries: Version[]; complete: boolean };
   "workspaces/list": Found<Workspace>;
@@ -43,7 +44,7 @@ export interface Changes {
   "files/cancel": { cancelled: boolean };
   "files/mkdir": unknown;
   "files/rename": unknown;
-  "files/delete": unknown;
+  "files/delete": WayBack;
   "quotas/set": unknown;
   "quotas/remove": unknown;
   "buckets/create": { path: string };
@@ -55,13 +56,14 @@ export interface Changes {
   "keys/create": { name: string; secret: string };
   "keys/revoke": unknown;
   "snapshots/create": unknown;
-  "snapshots/restore": unknown;
+  "snapshots/restore": WayBack;
   "snapshots/delete": unknown;
   "history/undelete": { count: number; notes: string[] };
+  "history/replace": unknown;
   "workspaces/create": { name: string };
   "workspaces/resolve": Plan;
   "workspaces/merge": Merged;
-  "workspaces/discard": unknown;
+  "workspaces/discard": WayBack;
 }
 
 /** A request of the page: pending while it has neither data nor an error. */
@@ -95,6 +97,7 @@ export interface FileInfo {
   mode: number;
   uid: number;
   modified: number;
+  inode: string;
 }
 
 export interface ShardMember {
@@ -157,6 +160,20 @@ export interface Snapshot {
   expires: number;
   heldBytes: number;
   scheduled: boolean;
+  /** Empty, unless it is of a removed directory: then the former relative path of that. */
+  removedPath: string;
+}
+
+export interface WayBack {
+  undos: Undo[];
+}
+
+export interface Undo {
+  directory: string;
+  snapshot: string;
+  /** The path that a rollback to the snapshot changes. */
+  path: string;
+  deletion: boolean;
 }
 
 export interface Version {

@@ -1,6 +1,7 @@
 import { get, hasCode, post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { warn } from "../console/toasts.js";
+import { NO_SNAPSHOT, offerUndo, waiver } from "../history/undo.js";
 import { join, nameOf, parentOf, resolve } from "../lib/paths.js";
 
 /** @import { FileInfo } from "../console/types.js" */
@@ -75,12 +76,18 @@ export function askToReplace(path) {
 /** @param {FileInfo} file */
 export function remove({ path, type }) {
   const recursive = type === "DIRECTORY";
-  const scope = recursive ? "This deletes the directory and everything in it. " : "";
   return ask({
     title: `Delete ${path}?`,
-    body: `${scope}Only a snapshot can bring it back.`,
+    body: recursive
+      ? "This deletes everything in it. Unless it is a cache, a snapshot keeps it for seven days."
+      : "Only an earlier snapshot can bring it back.",
     verb: "Delete",
+    fields: recursive ? [NO_SNAPSHOT] : [],
     destructive: true,
-    run: () => post("files/delete", { path, recursive }),
+    run: async (value) =>
+      offerUndo(
+        `Deleted ${path}.`,
+        await post("files/delete", { path, recursive, ...waiver(value) }),
+      ),
   });
 }

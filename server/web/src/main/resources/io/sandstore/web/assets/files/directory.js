@@ -1,9 +1,10 @@
 import { h } from "preact";
-import { loaded, useQuery } from "../console/load.js";
+import { get } from "../console/api.js";
+import { loaded, useLoad, useQuery } from "../console/load.js";
 import { fileLink, pager, pathHeader, scanNotices } from "../console/parts.js";
 import { go } from "../console/router.js";
 import { bytes, date, visible } from "../lib/format.js";
-import { isInSnapshot, nameOf, relative } from "../lib/paths.js";
+import { nameOf, relative } from "../lib/paths.js";
 import { div, form, input } from "../lib/tags.js";
 import { action, badge, dataTable, iconAction } from "../lib/widgets.js";
 import { createDirectory, download, remove, rename } from "./actions.js";
@@ -14,7 +15,13 @@ import { chooseFiles, DropZone } from "./upload.js";
 
 /** @param {PageProps} props */
 export function Directory({ path, after, search }) {
-  const actions = isInSnapshot(path)
+  const mayBeFrozen = path.split("/").includes(".snapshots");
+  const check = useLoad(
+    path,
+    async (signal) => mayBeFrozen && (await get("history/frozen", { path }, signal)).frozen,
+  );
+  const frozen = check.data ?? mayBeFrozen;
+  const actions = frozen
     ? [badge("read-only snapshot")]
     : [
         action("New directory", () => createDirectory(path)),
@@ -31,7 +38,7 @@ export function Directory({ path, after, search }) {
       ),
       filter("Jump to a name", "", (name) => go("files", { path, after: justBefore(name) })),
     ),
-    search ? h(Matches, { path, search }) : h(Listing, { path, after }),
+    search ? h(Matches, { path, search, frozen }) : h(Listing, { path, after, frozen }),
   );
 }
 
@@ -62,32 +69,38 @@ function justBefore(name) {
   return last ? String.fromCodePoint(...codes, last - 1, 0x10ffff) : "";
 }
 
-/** @param {{ path: string, after: string }} props */
-function Listing({ path, after }) {
+/** @param {{ path: string, after: string, frozen: boolean }} props */
+function Listing({ path, after, frozen }) {
   return div(
     loaded(useQuery("files/list", { path, after }), (listing) => [
-      fileTable(path, listing.entries, after ? "No further entries." : "This directory is empty."),
+      fileTable(
+        path,
+        frozen,
+        listing.entries,
+        after ? "No further entries." : "This directory is empty.",
+      ),
       pager("files", path, after, listing),
     ]),
   );
 }
 
-/** @param {{ path: string, search: string }} props */
-function Matches({ path, search }) {
+/** @param {{ path: string, search: string, frozen: boolean }} props */
+function Matches({ path, search, frozen }) {
   return div(
     loaded(useQuery("files/search", { path, text: search }), ({ entries, scan }) => [
       scanNotices(scan, "Search in a subdirectory, or for a longer text."),
-      fileTable(path, entries, "No name contains this text."),
+      fileTable(path, frozen, entries, "No name contains this text."),
     ]),
   );
 }
 
 /**
  * @param {string} directory
+ * @param {boolean} frozen in a snapshot
  * @param {FileInfo[]} rows
  * @param {string} empty
  */
-function fileTable(directory, rows, empty) {
+function fileTable(directory, frozen, rows, empty) {
   return dataTable({
     rows,
     empty,
@@ -100,18 +113,21 @@ function fileTable(directory, rows, empty) {
       },
       { title: "Size", kind: "number", cell: (file) => file.type === "FILE" && bytes(file.size) },
       { title: "Modified", kind: "minor", cell: (file) => date(file.modified) },
-      { title: "Actions", kind: "actions", cell: rowActions },
+      { title: "Actions", kind: "actions", cell: (file) => rowActions(file, frozen) },
     ],
   });
 }
 
-/** @param {FileInfo} file */
-function rowActions(file) {
+/**
+ * @param {FileInfo} file
+ * @param {boolean} frozen
+ */
+function rowActions(file, frozen) {
   const { path } = file;
   const name = visible(nameOf(path));
   return [
     file.type === "FILE" && iconAction("download", `Download ${name}`, () => download(path)),
-    !isInSnapshot(path) && [
+    !frozen && [
       iconAction("pencil", `Rename ${name}`, () => rename(file)),
       iconAction("trash", `Delete ${name}`, () => remove(file)),
     ],

@@ -3,12 +3,13 @@ import { post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
 import { fileLink, pathHeader } from "../console/parts.js";
-import { notify, warn } from "../console/toasts.js";
-import { bytes, count, date } from "../lib/format.js";
+import { notify } from "../console/toasts.js";
+import { bytes, date, visible } from "../lib/format.js";
 import { relative } from "../lib/paths.js";
 import { div } from "../lib/tags.js";
 import { action, dataTable, notice, panel } from "../lib/widgets.js";
 import { Snapshots, SnapshotsBelow } from "./snapshots.js";
+import { NO_SNAPSHOT, recover, waiver } from "./undo.js";
 
 /** @import { PageProps } from "../console/router.js" */
 /** @import { Version } from "../console/types.js" */
@@ -18,11 +19,12 @@ import { Snapshots, SnapshotsBelow } from "./snapshots.js";
  * @param {PageProps} props
  */
 export function HistoryPage({ path }) {
-  const isDirectory = useQuery("files/stat", { path }).data?.type === "DIRECTORY";
+  const type = useQuery("files/stat", { path }).data?.type;
+  const isDirectory = type === "DIRECTORY";
   return div(
     pathHeader("history", path, isDirectory),
     isDirectory && [h(Snapshots, { path }), h(SnapshotsBelow, { path }), h(DeletedFiles, { path })],
-    h(Versions, { path }),
+    h(Versions, { path, isFile: type === "FILE" }),
   );
 }
 
@@ -48,8 +50,13 @@ function DeletedFiles({ path }) {
   );
 }
 
-/** @param {{ path: string }} props */
-function Versions({ path }) {
+/** @param {{ path: string, isFile: boolean }} props */
+function Versions({ path, isFile }) {
+  /** @param {Version} version */
+  const rowActions = (version) => [
+    isFile && version.file.type === "FILE" && action("Put in place", () => putInPlace(version)),
+    action("Recover", () => undelete(version)),
+  ];
   return panel(
     "Versions",
     null,
@@ -61,7 +68,7 @@ function Versions({ path }) {
         columns: [
           { title: "Time", kind: "wide", cell: ({ file, time }) => fileLink(file, date(time)) },
           { title: "Contents", kind: "number", cell: contents },
-          { title: "Actions", kind: "actions", cell: (v) => action("Recover", () => undelete(v)) },
+          { title: "Actions", kind: "actions", cell: rowActions },
         ],
       }),
     ),
@@ -83,10 +90,21 @@ function undelete({ path, time, file }) {
     title: `Recover ${path} from ${date(time)}?`,
     body: `Nothing is replaced. ${ifPresent}`,
     verb: "Recover",
-    run: async () => {
-      const restored = await post("history/undelete", { path, version: file.path });
-      notify(`Paths recovered: ${count(restored.count)}.`);
-      for (const note of restored.notes) warn(note);
+    run: () => recover(path, file.path),
+  });
+}
+
+/** @param {Version} version */
+function putInPlace({ path, time, file }) {
+  return ask({
+    title: `Replace ${path} with its version of ${date(time)}?`,
+    body: "The present contents stay among the versions for seven days.",
+    verb: "Replace",
+    fields: [NO_SNAPSHOT],
+    destructive: true,
+    run: async (value) => {
+      await post("history/replace", { path, version: file.path, ...waiver(value) });
+      notify(`Replaced ${visible(path)}.`);
     },
   });
 }

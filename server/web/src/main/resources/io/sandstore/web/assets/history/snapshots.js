@@ -3,24 +3,27 @@ import { ask } from "../console/dialog.js";
 import { loaded, useQuery } from "../console/load.js";
 import { searchNotices } from "../console/parts.js";
 import { href } from "../console/router.js";
-import { notify } from "../console/toasts.js";
 import { bytes, count, date, visible } from "../lib/format.js";
-import { snapshotPath } from "../lib/paths.js";
+import { resolve, snapshotPath } from "../lib/paths.js";
 import { a } from "../lib/tags.js";
 import { action, badge, dataTable, iconAction, panel } from "../lib/widgets.js";
+import { rollBack } from "./undo.js";
 
 /** @import { Snapshot } from "../console/types.js" */
 
 /** @param {{ path: string }} props */
 export function Snapshots({ path }) {
   /** @param {Snapshot} snapshot */
-  const link = ({ name, scheduled }) => [
+  const link = ({ name, scheduled, removedPath }) => [
     a({ href: href("files", { path: snapshotPath(path, name) }) }, visible(name)),
     scheduled && badge("scheduled"),
+    removedPath && badge(`only ${visible(removedPath)}`),
   ];
   /** @param {Snapshot} snapshot */
-  const rowActions = ({ name }) => [
-    action("Roll back", () => rollBack(path, name)),
+  const rowActions = ({ name, removedPath }) => [
+    action("Roll back", () =>
+      rollBack({ directory: path, snapshot: name, path: resolve(path, removedPath) }),
+    ),
     iconAction("trash", `Delete ${visible(name)}`, () => remove(path, name)),
   ];
   return panel(
@@ -77,23 +80,6 @@ function create(path) {
     verb: "Create",
     fields: [{ name: "name", title: "Name", value: now }],
     run: (value) => post("snapshots/create", { path, name: value("name") }),
-  });
-}
-
-/**
- * @param {string} path
- * @param {string} name
- */
-function rollBack(path, name) {
-  return ask({
-    title: `Roll ${path} back to ${name}?`,
-    body: "Everything that was created or changed in the directory since then is lost.",
-    verb: "Roll back",
-    destructive: true,
-    run: async () => {
-      await post("snapshots/restore", { path, name });
-      notify(`Rolled ${visible(path)} back to ${visible(name)}.`);
-    },
   });
 }
 

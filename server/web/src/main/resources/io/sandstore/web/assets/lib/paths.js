@@ -63,8 +63,3 @@ export function extensionOf(path) {
   const name = nameOf(path).replace(/\.undeleted-\d{8}T\d{6}Z[\d-]*$/, "");
   return name.includes(".") ? name.slice(name.lastIndexOf(".") + 1).toLowerCase() : "";
 }
-
-/** @param {string} path */
-export function isInSnapshot(path) {
-  return path.split("/").includes(".snapshots");
-}

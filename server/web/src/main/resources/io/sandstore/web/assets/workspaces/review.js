@@ -3,24 +3,24 @@
 
 import { h } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import { get, hasCode, post } from "../console/api.js";
-import { ask } from "../console/dialog.js";
-import { loaded, useLoad } from "../console/load.js";
+import { get, post } from "../console/api.js";
+import { loaded, useLoadOnce } from "../console/load.js";
 import { pageHeader } from "../console/parts.js";
-import { go, href } from "../console/router.js";
-import { announce, notify } from "../console/toasts.js";
-import { forgetUnsavedWork, mayDropWork, useUnsavedWork } from "../console/unsaved.js";
+import { href } from "../console/router.js";
+import { mayDropWork, useUnsavedWork } from "../console/unsaved.js";
+import { rollBack } from "../history/undo.js";
 import { count, visible } from "../lib/format.js";
 import { snapshotPath } from "../lib/paths.js";
 import { a, button, code, div, li, p, ul } from "../lib/tags.js";
 import { action, notice, panel } from "../lib/widgets.js";
 import { Resolved } from "./conflict.js";
 import { Differences } from "./differences.js";
+import { discard, merge, undosOf } from "./finish.js";
 import { IgnoredFiles } from "./ignored.js";
 import { shown } from "./shown.js";
 
 /** @import { PageProps } from "../console/router.js" */
-/** @import { Branch, Choice, Merged, Plan } from "../console/types.js" */
+/** @import { Branch, Choice, FileInfo, Merged, Plan } from "../console/types.js" */
 /** @import { Child } from "../lib/types.js" */
 
 /**
@@ -34,36 +34,32 @@ const WORK_IS_LOST = "Your resolutions and edits of conflicts are dropped.";
 
 /** @param {PageProps} props */
 export function ReviewPage({ path }) {
-  return h(WorkspaceReview, { key: path, path });
-}
-
-/** @param {{ path: string }} props */
-function WorkspaceReview({ path }) {
   const [ignored, setIgnored] = useState(false);
-  const kept = useMemo(() => /** @type {{ plan?: Plan }} */ ({}), [ignored]);
-  const load = useLoad(String(ignored), async (signal) => {
-    kept.plan ??= await get("workspaces/plan", { path, ignored }, signal);
-    return kept.plan;
-  });
+  const stat = useLoadOnce(path, (signal) => get("files/stat", { path }, signal));
+  const load = useLoadOnce(String(ignored), (signal) =>
+    get("workspaces/plan", { path, ignored }, signal),
+  );
+  const { data: workspace } = stat;
   const { data: first } = load;
-  if (first) {
-    return h(PlanReview, { key: first.id, first, ignored, setIgnored });
+  if (workspace && first) {
+    return h(PlanReview, { key: first.id, workspace, first, ignored, setIgnored });
   }
   return div(
-    header(path),
-    loaded(load, () => null),
+    header(path, workspace),
+    loaded(load, () => loaded(stat, () => null)),
   );
 }
 
 /**
  * @param {string} path
+ * @param {FileInfo | undefined} workspace
  * @param {Child} [mergeButton]
  */
-function header(path, mergeButton) {
+function header(path, workspace, mergeButton) {
   return pageHeader(
     `Review ${visible(path)}`,
     action("Reload", () => location.reload()),
-    action("Discard", () => discard(path), "danger"),
+    workspace && action("Discard", () => discard(workspace), "danger"),
     mergeButton,
   );
 }
@@ -89,8 +85,8 @@ function useResolutions(first) {
   return { plan, resolve, isResolving: pending > 0 };
 }
 
-/** @param {{ first: Plan, ignored: boolean, setIgnored: (land: boolean) => void }} props */
-function PlanReview({ first, ignored, setIgnored }) {
+/** @param {{ workspace: FileInfo, first: Plan, ignored: boolean, setIgnored: (land: boolean) => void }} props */
+function PlanReview({ workspace, first, ignored, setIgnored }) {
   const { plan, resolve, isResolving } = useResolutions(first);
   const [merged, setMerged] = useState(/** @type {Merged | undefined} */ (undefined));
   const drafts = useMemo(() => new Map(), []);
@@ -104,12 +100,17 @@ function PlanReview({ first, ignored, setIgnored }) {
 
   /** @type {Review} */
   const review = { plan, drafts, resolve };
-  const { workspace, source, conflicts, total } = plan;
-  const onClick = () => merge(plan, setMerged);
+  const { source, conflicts, total } = plan;
+  const { path } = workspace;
+  const onClick = () => merge(workspace, plan, setMerged);
   const disabled = conflicts > 0 || isResolving;
   return div(
-    header(workspace, button({ type: "button", class: "accent", disabled, onClick }, "Merge")),
-    p({ class: "soft" }, "What merging ", browse(workspace), " changes in ", browse(source)),
+    header(
+      path,
+      workspace,
+      button({ type: "button", class: "accent", disabled, onClick }, "Merge"),
+    ),
+    p({ class: "soft" }, "What merging ", browse(path), " changes in ", browse(source)),
     conflicts > 0 && notice("warning", `Conflicts to resolve before merging: ${count(conflicts)}.`),
     plan.resolved.length > 0 && h(Resolved, { review }),
     total === 0 && p({ class: "empty" }, "No changes."),
@@ -150,67 +151,17 @@ function browse(path) {
  * @param {Merged} merged
  */
 function result(plan, merged) {
+  const [undo] = undosOf(plan, merged);
   return div(
-    pageHeader(`Merged ${visible(plan.workspace)}`),
+    pageHeader(`Merged ${visible(plan.workspace)}`, undo && action("Undo", () => rollBack(undo))),
     notice("ok", "The changes are in ", browse(plan.source), ", and the workspace is removed."),
-    p(wayBack(plan, merged)),
+    undo
+      ? p(
+          "The state before the merge is in ",
+          browse(snapshotPath(undo.directory, undo.snapshot)),
+          " for seven days.",
+        )
+      : notice("warning", "No snapshot of the earlier state was taken."),
     branches(merged.branches),
   );
-}
-
-/**
- * @param {Plan} plan
- * @param {Merged} merged
- */
-function wayBack({ source }, { snapshot }) {
-  if (!snapshot) return "No snapshot of the earlier state could be taken.";
-  return [
-    "The state before the merge is in ",
-    browse(snapshotPath(source, snapshot)),
-    ". To undo the merge, roll back to it in the ",
-    a({ href: href("history", { path: source }) }, "history"),
-    ".",
-  ];
-}
-
-/**
- * @param {Plan} plan
- * @param {(merged: Merged) => void} onMerged
- */
-function merge(plan, onMerged) {
-  const { id, workspace, source } = plan;
-  const address = location.hash;
-  return ask({
-    title: `Merge ${workspace} into ${source}?`,
-    body: "The changes on this page are applied in one step, and the workspace is removed.",
-    verb: "Merge",
-    destructive: true,
-    run: async () => {
-      // The server answers a repeated request with the result of the first.
-      const send = () => post("workspaces/merge", { plan: id });
-      const merged = await send().catch((failure) => {
-        if (!hasCode(failure, "UNCONFIRMED")) throw failure;
-        return send();
-      });
-      onMerged(merged);
-      if (location.hash !== address)
-        announce(`Merged ${visible(workspace)}. `, wayBack(plan, merged));
-    },
-  });
-}
-
-/** @param {string} path */
-function discard(path) {
-  return ask({
-    title: `Discard ${path}?`,
-    body: "The workspace is deleted with all its changes and snapshots. Its source stays as it is.",
-    verb: "Discard",
-    destructive: true,
-    run: async () => {
-      await post("workspaces/discard", { path });
-      notify(`Discarded ${visible(path)}.`);
-      forgetUnsavedWork();
-      go("workspaces");
-    },
-  });
 }

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.file.QuotaLimits;
+import io.sandstore.client.Undo;
 import io.sandstore.text.Units;
 import java.io.InputStream;
 import java.util.Arrays;
@@ -36,6 +37,15 @@ record Call(Map<String, String> parameters, InputStream body, long length) {
   long quantity(String name, Units units, long absent) {
     String value = optional(name);
     return value.isEmpty() ? absent : units.parse(name, value, 0, Long.MAX_VALUE);
+  }
+
+  /** Returns the inode that the page has seen at its path, or 0 for any. */
+  long inode() {
+    return quantity("inode", Units.COUNT, 0);
+  }
+
+  Undo.Mode undoMode() {
+    return flag("no-snapshot") ? Undo.Mode.NO_SNAPSHOT : Undo.Mode.SNAPSHOT;
   }
 
   /** Parses the parameters "bytes" and "files". */

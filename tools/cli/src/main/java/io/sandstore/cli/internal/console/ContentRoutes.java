@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TarReader;
@@ -110,6 +111,18 @@ record ContentRoutes(SandstoreClient client, Tickets tickets, UploadRaces races)
     }
   }
 
+  /** Rejects a symbolic link: the page shows its target, but the link itself would be replaced. */
+  static Optional<FileStat> replaced(SandstoreClient client, String path) throws IOException {
+    Optional<FileStat> present = ClusterFiles.find(client, path, false);
+    if (present.filter(FileStat::isSymlink).isPresent()) {
+      throw new PosixException(
+          Errno.EINVAL,
+          "%s is a symbolic link to %s: replace that file, or delete the link first"
+              .formatted(path, client.readlink(path)));
+    }
+    return present;
+  }
+
   /** The file gets its name only when it is complete, so a broken upload changes nothing. */
   private void upload(Call call) throws IOException {
     String path = call.path();
@@ -132,7 +145,7 @@ record ContentRoutes(SandstoreClient client, Tickets tickets, UploadRaces races)
             throw new PosixException(Errno.EINTR, "the upload of " + path + " was cancelled");
           }
           if (call.flag("replace")) { // The old file may have appeared during the upload.
-            upload.replacing(ClusterFiles.find(client, path, false).orElse(null));
+            upload.replacing(replaced(client, path).orElse(null));
           }
         });
   }

@@ -1,16 +1,24 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.file.FileHistory;
 import io.sandstore.cli.internal.file.Restoration;
 import io.sandstore.cli.internal.file.Version;
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Manages snapshots, and finds and restores the earlier versions that they hold. */
@@ -21,14 +29,21 @@ record HistoryRoutes(SandstoreClient client) {
   /**
    * @param expires 0 for never; like every time here, in milliseconds since 1970
    */
-  record SnapshotInfo(String name, long created, long expires, long heldBytes, boolean scheduled) {
+  record SnapshotInfo(
+      String name,
+      long created,
+      long expires,
+      long heldBytes,
+      boolean scheduled,
+      String removedPath) {
     static SnapshotInfo of(Snapshots.Details snapshot) {
       return new SnapshotInfo(
           snapshot.name(),
           snapshot.created().toEpochMilli(),
           snapshot.expires().map(Instant::toEpochMilli).orElse(0L),
           snapshot.heldBytes(),
-          snapshot.scheduled());
+          snapshot.scheduled(),
+          snapshot.removedPath());
     }
   }
 
@@ -58,11 +73,22 @@ record HistoryRoutes(SandstoreClient client) {
                 .toList());
     routes.get("snapshots/below", call -> new CopySearch(client).snapshots(call.path()));
     routes.change("snapshots/create", call -> snapshots.create(call.path(), call.text("name")));
-    routes.change("snapshots/restore", call -> snapshots.restore(call.path(), call.text("name")));
+    routes.post(
+        "snapshots/restore",
+        call -> WayBack.of(snapshots.restore(call.path(), call.text("name"), call.undoMode())));
     routes.change("snapshots/delete", call -> snapshots.delete(call.path(), call.text("name")));
+    routes.get("history/frozen", call -> Map.of("frozen", isInSnapshot(call.path())));
     routes.get("history/versions", this::versions);
     routes.get("history/deleted", this::deleted);
     routes.post("history/undelete", this::undelete);
+    routes.change("history/replace", this::replace);
+  }
+
+  /** The path does not show it, because an ordinary directory can be called .snapshots. */
+  private boolean isInSnapshot(String path) throws IOException {
+    return !Attempts.run(
+        () -> Attempts.run(() -> client.access(path, SandstoreClient.WRITE), Errno.EACCES),
+        Errno.EROFS);
   }
 
   private List<VersionInfo> versions(Call call) throws IOException {
@@ -82,20 +108,54 @@ record HistoryRoutes(SandstoreClient client) {
     return new DeletedFiles(entries, newest.size() == all.size() && entries.size() < DELETED_MAX);
   }
 
-  private Restored undelete(Call call) throws IOException {
+  /** Accepts the path of a version, or of the snapshot that has it. */
+  private Version version(Call call) throws IOException {
     String path = call.path();
     String wanted = call.path("version");
-    Version version =
-        Version.all(client, path).stream()
-            .filter(candidate -> candidate.path().equals(wanted))
-            .findFirst()
+    return Version.all(client, path).stream()
+        .filter(candidate -> candidate.path().equals(wanted) || isIn(candidate, wanted))
+        .findFirst()
+        .orElseThrow(
+            () -> new PosixException(Errno.ENOENT, wanted + " is not a version of " + path));
+  }
+
+  private static boolean isIn(Version version, String snapshot) {
+    return ClusterFiles.name(ClusterFiles.parent(snapshot)).equals(Snapshots.DIRECTORY)
+        && version.path().startsWith(snapshot + "/");
+  }
+
+  /** Gives a file the contents of a version, after a snapshot. It stays private if that was. */
+  private void replace(Call call) throws IOException {
+    String path = call.path();
+    Version version = version(call);
+    FileStat present =
+        ContentRoutes.replaced(client, path)
+            .filter(found -> found.isFile() && version.stat().isFile())
             .orElseThrow(
-                () -> new PosixException(Errno.ENOENT, wanted + " is not a version of " + path));
+                () -> new PosixException(Errno.EINVAL, path + " or its version is not a file"));
+    int mode = present.mode() & (version.stat().mode() | 0733) & 0777;
+    try (SandFile old = ClusterFiles.openToRead(client, version.path())) {
+      new Protection(client, call.undoMode()).beforeReplacing(path);
+      new AtomicFile(client, path)
+          .replacing(present)
+          .attributes(AttributeChange.NONE.withMode(mode))
+          .write(file -> file.copyFrom(old));
+    }
+  }
+
+  private Restored undelete(Call call) throws IOException {
     AtomicLong count = new AtomicLong();
     List<String> notes = new ArrayList<>();
     Restoration restoration = new Restoration(client, _ -> count.incrementAndGet(), notes::add);
-    restoration.restore(version, path);
-    restoration.requireComplete();
+    restoration.restore(version(call), call.path());
+    try {
+      restoration.requireComplete();
+    } catch (PosixException e) { // The notes have the paths.
+      String named = String.join("; ", notes.subList(0, Math.min(notes.size(), DELETED_MAX)));
+      throw new PosixException(
+          e.errno(),
+          "recovered %d path(s), but %s; %s".formatted(count.get(), e.getMessage(), named));
+    }
     return new Restored(count.get(), notes);
   }
 }

@@ -240,7 +240,8 @@ final class ReviewRoutes {
     }
     MergePlan plan = reviews.plan(id);
     requirePresent(plan.workspace());
-    Workspaces.Merged merged = new WorkspaceLifecycle(client).merge(plan);
+    Workspaces.Merged merged =
+        new WorkspaceLifecycle(client).merge(plan, call.inode(), call.undoMode());
     var branches = merged.branches().stream().map(ReviewPrinter::json).toList();
     return merges.add(id, new Merged(merged.snapshot().orElse(""), branches));
   }

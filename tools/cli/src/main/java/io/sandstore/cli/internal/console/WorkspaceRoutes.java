@@ -1,13 +1,11 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.file.Patches;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
-import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.Errno;
@@ -16,21 +14,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Predicate;
 
 /**
  * Finds, creates and discards workspaces. The page reviews them through {@link ReviewRoutes}; the
  * routes review, diff, patch and promote, which compare whole trees, remain for other programs.
  */
 record WorkspaceRoutes(SandstoreClient client) {
-  /** The cluster has no list of clones, so directories are examined down to this depth. */
-  private static final int SEARCH_DEPTH = 3;
-
   private static final int PAGE_CHANGES = 200;
-
-  record WorkspaceInfo(String path, String source, long created) {}
-
-  record WorkspaceList(List<WorkspaceInfo> entries, Scan scan) {}
 
   /**
    * @param version for the promotion, which then covers nothing newer than the review; empty if the
@@ -43,14 +33,13 @@ record WorkspaceRoutes(SandstoreClient client) {
   record DiffPage(List<Difference> entries, boolean more) {}
 
   void addTo(Routes routes) {
-    routes.get("workspaces/list", this::list);
+    routes.get("workspaces/list", call -> new CopySearch(client).workspaces(call.path()));
     routes.get("workspaces/review", this::review);
     routes.get("workspaces/diff", this::diff);
     routes.get("workspaces/patch", this::patch);
     routes.post("workspaces/create", this::create);
     routes.change("workspaces/promote", this::promote);
-    routes.change(
-        "workspaces/discard", call -> lifecycle().discard(call.path(), 0, Undo.Mode.SNAPSHOT));
+    routes.post("workspaces/discard", this::discard);
   }
 
   /** Returns the name for {@code sandstore workspace}, if the workspace has its own user. */
@@ -61,34 +50,8 @@ record WorkspaceRoutes(SandstoreClient client) {
     return Map.of("name", agents.map(Workspace::name).orElse(""));
   }
 
-  private WorkspaceList list(Call call) throws IOException {
-    List<WorkspaceInfo> entries = new ArrayList<>();
-    Optional<WorkspaceInfo> top = describe(call.path());
-    if (top.isPresent()) {
-      return new WorkspaceList(List.of(top.get()), new Scan(0, true, 0));
-    }
-    Predicate<String> outside =
-        path -> entries.isEmpty() || !path.startsWith(entries.getLast().path() + "/");
-    RequestPipeline<Optional<WorkspaceInfo>> origins =
-        new RequestPipeline<>(
-            client.parts().host(),
-            found -> found.filter(clone -> outside.test(clone.path())).ifPresent(entries::add));
-    Scan.Visitor collect =
-        (path, entry) -> {
-          if (entry.stat().isDirectory() && outside.test(path)) {
-            origins.add(() -> describe(path));
-          }
-          return true;
-        };
-    Scan scan = Scan.of(client, call.path(), SEARCH_DEPTH, collect);
-    origins.finish();
-    return new WorkspaceList(entries, scan);
-  }
-
-  private Optional<WorkspaceInfo> describe(String path) throws IOException {
-    return Attempts.get(() -> workspaces().origin(path), Errno.EACCES, Errno.ENOENT, Errno.ESTALE)
-        .flatMap(origin -> origin)
-        .map(origin -> new WorkspaceInfo(path, origin.source(), origin.created().toEpochMilli()));
+  private WayBack discard(Call call) throws IOException {
+    return WayBack.of(lifecycle().discard(call.path(), call.inode(), call.undoMode()));
   }
 
   private Review review(Call call) throws IOException {
