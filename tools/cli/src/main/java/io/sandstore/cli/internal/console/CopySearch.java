@@ -57,7 +57,8 @@ record CopySearch(SandstoreClient client) {
           }
         };
     if (list(top, count)) {
-      var entries = counts.keySet().stream().map(path -> new SnapshotCount(path, counts.get(path)));
+      var entries =
+          counts.entrySet().stream().map(e -> new SnapshotCount(e.getKey(), e.getValue()));
       return new Found<>(entries.toList(), NOT_SCANNED, 0);
     }
     return scan(top, DEPTH, this::countSnapshots);
