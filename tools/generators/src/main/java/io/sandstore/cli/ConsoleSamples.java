@@ -40,6 +40,7 @@ final class ConsoleSamples {
       GET /api/snapshots/below?path=/console
       POST /api/files/delete?path=/console/d/f
       GET /api/history/versions?path=/console/d/f
+      GET /api/history/undoable
       GET /api/history/deleted?path=/console/d
       POST /api/history/undelete?path=/console/d/f&version=/console/.snapshots/s/d/f
       POST /api/history/replace?path=/console/d/f&version=/console/.snapshots/s/d/f

@@ -10,6 +10,7 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.Identity;
+import io.sandstore.client.Snapshots;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.store.ObjectStore;
@@ -290,9 +291,13 @@ class ConsoleRoutesTest {
     assertThat(store.read("/past/edited")).isEqualTo("newer");
     assertThat(store.names("/past")).anyMatch(name -> name.startsWith("edited.undeleted-"));
 
-    api.post("snapshots/restore?path=/past&name=one");
+    assertThat(api.get("history/undoable").get("undoable").asBoolean()).isTrue();
+    String undo =
+        api.post("snapshots/restore?path=/past&name=one").at("/undos/0/snapshot").asText();
     assertThat(store.read("/past/edited")).isEqualTo("old");
+    assertThat(store.read(Snapshots.path("/past", undo) + "/edited")).isEqualTo("newer");
     api.post("snapshots/delete?path=/past&name=one");
+    api.post("snapshots/delete?path=/past&name=" + undo);
     assertThat(api.get("history/versions?path=/past/edited").size()).isZero();
   }
 

@@ -28,6 +28,7 @@ export interface Queries {
   "snapshots/list": Snapshot[];
   "snapshots/below": Found<{ path: string; snapshots: number }>;
   "history/frozen": { frozen: boolean };
+  "history/undoable": { undoable: boolean };
   "history/versions": Version[];
   "history/deleted": { entries: Version[]; complete: boolean };
   "workspaces/list": Found<Workspace>;

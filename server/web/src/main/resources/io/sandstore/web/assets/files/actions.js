@@ -1,7 +1,7 @@
 import { get, hasCode, post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { warn } from "../console/toasts.js";
-import { NO_SNAPSHOT, offerUndo, waiver } from "../history/undo.js";
+import { NO_SNAPSHOT, offerUndo, promised, waiver } from "../history/undo.js";
 import { join, nameOf, parentOf, resolve } from "../lib/paths.js";
 
 /** @import { FileInfo } from "../console/types.js" */
@@ -79,7 +79,10 @@ export function remove({ path, type }) {
   return ask({
     title: `Delete ${path}?`,
     body: recursive
-      ? "This deletes everything in it. Unless it is a cache, a snapshot keeps it for seven days."
+      ? [
+          "This deletes everything in it. ",
+          promised("Unless it is a cache, a snapshot keeps it for seven days."),
+        ]
       : "Only an earlier snapshot can bring it back.",
     verb: "Delete",
     fields: recursive ? [NO_SNAPSHOT] : [],

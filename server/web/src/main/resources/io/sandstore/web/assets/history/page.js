@@ -9,7 +9,7 @@ import { relative } from "../lib/paths.js";
 import { div } from "../lib/tags.js";
 import { action, dataTable, notice, panel } from "../lib/widgets.js";
 import { Snapshots, SnapshotsBelow } from "./snapshots.js";
-import { NO_SNAPSHOT, recover, waiver } from "./undo.js";
+import { NO_SNAPSHOT, promised, recover, waiver } from "./undo.js";
 
 /** @import { PageProps } from "../console/router.js" */
 /** @import { Version } from "../console/types.js" */
@@ -98,7 +98,7 @@ function undelete({ path, time, file }) {
 function putInPlace({ path, time, file }) {
   return ask({
     title: `Replace ${path} with its version of ${date(time)}?`,
-    body: "The present contents stay among the versions for seven days.",
+    body: promised("The present contents stay among the versions for seven days."),
     verb: "Replace",
     fields: [NO_SNAPSHOT],
     destructive: true,

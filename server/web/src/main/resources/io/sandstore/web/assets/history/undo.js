@@ -1,12 +1,14 @@
 // Rollbacks, and the way back from them and from every other change that a snapshot undoes.
 
+import { h } from "preact";
 import { post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
+import { useQuery } from "../console/load.js";
 import { href } from "../console/router.js";
 import { announce, notify, openToast } from "../console/toasts.js";
 import { count, visible } from "../lib/format.js";
 import { snapshotPath } from "../lib/paths.js";
-import { a, div, li, span, ul } from "../lib/tags.js";
+import { a, div, li, span, strong, ul } from "../lib/tags.js";
 import { action } from "../lib/widgets.js";
 
 /** @import { Field } from "../console/dialog.js" */
@@ -30,11 +32,26 @@ export function waiver(value) {
   return { [NO_SNAPSHOT.name]: value(NO_SNAPSHOT.name) };
 }
 
+/**
+ * Promises a snapshot in a question, unless the cluster is too old to take it.
+ * @param {string} text
+ */
+export function promised(text) {
+  return h(SnapshotPromise, { text });
+}
+
+/** @param {{ text: string }} props */
+function SnapshotPromise({ text }) {
+  return useQuery("history/undoable").data?.undoable === false
+    ? strong("Until the cluster's upgrade is finalized, this can be undone only under a schedule.")
+    : span(text);
+}
+
 /** @param {Omit<Undo, "deletion">} target */
 export function rollBack({ directory, snapshot, path }) {
   return ask({
     title: `Roll ${path} back to ${snapshot}?`,
-    body: "This undoes all later changes too. A snapshot keeps the present state for seven days.",
+    body: ["This undoes all later changes. ", promised("A snapshot keeps them for seven days.")],
     verb: "Roll back",
     fields: [NO_SNAPSHOT],
     destructive: true,

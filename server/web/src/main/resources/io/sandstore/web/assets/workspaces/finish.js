@@ -5,7 +5,7 @@ import { hasCode, post } from "../console/api.js";
 import { ask } from "../console/dialog.js";
 import { go } from "../console/router.js";
 import { forgetUnsavedWork } from "../console/unsaved.js";
-import { NO_SNAPSHOT, offerUndo, waiver } from "../history/undo.js";
+import { NO_SNAPSHOT, offerUndo, promised, waiver } from "../history/undo.js";
 
 /** @import { FileInfo, Merged, Plan, Undo } from "../console/types.js" */
 
@@ -48,7 +48,7 @@ export function undosOf({ source }, { snapshot }) {
 export function discard({ path, inode }) {
   return ask({
     title: `Discard ${path}?`,
-    body: "Its source stays as it is. A snapshot keeps the workspace's files for seven days.",
+    body: ["Its source stays as it is. ", promised("A snapshot keeps its files for seven days.")],
     verb: "Discard",
     fields: [NO_SNAPSHOT],
     destructive: true,

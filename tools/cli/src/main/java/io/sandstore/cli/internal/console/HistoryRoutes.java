@@ -10,6 +10,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.rpc.PosixException;
@@ -78,6 +79,9 @@ record HistoryRoutes(SandstoreClient client) {
         call -> WayBack.of(snapshots.restore(call.path(), call.text("name"), call.undoMode())));
     routes.change("snapshots/delete", call -> snapshots.delete(call.path(), call.text("name")));
     routes.get("history/frozen", call -> Map.of("frozen", isInSnapshot(call.path())));
+    routes.get(
+        "history/undoable",
+        _ -> Map.of("undoable", client.parts().level().includes(ClusterLevel.RELEASE_0_6)));
     routes.get("history/versions", this::versions);
     routes.get("history/deleted", this::deleted);
     routes.post("history/undelete", this::undelete);
