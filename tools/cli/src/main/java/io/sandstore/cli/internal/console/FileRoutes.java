@@ -29,7 +29,7 @@ record FileRoutes(SandstoreClient client) {
     routes.change(
         "files/rename",
         call -> Placement.move(client, call.path(), call.path("to"), !call.flag("replace")));
-    routes.change("files/delete", this::delete);
+    routes.post("files/delete", this::delete);
   }
 
   /** Reads one page with one query, whatever the size of the directory. */
@@ -66,15 +66,15 @@ record FileRoutes(SandstoreClient client) {
   }
 
   /** Removes a directory only if the user was asked about a directory. */
-  private void delete(Call call) throws IOException {
+  private WayBack delete(Call call) throws IOException {
     String path = call.path();
     if (path.equals("/")) {
       throw new IllegalArgumentException("the root directory cannot be deleted");
     }
     if (call.flag("recursive")) {
-      TreeRemoval.remove(client, path);
-    } else {
-      client.unlink(path);
+      return WayBack.of(TreeRemoval.remove(client, path, call.undoMode()));
     }
+    client.unlink(path);
+    return WayBack.of(List.of());
   }
 }
