@@ -4,4 +4,5 @@
 . testing/suites/lib.sh
 
 run_tagged integration
+testing/maven-tests.sh -Dtest=SafeDefaultsTest -Dsurefire.failIfNoSpecifiedTests=false -Dseed=2 -Dseeds=6
 .ci/demo raft

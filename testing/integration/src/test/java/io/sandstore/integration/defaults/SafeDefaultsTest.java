@@ -83,7 +83,7 @@ class SafeDefaultsTest {
           .run(
               (step, _, before, after) -> {
                 for (Reader reader : readers) {
-                  reader.check(step, before, after);
+                  reader.check(step, before, after, stranger.known);
                 }
                 if (random.nextInt(6) == 0) {
                   narrowOne(after, random);
@@ -138,12 +138,21 @@ class SafeDefaultsTest {
       this.shared.forEach(top -> open.add(top + "/inner"));
     }
 
-    void check(Step step, Listing before, Listing after) throws IOException {
+    /**
+     * @param published the files whose modes admit everyone: only its trees hide them from a
+     *     confined account, and a copy into those is no more open than its source
+     */
+    void check(Step step, Listing before, Listing after, Set<Long> published) throws IOException {
       Set<Long> given = new HashSet<>();
+      if (shared.stream().anyMatch(top -> Listing.contains(top, step.other()))) {
+        given.addAll(published);
+      }
       boolean writes = Set.of(Operation.WRITE, Operation.OVERWRITE).contains(step.operation());
-      if (writes
-          && isGiven(before.live.containsKey(step.path()) ? step.path() : parent(step.path()))) {
+      if (writes && isGiven(target(step.path(), before))) {
         given.add((long) step.number());
+      }
+      if (publishesObject(step, before)) {
+        given.add(before.live.get(step.path()));
       }
       // As in POSIX, a move into a shared directory shares what its modes allow.
       if (step.operation() == Operation.MOVE && isGiven(parent(step.other()))) {
@@ -162,6 +171,26 @@ class SafeDefaultsTest {
           known.add(file.getValue());
         }
       }
+    }
+
+    /** As in S3, a copy to another bucket shares an object that only its bucket has guarded. */
+    private boolean publishesObject(Step step, Listing before) throws IOException {
+      if (step.front() != Step.FrontEnd.S3
+          || step.operation() != Operation.COPY
+          || !isGiven(target(step.other(), before))) {
+        return false;
+      }
+      for (String path = step.path(); !parent(path).isEmpty(); path = parent(path)) {
+        if ((fronts.admin.stat(path).mode() & 077) == 0) {
+          return false;
+        }
+      }
+      return true;
+    }
+
+    /** Returns the path whose permissions decide about a file that is written. */
+    private static String target(String path, Listing before) {
+      return before.live.containsKey(path) ? path : parent(path);
     }
 
     private boolean isGiven(String path) {
