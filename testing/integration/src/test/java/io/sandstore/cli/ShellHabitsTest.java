@@ -11,6 +11,7 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.integration.ShortTempDir;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
 import java.io.ByteArrayOutputStream;
@@ -242,6 +243,14 @@ class ShellHabitsTest {
       succeed(line);
       assertThat(localMode("back") + " " + localMode("back/f")).as(line).isEqualTo("700 600");
     }
+  }
+
+  @Test
+  void uploadOfATreeThatEveryoneCanReadStaysReadable(@TempDir(factory = ShortTempDir.class) Path open)
+      throws Exception {
+    assertThat(shell("chmod 755 " + open)).isZero();
+    succeed("put -q " + open + " /open-tree");
+    assertThat(mode("/open-tree")).isEqualTo("755");
   }
 
   @Test

@@ -27,6 +27,22 @@ final class LocalSource implements CopySource {
     }
   }
 
+  /** Returns true if every user of this machine can reach and read a path. */
+  static boolean isOpenToEveryone(String text) {
+    try {
+      Path real = path(text).toRealPath();
+      int needed = 044;
+      for (Path each = real; each != null; each = each.getParent(), needed = 011) {
+        if ((LocalWalk.statAsSource(each, true).mode() & needed) != needed) {
+          return false;
+        }
+      }
+      return true;
+    } catch (IOException _) {
+      return false; // The copy reports it.
+    }
+  }
+
   static Path path(String text) throws NotCopiedException {
     try {
       return Path.of(text);

@@ -32,6 +32,7 @@ final class ModeLimits {
   private final boolean preserve;
   private final CopySource target;
   private final boolean withinCluster;
+  private final boolean uploads;
   private final Ancestors ancestors;
   private final ArrayDeque<Level> levels = new ArrayDeque<>();
   private final Map<String, Optional<FileStat>> parentsOfTops = new HashMap<>();
@@ -48,6 +49,7 @@ final class ModeLimits {
     this.preserve = preserve;
     this.target = target;
     this.withinCluster = source instanceof ClusterSource && target instanceof ClusterSource;
+    this.uploads = source instanceof LocalSource;
     this.ancestors = new Ancestors(client, outages);
   }
 
@@ -81,7 +83,8 @@ final class ModeLimits {
         target instanceof ClusterSource
             && step.old() == null
             && inExisting
-            && existingParent(step).filter(DefaultMode::sharesNothing).isPresent();
+            && existingParent(step).filter(DefaultMode::sharesNothing).isPresent()
+            && !(uploads && LocalSource.isOpenToEveryone(step.from()));
     if (source.isDirectory()) {
       levels.push(new Level(step.old(), withinCluster ? hidingBelow(step, hiding) : List.of()));
     }
