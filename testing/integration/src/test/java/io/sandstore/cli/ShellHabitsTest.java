@@ -246,8 +246,8 @@ class ShellHabitsTest {
   }
 
   @Test
-  void uploadOfATreeThatEveryoneCanReadStaysReadable(@TempDir(factory = ShortTempDir.class) Path open)
-      throws Exception {
+  void uploadOfATreeThatEveryoneCanReadStaysReadable(
+      @TempDir(factory = ShortTempDir.class) Path open) throws Exception {
     assertThat(shell("chmod 755 " + open)).isZero();
     succeed("put -q " + open + " /open-tree");
     assertThat(mode("/open-tree")).isEqualTo("755");
