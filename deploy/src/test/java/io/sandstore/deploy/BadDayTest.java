@@ -723,6 +723,18 @@ class BadDayTest {
         .contains("  mem_limit: " + limit, "    mem_limit: 256m");
   }
 
+  @Test
+  void composeDownDeletesVolumesOnlyWithWipe() throws Exception {
+    for (String wipe : List.of("", "0", "1")) {
+      here.calls.clear();
+      List<String> command = List.of("bash", "deploy/flows/compose-down.sh");
+      assertThat(StandIns.finish(here.start(command, Map.of("WIPE", wipe))).output())
+          .contains("left: 0 containers");
+      assertThat(here.calls.stream().anyMatch(call -> call.contains("--volumes")))
+          .isEqualTo(wipe.equals("1"));
+    }
+  }
+
   private Result compose(String profile) throws Exception {
     return StandIns.finish(
         here.start(
