@@ -17,9 +17,8 @@ import java.util.Optional;
  * Makes a bucket a read-only cache of an origin.
  *
  * @param ttl how long a copy is stored; zero: until it is evicted; empty: as it was set before
- * @param immutable whether copies are served without checking that the origin still has them
  */
-public record Attachment(String bucket, Origin origin, Optional<Duration> ttl, boolean immutable) {
+public record Attachment(String bucket, Origin origin, Optional<Duration> ttl) {
 
   public Attachment {
     if (!Target.isBucketName(bucket)) {
@@ -42,7 +41,7 @@ public record Attachment(String bucket, Origin origin, Optional<Duration> ttl, b
     for (Attachment each : attachments) {
       OriginDirectory directory = new OriginDirectory(each.origin.remote, store, each.bucket);
       directory.prepare(mode & 0777, each.ttl); // Exactly, so that it stays root's.
-      caches.put(each.bucket, new OriginCache(directory, each.immutable));
+      caches.put(each.bucket, new OriginCache(directory, each.origin.immutable));
     }
     return new AttachedBuckets(caches);
   }

@@ -42,10 +42,21 @@ public final class Origin {
 
   final OriginBucket remote;
   private final boolean withholdsKey;
+  final boolean immutable;
 
   private Origin(OriginBucket remote, boolean withholdsKey) {
+    this(remote, withholdsKey, false);
+  }
+
+  private Origin(OriginBucket remote, boolean withholdsKey, boolean immutable) {
     this.remote = remote;
     this.withholdsKey = withholdsKey;
+    this.immutable = immutable;
+  }
+
+  /** Returns this origin with the promise that its objects never change, so copies stay valid. */
+  public Origin asImmutable() {
+    return new Origin(remote, withholdsKey, true);
   }
 
   /**

@@ -80,9 +80,10 @@ class RemoteBucketsTest {
                     name ->
                         new Attachment(
                             name,
-                            origin.bucket("data"),
-                            Optional.empty(),
-                            name.equals("immutable")))
+                            name.equals("immutable")
+                                ? origin.bucket("data").asImmutable()
+                                : origin.bucket("data"),
+                            Optional.empty()))
                 .toList());
     new Quotas(client).setForDirectory("/full", 1, Quotas.UNLIMITED);
     http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();

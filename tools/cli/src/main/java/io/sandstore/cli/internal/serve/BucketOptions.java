@@ -3,6 +3,7 @@ package io.sandstore.cli.internal.serve;
 import io.sandstore.cli.internal.connection.OriginOptions;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.s3.Attachment;
+import io.sandstore.s3.Origin;
 import io.sandstore.text.Units;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -69,7 +70,9 @@ public final class BucketOptions {
         throw new IllegalArgumentException(
             "--attach is '" + text + "': expected NAME=s3://BUCKET/PREFIX");
       }
-      attachments.add(new Attachment(parts[0], access.origin(parts[1]), ttl, attachImmutable));
+      Origin origin = access.origin(parts[1]);
+      attachments.add(
+          new Attachment(parts[0], attachImmutable ? origin.asImmutable() : origin, ttl));
     }
     return attachments;
   }
