@@ -115,8 +115,8 @@ final class ListingMerge {
       throw second.error();
     }
     present = target.next();
-    String leftOut = null;
-    for (CopyEntry entry = top; entry != null; entry = entry == top ? second : rest.next()) {
+    String leftOut = add(top) ? null : top.path();
+    for (CopyEntry entry = second; entry != null; entry = rest.next()) {
       if (leftOut == null || !entry.isAtOrBelow(leftOut)) {
         leftOut = add(entry) ? null : entry.path();
       }

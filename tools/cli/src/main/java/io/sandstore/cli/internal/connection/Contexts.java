@@ -211,9 +211,9 @@ public final class Contexts {
   private Contexts withKey(String key, String value) {
     List<String> edited = new ArrayList<>(lines);
     int index =
-        PREAMBLE_KEYS.subList(0, PREAMBLE_KEYS.indexOf(key)).stream()
-            .map(preamble::get)
-            .mapToInt(earlier -> earlier == null ? 0 : earlier.number())
+        preamble.entrySet().stream()
+            .filter(other -> PREAMBLE_KEYS.indexOf(other.getKey()) < PREAMBLE_KEYS.indexOf(key))
+            .mapToInt(earlier -> earlier.getValue().number())
             .max()
             .orElse(0);
     TextFile.Line before = preamble.get(key);
