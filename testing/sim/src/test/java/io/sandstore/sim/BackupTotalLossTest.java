@@ -156,13 +156,12 @@ class BackupTotalLossTest {
     Simulated.cluster(
         (host, client) -> {
           new AccountBook(client).addUser("eve", user());
-          List<String> warnings = restore(client, "/back");
+          List<String> warnings = restore(client, "/back", Restore.Option.NUMERIC_OWNERS);
           assertThat(schedules(client)).isEmpty();
           assertReported(warnings, "/back: ", "uid 501", "--every 86400s --keep 86400s");
           assertReported(warnings, "/back: ", "uid 77", "--every 3600s --keep 3600s");
           assertReported(warnings, "/back: ", "was on /data,", "--every 3600s --keep 86400s");
           assertReported(warnings, "/back: ", "monday");
-          assertReported(warnings, "the cluster lacks", "--accounts");
         });
   }
 
