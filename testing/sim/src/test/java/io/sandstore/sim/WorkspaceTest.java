@@ -371,7 +371,7 @@ class WorkspaceTest {
           cluster.awaitAll(test);
           admin = CalmCluster.client(test);
           snapshots = new Snapshots(admin);
-          admin.mkdirs("/src");
+          admin.mkdirs("/src", 0755);
           snapshots.create("/src", "job", Duration.ofMinutes(1));
           assertFails(Errno.EPROTO, () -> snapshots.renew("/src", "job", Duration.ofDays(1)));
           assertThat(snapshots.list("/src")).hasSize(1);
