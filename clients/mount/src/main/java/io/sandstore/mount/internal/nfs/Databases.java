@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a SQLite database to one writing machine, although the kernel keeps its locks to itself
- * (decision 127). A change of a database or of its journal files needs SQLite's exclusive lock in
+ * (decision 125). A change of a database or of its journal files needs SQLite's exclusive lock in
  * the cluster, and a database that no other client has changed since this mount read it.
  * Thread-safe.
  */
