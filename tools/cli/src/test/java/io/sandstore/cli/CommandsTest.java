@@ -114,6 +114,7 @@ class CommandsTest {
           Map.entry("diff", List.of("/a", "/b")),
           Map.entry("promote", List.of("/a")),
           Map.entry("discard", List.of("/a")),
+          Map.entry("share", List.of("/a", "ann")),
           Map.entry("history", List.of("/a")),
           Map.entry("undelete", List.of("/a")),
           Map.entry("cp", List.of("/a", "/b")),
