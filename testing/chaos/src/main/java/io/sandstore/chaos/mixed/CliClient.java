@@ -1,6 +1,7 @@
 package io.sandstore.chaos.mixed;
 
 import com.google.protobuf.ByteString;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -20,16 +21,24 @@ record CliClient(Actor actor, Deployment deployment) implements Client.Posix, Cl
 
   private ByteString run(ByteString input, String... words) throws Exception {
     Path in = Files.write(deployment.directory.resolve("cli.in"), input.toByteArray());
-    Path errors = deployment.directory.resolve("cli.log");
     ProcessBuilder command = deployment.command(actor, words);
     command.command().add(Deployment.TIMEOUT_OPTION);
     Process process =
-        deployment.start(command.redirectInput(in.toFile()).redirectError(errors.toFile()));
+        deployment.start(command.redirectInput(in.toFile()).redirectError(errors().toFile()));
     ByteString output = ByteString.readFrom(process.getInputStream());
     if (process.waitFor() != 0) {
-      throw Errors.parse(Files.readString(errors));
+      throw Errors.parse(messages());
     }
     return output;
+  }
+
+  private Path errors() {
+    return deployment.directory.resolve("cli.log");
+  }
+
+  /** Returns the standard error of the last call of any actor. */
+  String messages() throws IOException {
+    return Files.readString(errors());
   }
 
   @Override
@@ -98,8 +107,9 @@ record CliClient(Actor actor, Deployment deployment) implements Client.Posix, Cl
   }
 
   @Override
-  public void restore(String directory, String name) throws Exception {
+  public String restore(String directory, String name) throws Exception {
     run("snapshot", "restore", directory, name);
+    return messages();
   }
 
   @Override

@@ -74,7 +74,8 @@ interface Client {
   interface Copies extends Client {
     void snapshot(String directory, String name) throws Exception;
 
-    void restore(String directory, String name) throws Exception;
+    /** Returns the response as text. It names the snapshot that undoes the restore. */
+    String restore(String directory, String name) throws Exception;
 
     void cloneTree(String source, String target) throws Exception;
 

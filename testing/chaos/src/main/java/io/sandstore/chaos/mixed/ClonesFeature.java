@@ -2,17 +2,20 @@ package io.sandstore.chaos.mixed;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.MergeOptions;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * Clones a directory, changes the clone and sometimes the source, and promotes or merges the clone.
- * In some merges, both sides have edited one text file.
+ * Clones a directory, changes the clone and sometimes the source, and promotes, merges or discards
+ * it. In some merges, both sides have edited one text file.
  */
 final class ClonesFeature implements Feature {
 
@@ -59,34 +62,72 @@ final class ClonesFeature implements Feature {
     }
     if (withText && canMergeText(world, source)) {
       mergeText(world, source, saved);
-    } else {
+    } else if (world.random.nextInt(5) > 0) {
       promote(world, source, saved, owner);
     }
     while (world.model.has(CLONE)) {
-      world
-          .change(world.clients.admin, "discard", CLONE)
-          .run(() -> new Workspaces(world.admin()).discard(CLONE), tree -> tree.remove(CLONE));
+      discard(world);
+    }
+  }
+
+  private static void discard(World world) throws Exception {
+    world.audit(CLONE);
+    WayBack wayBack = new WayBack(world, CLONE, world.model);
+    Undo.Mode mode = world.full ? Undo.Mode.NO_SNAPSHOT : Undo.Mode.SNAPSHOT;
+    List<Undo> undos = new ArrayList<>();
+    boolean discarded =
+        world
+            .change(world.clients.admin, "discard", CLONE)
+            .run(
+                () -> new Workspaces(world.admin()).discard(CLONE, 0, mode).ifPresent(undos::add),
+                tree -> tree.remove(CLONE));
+    if (discarded && !world.full) {
+      wayBack.afterRemoval(undos.getFirst());
     }
   }
 
   private static void predict(Tree tree, String source, Actor owner) {
-    tree.duplicate(tree.copy(), source, CLONE);
-    tree.update(CLONE, entry -> entry.with(Entry.NOTE, Entry.NONE));
-    if (owner != Actor.ADMIN) {
-      tree.graft(
-          tree.copy(),
-          CLONE,
-          CLONE,
-          entry ->
-              entry
-                  .with(Entry.UID, owner.uid)
-                  .with(Entry.GID, owner.uid)
-                  .with(
-                      Entry.CACHE,
-                      CachesFeature.isEvictable(entry.get(Entry.CACHE))
-                          ? Entry.NONE
-                          : entry.get(Entry.CACHE)));
+    Tree before = tree.copy();
+    UnaryOperator<Entry> owned =
+        entry ->
+            owner == Actor.ADMIN
+                ? entry
+                : entry.with(Entry.UID, owner.uid).with(Entry.GID, owner.uid);
+    tree.duplicate(before, source, CLONE);
+    tree.graft(
+        tree.copy(),
+        CLONE,
+        CLONE,
+        entry ->
+            owned.apply(
+                CachesFeature.isEvictable(entry.get(Entry.CACHE))
+                    ? entry.with(Entry.CACHE, Entry.NONE)
+                    : entry));
+    int mode = before.get(source).mode() & ~deniedBits(before, source, owned);
+    tree.update(
+        CLONE,
+        top -> top.with(Entry.NOTE, Entry.NONE).with(Entry.MODE, Integer.toOctalString(mode)));
+  }
+
+  /**
+   * Returns the bits that the top of a clone loses, so that it shows no one more than its source.
+   */
+  private static int deniedBits(Tree tree, String source, UnaryOperator<Entry> owned) {
+    String group = owned.apply(tree.get(source)).get(Entry.GID);
+    int denied = 0;
+    for (String path : Tree.upFrom(Tree.parent(source))) {
+      Entry above = tree.get(path);
+      if ((above.mode() & 011) != 011) {
+        denied |= (above.mode() & 010) != 0 && above.get(Entry.GID).equals(group) ? 007 : 077;
+      }
     }
+    List<String> opened =
+        tree.paths(
+            source,
+            entry ->
+                !entry.get(Entry.GID).equals(owned.apply(entry).get(Entry.GID))
+                    && (entry.mode() >> 3 & ~entry.mode() & (Tree.READ | Tree.SEARCH)) != 0);
+    return opened.isEmpty() ? denied : 077;
   }
 
   /** Adds a directory to the source, which a merge must keep. */

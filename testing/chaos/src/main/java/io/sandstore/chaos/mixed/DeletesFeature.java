@@ -1,6 +1,9 @@
 package io.sandstore.chaos.mixed;
 
 import io.sandstore.client.TreeRemoval;
+import io.sandstore.client.Undo;
+import java.util.ArrayList;
+import java.util.List;
 
 /** Fills a new directory, and deletes it recursively. A rejected delete must remove nothing. */
 final class DeletesFeature implements Feature {
@@ -27,17 +30,30 @@ final class DeletesFeature implements Feature {
       return;
     }
     world.workIn(TOP, world.random.nextInt(5, 30));
+    world.audit(TOP);
     Tree model = world.model;
-    world
-        .change(client, "remove recursively", TOP)
-        .requires(model.paths(TOP).stream().allMatch(path -> model.mayName(actor, path)))
-        .deniableIf(!model.mayReadAll(actor, TOP))
-        .run(() -> client.run("rm", "-r", TOP), tree -> tree.remove(TOP));
+    boolean removed =
+        world
+            .change(client, "remove recursively", TOP)
+            .requires(model.paths(TOP).stream().allMatch(path -> model.mayName(actor, path)))
+            .deniableIf(!model.mayReadAll(actor, TOP))
+            .run(() -> client.run("rm", "-r", TOP), tree -> tree.remove(TOP));
     world.audit(Tree.ROOT);
+    boolean expendable = model.paths(TOP).size() == 1 || CachesFeature.mayEvict(model, TOP);
+    WayBack wayBack = new WayBack(world, TOP, model);
+    if (removed && !expendable) {
+      wayBack.afterRemoval(client.messages());
+    }
     while (world.model.has(TOP)) {
+      List<Undo> undos = new ArrayList<>();
       world
           .change(world.clients.admin, "remove recursively", TOP)
-          .run(() -> TreeRemoval.remove(world.admin(), TOP), tree -> tree.remove(TOP));
+          .run(
+              () -> undos.addAll(TreeRemoval.remove(world.admin(), TOP, Undo.Mode.SNAPSHOT)),
+              tree -> tree.remove(TOP));
+      if (!undos.isEmpty()) {
+        wayBack.afterRemoval(undos.getFirst());
+      }
     }
   }
 }

@@ -8,8 +8,6 @@ import java.util.Map;
 /** Fills small heaps with extended attributes until the cluster rejects more metadata. */
 final class FullHeapFeature implements Shortage {
 
-  private static final String BALLAST = "/ballast";
-
   @Override
   public int period() {
     return 800;
@@ -27,7 +25,6 @@ final class FullHeapFeature implements Shortage {
 
   @Override
   public void exhaust(World world) throws Exception {
-    world.clients.admin.mkdir(BALLAST);
     int count = 0;
     for (int bytes = 60_000; bytes > 1000; count++) {
       try {
@@ -42,10 +39,5 @@ final class FullHeapFeature implements Shortage {
       }
     }
     world.journal.log("the heap is full after " + count + " directories");
-  }
-
-  @Override
-  public void release(World world) throws Exception {
-    world.clients.admin.removeTree(BALLAST);
   }
 }

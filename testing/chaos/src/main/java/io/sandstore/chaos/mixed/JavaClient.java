@@ -10,6 +10,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -115,8 +116,11 @@ record JavaClient(Actor actor, SandstoreClient library) implements Client.Xattrs
   }
 
   @Override
-  public void restore(String directory, String name) throws IOException {
-    new Snapshots(library).restore(directory, name);
+  public String restore(String directory, String name) throws IOException {
+    return new Snapshots(library)
+        .restore(directory, name, Undo.Mode.SNAPSHOT)
+        .orElseThrow()
+        .snapshot();
   }
 
   @Override

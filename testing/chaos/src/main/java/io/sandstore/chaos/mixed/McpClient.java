@@ -56,18 +56,21 @@ record McpClient(Actor actor, Deployment deployment, Process process)
     return JSON.readTree(text);
   }
 
-  private void apply(String tool, Map<String, String> arguments) throws IOException {
+  private JsonNode apply(String tool, Map<String, String> arguments) throws IOException {
     JsonNode plan = call(tool, arguments);
-    if (plan.has("token")) {
-      Map<String, String> confirmed = new HashMap<>(arguments);
-      confirmed.put("token", plan.path("token").asText());
-      // The automatic snapshot would keep other clients from removing its directory.
-      JsonNode snapshot = call(tool, confirmed).path("snapshot");
-      if (!snapshot.isMissingNode()) {
-        new Snapshots(deployment.admin())
-            .delete(snapshot.path("path").asText(), snapshot.path("name").asText());
-      }
+    if (!plan.has("token")) {
+      return plan;
     }
+    Map<String, String> confirmed = new HashMap<>(arguments);
+    confirmed.put("token", plan.path("token").asText());
+    JsonNode result = call(tool, confirmed);
+    // The automatic snapshot would keep other clients from removing its directory.
+    JsonNode snapshot = result.path("snapshot");
+    if (!snapshot.isMissingNode()) {
+      new Snapshots(deployment.admin())
+          .delete(snapshot.path("path").asText(), snapshot.path("name").asText());
+    }
+    return result;
   }
 
   private List<JsonNode> pages(String tool, String path) throws IOException {
@@ -140,8 +143,10 @@ record McpClient(Actor actor, Deployment deployment, Process process)
   }
 
   @Override
-  public void restore(String directory, String name) throws IOException {
-    apply("snapshot", Map.of("action", "restore", "path", directory, "name", name));
+  public String restore(String directory, String name) throws IOException {
+    return apply("snapshot", Map.of("action", "restore", "path", directory, "name", name))
+        .path("undo")
+        .toString();
   }
 
   @Override

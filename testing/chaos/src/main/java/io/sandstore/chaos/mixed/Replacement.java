@@ -13,12 +13,15 @@ import java.util.TreeSet;
  *
  * @param wanted the model of the copy, at the directory's path
  * @param copy the path of the copy in the cluster
- * @param exact true if owners and cache marks are taken from the copy
+ * @param exact true if owners, and in a restore all cache marks, are taken from the copy
  */
 record Replacement(World world, String directory, Tree wanted, String copy, boolean exact) {
 
   /** Makes the call, and checks that an earlier diff has shown everything that it changed. */
   boolean run(Change change, Actor actor, Action call) throws Exception {
+    if (isPromotion()) {
+      world.audit(directory);
+    }
     Tree before = world.model;
     Set<String> shown = new TreeSet<>();
     for (TreeDiff.Entry entry : new Workspaces(world.admin()).diff(directory, copy)) {
@@ -39,6 +42,9 @@ record Replacement(World world, String directory, Tree wanted, String copy, bool
     Set<String> paths = new TreeSet<>(before.paths(directory));
     paths.addAll(after.paths(directory));
     for (String path : paths) {
+      if (isPromotion() && after.has(path)) {
+        checkMark(before, path, after.get(path));
+      }
       boolean same =
           before.has(path)
               && after.has(path)
@@ -92,10 +98,43 @@ record Replacement(World world, String directory, Tree wanted, String copy, bool
       }
       tree.put(
           path,
-          entry.directory()
-              ? withControls(before, path, exact ? entry : entry.withAny(Entry.CACHE))
-              : entry);
+          entry.directory() ? withControls(before, path, withMark(before, path, entry)) : entry);
     }
+  }
+
+  private boolean isPromotion() {
+    return !copy.contains("/.snapshots/");
+  }
+
+  /** A promotion lands only pins. {@link #checkMark} covers the marks that it leaves open here. */
+  private Entry withMark(Tree before, String path, Entry entry) {
+    if (!exact) {
+      return entry.withAny(Entry.CACHE);
+    }
+    if (!isPromotion() || path.equals(directory) || entry.get(Entry.CACHE).equals("pin")) {
+      return entry;
+    }
+    boolean hasCaches =
+        !before
+            .paths(directory, each -> CachesFeature.isEvictable(each.get(Entry.CACHE)))
+            .isEmpty();
+    return entry.with(Entry.CACHE, hasCaches ? Entry.ANY : Entry.NONE);
+  }
+
+  /**
+   * After a promotion, a directory is a cache exactly if its inode was one, unless it got a pin.
+   */
+  private void checkMark(Tree before, String path, Entry now) {
+    String earlier =
+        before.paths(directory, each -> each.inode() == now.inode()).stream()
+            .map(name -> before.get(name).get(Entry.CACHE))
+            .filter(CachesFeature::isEvictable)
+            .findFirst()
+            .orElse(Entry.NONE);
+    String mark = now.get(Entry.CACHE);
+    world.journal.check(
+        mark.equals(earlier) || mark.equals("pin"),
+        "a promotion changed the cache mark of %s from %s to %s".formatted(path, earlier, mark));
   }
 
   /** A directory keeps its current quota and grants, also when a restore moves it back. */

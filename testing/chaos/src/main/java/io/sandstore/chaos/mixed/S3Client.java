@@ -81,8 +81,9 @@ record S3Client(Actor actor, S3Gateway gateway, Journal journal) implements Clie
     send("DELETE", path);
   }
 
-  private void post(String route, String directory, String more) throws Exception {
-    send("POST", "/v1/workspace/" + route + "?directory=" + directory.substring(1) + more);
+  private byte[] post(String route, String directory, String more) throws Exception {
+    return send("POST", "/v1/workspace/" + route + "?directory=" + directory.substring(1) + more)
+        .body();
   }
 
   @Override
@@ -91,8 +92,8 @@ record S3Client(Actor actor, S3Gateway gateway, Journal journal) implements Clie
   }
 
   @Override
-  public void restore(String directory, String name) throws Exception {
-    post("restore", directory, "&name=" + name);
+  public String restore(String directory, String name) throws Exception {
+    return new String(post("restore", directory, "&name=" + name), UTF_8);
   }
 
   @Override

@@ -44,11 +44,21 @@ final class SnapshotsFeature implements Feature {
 
       Client.Copies client =
           world.clients.draw(Client.Copies.class, List.of(Actor.ADMIN, creator.actor())::contains);
-      new Replacement(world, directory, saved, snapshot, client.actor() == Actor.ADMIN)
-          .run(
-              world.change(client, "restore", directory),
-              client.actor(),
-              () -> client.restore(directory, NAME));
+      boolean undoes = world.random.nextBoolean();
+      if (undoes) {
+        world.audit(Tree.ROOT);
+      }
+      Tree replaced = world.model;
+      StringBuilder response = new StringBuilder();
+      boolean restored =
+          new Replacement(world, directory, saved, snapshot, client.actor() == Actor.ADMIN)
+              .run(
+                  world.change(client, "restore", directory),
+                  client.actor(),
+                  () -> response.append(client.restore(directory, NAME)));
+      if (restored && undoes) {
+        new WayBack(world, directory, replaced).afterRestore(response.toString());
+      }
     }
     if (world.exists(snapshot)) {
       new Snapshots(world.admin()).delete(directory, NAME);
