@@ -127,15 +127,30 @@ final class VolumeStore {
       if (!workspaces.origin(path).map(Workspaces.Origin::source).equals(source)) {
         throw Errors.of(Code.ALREADY_EXISTS, "%s exists with a different source", path);
       }
-      return;
-    }
-    createParent(path);
-    if (source.isPresent()) {
-      workspaces.clone(source.get(), path);
     } else {
-      client.mkdir(path, 0777); // Pods run as any user; the parent excludes the cluster's users.
+      createParent(path);
+      if (source.isPresent()) {
+        workspaces.clone(source.get(), path);
+      } else {
+        client.mkdir(path, 0777); // Pods run as any user; the parent excludes the cluster's users.
+      }
+      LOG.info("created {}", path);
     }
-    LOG.info("created {}", path);
+    if (source.isPresent()) {
+      copyMode(source.get(), path);
+    }
+  }
+
+  /**
+   * Gives an unfinished clone its source's mode. The cluster makes a clone private when it leaves a
+   * private directory, but its new parent is as private, and pods need the mode.
+   */
+  private void copyMode(String source, String path) throws IOException {
+    FileStat clone = client.lstat(path);
+    int mode = directory(source).orElse(clone).mode();
+    if (clone.mode() != mode && clone.mode() == (mode & ~077) && ownQuota(path, clone).isEmpty()) {
+      client.setattr(path, AttributeChange.NONE.withMode(mode));
+    }
   }
 
   void resize(String path, long bytes) throws IOException {

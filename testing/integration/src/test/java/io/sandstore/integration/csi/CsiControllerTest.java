@@ -260,6 +260,7 @@ class CsiControllerTest {
     assertThat(restore("before", "restored", 300_000)).isEqualTo(restored);
     assertFails(Code.NOT_FOUND, () -> restore("before", "late", 300_000));
     assertThat(client.readAll(VOLUMES + "restored/a")).isEqualTo(TestCluster.content(1, 300_000));
+    assertThat(client.stat(VOLUMES + "restored").mode()).as("for any pod's user").isEqualTo(0777);
     assertOverQuota("restored/b", 1);
   }
 
