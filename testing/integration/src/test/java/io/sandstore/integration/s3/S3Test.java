@@ -748,6 +748,22 @@ class S3Test {
   }
 
   @Test
+  void policyPublishesThePrefixesThatInheritATeamsSharing() throws Exception {
+    s3.createBucket(b -> b.bucket("teamwork"));
+    door.client.setattr("/teamwork", AttributeChange.NONE.withGid(700).withMode(02770));
+    for (String key : List.of("open/d/a", "closed/a", "others/a")) {
+      put("teamwork", key, new byte[1]);
+    }
+    door.client.setattr("/teamwork/closed", AttributeChange.NONE.withMode(02700));
+    door.client.setattr("/teamwork/others", AttributeChange.NONE.withGid(701).withMode(02770));
+    s3.putBucketPolicy(b -> b.bucket("teamwork").policy(publicPrefix("teamwork", "")));
+    assertThat(door.client.stat("/teamwork/open/d").mode()).isEqualTo(02770);
+    assertThat(visitor.status("/teamwork/open/d/a")).isEqualTo(200);
+    assertThat(visitor.status("/teamwork/closed/a")).isEqualTo(403);
+    assertThat(visitor.status("/teamwork/others/a")).isEqualTo(403);
+  }
+
+  @Test
   void policyThatOnlyAllowsListingReportsMissingKeysOfItsPrefix() throws Exception {
     s3.createBucket(b -> b.bucket("index"));
     put("index", "pub/a", new byte[1]);

@@ -27,16 +27,17 @@ import java.util.Optional;
 public final class PublicReads {
 
   private static final int OTHERS_LIST = 0005;
+  private static final int GROUP_WRITE = 0020;
 
   private final PublicAccess access;
   private final Objects objects;
   private final BucketSettings.Loader<Boolean> visiblyMissing;
-  private final BucketSettings.Loader<Directory> directories;
+  private final BucketSettings.Loader<Optional<FileStat>> directories;
 
   public PublicReads(
       ObjectStore store, BucketSettings settings, PublicAccess access, Objects objects) {
     this.visiblyMissing = settings.cached(bucket -> isVisiblyMissing(store, bucket));
-    this.directories = settings.cached(path -> describe(store, path));
+    this.directories = settings.cached(path -> findOpen(store, path));
     this.access = access;
     this.objects = objects;
   }
@@ -101,25 +102,29 @@ public final class PublicReads {
     return !hides(object.file(), directories.load(parent(object.path())));
   }
 
-  private enum Directory {
-    OPEN,
-    /** Its entries are private only to keep out the users who pass through it. */
-    PASSAGE,
-    CLOSED
+  /** The entries of a passage are private only to keep out the users who pass through it. */
+  private static boolean hides(FileStat entry, Optional<FileStat> parent) {
+    return parent.isEmpty()
+        || ((entry.mode() & OTHERS_LIST) == 0
+            && !NewModes.isPassage(parent.get().mode())
+            && !inheritsSharing(entry, parent.get()));
   }
 
-  private static boolean hides(FileStat entry, Directory parent) {
-    return parent == Directory.CLOSED
-        || (parent == Directory.OPEN && (entry.mode() & OTHERS_LIST) == 0);
+  /** A new prefix in a directory that a group may write gets that directory's mode and group. */
+  private static boolean inheritsSharing(FileStat entry, FileStat parent) {
+    return entry.isDirectory()
+        && (parent.mode() & GROUP_WRITE) != 0
+        && entry.mode() == parent.mode()
+        && entry.gid() == parent.gid();
   }
 
-  private Directory describe(ObjectStore store, String path) throws IOException {
+  /** Returns a directory, unless it is missing or hidden from a policy. */
+  private Optional<FileStat> findOpen(ObjectStore store, String path) throws IOException {
     Optional<FileStat> found = Errnos.MISSING.get(() -> store.client().stat(path));
     boolean isBucket = parent(path).length() < store.path("").length();
-    if (found.isEmpty() || (!isBucket && hides(found.get(), directories.load(parent(path))))) {
-      return Directory.CLOSED;
-    }
-    return NewModes.isPassage(found.get().mode()) ? Directory.PASSAGE : Directory.OPEN;
+    return found.isEmpty() || (!isBucket && hides(found.get(), directories.load(parent(path))))
+        ? Optional.empty()
+        : found;
   }
 
   private static String parent(String path) {
