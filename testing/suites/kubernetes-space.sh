@@ -72,7 +72,7 @@ echo "$(($(disk_mb avail) - threshold_mb)) MiB are free above the threshold"
 [ "$(pods)" = "$before" ] || fail "a pod was evicted or restarted"
 
 echo "== deletes work and free the space"
-store rm -r /fill
+store rm -r --no-snapshot /fill
 await has_space $((predicted_mb / 2))
 store put "$scratch/large" /again
 

@@ -159,7 +159,7 @@ def test_partitions_from_duckdb_are_read_over_s3_and_deleted_by_aws(
 
     assert (bucket / "table").stat().st_mode & 0o777 == 0o755  # DuckDB's choice, so the group cannot delete.
     User(cluster.key, cluster.secret, cluster.ca).aws("s3", "rm", "--recursive", f"s3://{bucket.name}/table")
-    assert os.listdir(bucket) == []
+    assert list(bucket.rglob("*")) == [bucket / "table"]  # A new prefix would let the group in.
 
 
 def test_delta_table_takes_commits_of_two_users_and_the_mount(bucket: Path, ann: User, bob: User) -> None:
