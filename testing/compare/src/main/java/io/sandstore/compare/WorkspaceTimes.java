@@ -119,7 +119,10 @@ final class WorkspaceTimes {
         "diff against a snapshot",
         () -> workspaces.diff(Snapshots.path("/tree", "before"), "/tree"));
     time(run, "restore", () -> snapshots.restore("/tree", "before"));
-    snapshots.delete("/tree", "before");
+    // Also the undo snapshots, which would slow the writes of the next round.
+    for (var snapshot : snapshots.list("/tree")) {
+      snapshots.delete("/tree", snapshot.name());
+    }
   }
 
   /** Alternates the two sides of each comparison, since the times are short. */
