@@ -48,7 +48,7 @@ build_release() {
 # build_releases [VERSIONS]: by default all.
 build_releases() {
   local release
-  for release in 0.1.0=86897540 0.2.0=eb4f7c37 0.3.0=f833d8a3 0.4.0=21895bde; do
+  for release in 0.1.0=86897540 0.2.0=eb4f7c37 0.3.0=f833d8a3 0.4.0=21895bde 0.5.0=6e3fe511; do
     [[ ${1:-all} != all && $1 != *"${release%=*}"* ]] || build_release "${release%=*}" "${release#*=}"
   done
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Rolling upgrade from every earlier release, built from git history, and rollback to it (FROM=all, or versions).
 # Needs: git tar
-# Small: FROM=0.4.0
+# Small: FROM=0.5.0
 . testing/suites/lib.sh
 
 build_releases "${FROM:-all}"

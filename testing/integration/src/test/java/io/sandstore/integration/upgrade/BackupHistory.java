@@ -22,7 +22,7 @@ final class BackupHistory {
   private final String repository;
   private final Map<String, Map<String, String>> trees = new LinkedHashMap<>();
   private int restores;
-  private boolean latestIsCurrent;
+  private boolean latestHadLock;
 
   /** Creates the first backup, of a clone of {@code /data}. */
   BackupHistory(MixedCluster cluster, Release release, Path repository) throws Exception {
@@ -36,10 +36,9 @@ final class BackupHistory {
   void extend(Release release) throws Exception {
     String path = SOURCE + "/change-" + trees.size();
     TestCluster.write(cluster.client(), path, ClientProgram.content(path, CHANGE_BYTES));
-    boolean current = release.equals(Release.CURRENT);
     // A release without locks must not reuse the last file, whose pack a prune may remove.
-    long files = latestIsCurrent && !current ? 2 : 1;
-    latestIsCurrent = current;
+    long files = latestHadLock && !release.locksBackups() ? 2 : 1;
+    latestHadLock = release.locksBackups();
     assertThat(backUp(release))
         .as("bytes that release %s added", release.version())
         .isBetween(files * CHANGE_BYTES, NEW_BYTES_MAX);

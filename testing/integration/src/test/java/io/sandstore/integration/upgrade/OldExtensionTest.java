@@ -21,7 +21,7 @@ class OldExtensionTest {
   Path directory;
 
   @ParameterizedTest
-  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0"})
+  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0", "0.5.0"})
   void extensionJarOfAReleaseServesTheClientOfThatRelease(String version) throws Exception {
     Release old = Release.of(version);
     try (MixedCluster cluster =

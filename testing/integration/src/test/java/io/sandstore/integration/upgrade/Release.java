@@ -45,6 +45,11 @@ record Release(String version, String classPath) {
     return !version.equals("0.1.0");
   }
 
+  /** From release 0.5.0 on, a running backup holds a lock in its repository. */
+  boolean locksBackups() {
+    return !List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0").contains(version);
+  }
+
   /** Prepares {@code sandstore ARGUMENTS}, with the release's AOT cache if it has one. */
   ProcessBuilder command(Map<String, String> environment, String... arguments) {
     List<String> options = JvmOptions.of("jvm_short_lived");

@@ -72,7 +72,7 @@ class RollingUpgradeTest {
 
   /** The file has too many extents for a directory lease to include its layout. */
   @ParameterizedTest
-  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0"})
+  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0", "0.5.0"})
   void leasedReadsAreCurrentUnderAnOldAndANewPrimary(String version) throws Exception {
     Release old = Release.of(version);
     try (MixedCluster cluster = MixedCluster.ofThree(directory, "read")) {
@@ -128,7 +128,7 @@ class RollingUpgradeTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0.2.0,raft", "0.2.0,flash", "0.3.0,raft", "0.4.0,raft"})
+  @CsvSource({"0.2.0,raft", "0.2.0,flash", "0.3.0,raft", "0.4.0,raft", "0.5.0,raft"})
   void tlsClusterKeepsItsDataThroughUpgradeSnapshotAndRollback(String version, String profile)
       throws Exception {
     Release old = Release.of(version);
@@ -176,7 +176,7 @@ class RollingUpgradeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0"})
+  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0", "0.5.0"})
   void finalizeRaisesTheLevelOnlyAfterEveryNodeIsUpgraded(String version) throws Exception {
     Release old = Release.of(version);
     try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
@@ -205,7 +205,14 @@ class RollingUpgradeTest {
    * client and one gateway of the old release write from the first stage until after the last.
    */
   @ParameterizedTest
-  @CsvSource({"0.3.0,10,raft", "0.3.0,10,large", "0.4.0,11,raft", "0.4.0,11,large"})
+  @CsvSource({
+    "0.3.0,10,raft",
+    "0.3.0,10,large",
+    "0.4.0,11,raft",
+    "0.4.0,11,large",
+    "0.5.0,12,raft",
+    "0.5.0,12,large"
+  })
   void stateOfAReleaseSurvivesUpgradeRollbackAndFinalization(
       String version, int level, String profile) throws Exception {
     Release old = Release.of(version);
