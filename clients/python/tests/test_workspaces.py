@@ -83,7 +83,7 @@ def test_changed_source_needs_force(client, s3, bucket):
 def test_diff_names_attributes_and_includes_the_top(cluster, client, bucket):
     client.put(bucket, "-a", b"1")
     client.snapshots.create(bucket, "s")
-    cluster.run("chmod", "-R", "700", f"/{bucket}")
+    cluster.run("chmod", "-R", "750", f"/{bucket}")
     found = client.workspaces.diff_with_attributes(bucket, base=f"{bucket}/.snapshots/s", page_size=1)
     assert [(change.key, names) for change, names in found] == [("", ["mode"]), ("-a", ["mode"])]
 
@@ -91,8 +91,8 @@ def test_diff_names_attributes_and_includes_the_top(cluster, client, bucket):
 def test_user_acts_within_its_trees(cluster, client, bucket, agent_keys, home):
     agent, own = cluster.client(**agent_keys), f"agents/{home}"
     client.snapshots.create(own, "admins")
-    with pytest.raises(AccessDenied, match="has snapshots"):
-        client.delete("agents", f"{home}/")
+    client.delete("agents", f"{home}/")  # It has its own owner, so it stays.
+    assert [snapshot.name for snapshot in client.snapshots.list(own)] == ["admins"]
     client.put("library", f"{bucket}/a", b"1")  # Other tests share this bucket.
     agent.workspaces.clone(f"library/{bucket}", f"{own}/clone")
     agent.snapshots.create(own, "mine")
@@ -113,6 +113,13 @@ def test_user_acts_within_its_trees(cluster, client, bucket, agent_keys, home):
         with pytest.raises(AccessDenied):
             call(*arguments)
     agent.workspaces.discard(f"{own}/clone")
+
+
+def test_delete_of_a_plain_directory_names_its_snapshots(cluster, client, bucket):
+    cluster.run("mkdir", f"/{bucket}/d")
+    client.snapshots.create(f"{bucket}/d", "s")
+    with pytest.raises(AccessDenied, match="has snapshots"):
+        client.delete(bucket, "d/")
 
 
 def test_routes_stay_inside_the_root_and_outside_attached_buckets(cluster, client, bucket):
