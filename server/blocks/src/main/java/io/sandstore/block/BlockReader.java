@@ -109,7 +109,9 @@ public final class BlockReader {
     } catch (CorruptBlockException e) {
       onDamage.accept(request.getBlock());
       if (request.getLocal()) {
-        throw new PosixException(Errno.EIO, String.valueOf(e.getMessage()));
+        // A power loss can leave a part of a block that no file has any more.
+        Errno errno = catalog.where(request.getBlock()).isPresent() ? Errno.EIO : Errno.ENOENT;
+        throw new PosixException(errno, String.valueOf(e.getMessage()));
       }
     } catch (PosixException e) {
       if (e.errno() == Errno.ENOENT && isHolder(request.getBlock())) {
