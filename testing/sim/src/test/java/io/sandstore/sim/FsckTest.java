@@ -76,7 +76,7 @@ class FsckTest {
           host = test;
           cluster.awaitAll(host);
           admin = CalmCluster.client(host);
-          admin.mkdirs("/d/sub");
+          admin.mkdirs("/d/sub", 0755);
           action.run();
         });
   }

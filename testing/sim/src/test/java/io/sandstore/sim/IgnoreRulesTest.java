@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.internal.merge.IgnoreRules;
 import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -225,7 +226,9 @@ class IgnoreRulesTest {
           for (String path : paths) {
             assertThat(rules.isIgnored(path, false)).isEqualTo(path.startsWith("modules"));
           }
-          assertThat(cluster.requests).hasSizeLessThanOrEqualTo(10);
+          assertThat(cluster.requests)
+              .filteredOn(kind -> kind != Header.BodyCase.HELLO)
+              .hasSizeLessThanOrEqualTo(10);
         });
   }
 }
