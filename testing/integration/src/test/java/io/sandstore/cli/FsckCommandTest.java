@@ -126,7 +126,7 @@ class FsckCommandTest {
 
   @Test
   void infoShowsWhatAppliesAsFarAsTheCallerMaySeeIt() throws IOException {
-    client.mkdirs("/team");
+    client.mkdirs("/team", 0755);
     write("/team/f", 4);
     ok("chmod 600 /team/f");
     ok("chown 7 /team/f");

@@ -35,10 +35,12 @@ public final class ShellPattern {
     char first = pattern.charAt(at);
     if (first == '*') {
       return parseStars(pattern, at);
-    } else if (first == '?') {
+    }
+    if (first == '?') {
       tokens.add(new Token(Repeat.ONCE, c -> c != '/'));
       return at + 1;
-    } else if (first == '[') {
+    }
+    if (first == '[') {
       boolean negated = pattern.startsWith("!", at + 1) || pattern.startsWith("^", at + 1);
       int start = at + (negated ? 2 : 1);
       int end = pattern.indexOf(']', start + 1); // One that comes first is a member.
