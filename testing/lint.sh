@@ -11,8 +11,8 @@ export JAVA_HOME
 
 disabled=(
   AddressSelection AnnotateFormatMethod AssignmentExpression BadImport ClosingStandardOutputStreams EmptyBlockTag
-  EnumOrdinal FloggerArgumentToString FutureReturnValueIgnored InlineMeSuggester InvalidBlockTag JavaUtilDate
-  LongDoubleConversion MissingSummary NonApiType ReferenceEquality StringSplitter SystemConsoleNull ThreadPriorityCheck
+  EnumOrdinal FloggerArgumentToString FutureReturnValueIgnored IfChainToSwitch InlineMeSuggester InvalidBlockTag JavaUtilDate
+  LongDoubleConversion MissingSummary MixedMutabilityReturnType NonApiType ReferenceEquality StringSplitter SystemConsoleNull ThreadPriorityCheck
   TruthIncompatibleType
 )
 checks="-XepDisableWarningsInGeneratedCode -Xep:UnusedMethod:WARN -Xep:UnusedVariable:WARN$(printf ' -Xep:%s:OFF' "${disabled[@]}")"

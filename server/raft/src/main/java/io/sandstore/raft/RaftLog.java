@@ -170,7 +170,7 @@ final class RaftLog {
   /** Entries from {@code from} to {@code to}, both included, cut at a size; at least one. */
   List<Entry> entries(long from, long to, int bytesMax) {
     if (from > to) {
-      return new ArrayList<>();
+      return List.of();
     }
     long cached = lastIndex - (cache.size() - head) + 1;
     if (from < cached) {

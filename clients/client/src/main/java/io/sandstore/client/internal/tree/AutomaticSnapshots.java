@@ -37,11 +37,9 @@ public final class AutomaticSnapshots {
   /** A snapshot that was just taken. */
   record Taken(String name, Instant time) {}
 
-  private final SandstoreClient client;
   private final ClientParts parts;
 
   public AutomaticSnapshots(SandstoreClient client) {
-    this.client = client;
     this.parts = client.parts();
   }
 
