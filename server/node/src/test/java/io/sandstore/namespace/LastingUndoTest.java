@@ -234,6 +234,20 @@ class LastingUndoTest {
   }
 
   @Test
+  void cacheMarkThatACloneLacksIsNoConflict() {
+    trees.ok(mkdir("/d"), mkdir("/d/changed"), mkdir("/d/removed"));
+    trees.ok(xattr("/d/changed", Keys.CACHE_MARK, "ttl=5"));
+    trees.ok(xattr("/d/removed", Keys.CACHE_MARK, "ttl=5"));
+    trees.ok(cloneOf("/d", "/w"), set("/w/changed", "mode: 0700"), deleteTree("/w/removed"));
+    trees.ok(mkdir("/d/theirs"));
+    trees.ok(
+        command("promote_clone { workspace { path: '/w' } source { path: '/d' } merge: true }"));
+    assertThat(trees.inode("/d/changed").mode()).isEqualTo(0700);
+    assertThat(trees.state.xattrs.cacheMark(trees.inode("/d/changed").id())).isPresent();
+    assertThat(lookUp(0, "/d/removed")).isEqualTo(Errno.ENOENT);
+  }
+
+  @Test
   void fileThatMayBeOpenReturnsAsACopy() {
     trees.ok(mkdir("/d"), put("/d/f", "x"), snapshot("/d", "s"));
     long deleted = trees.inode("/d/f").id();

@@ -100,7 +100,7 @@ public final class CloneComparison {
   }
 
   /**
-   * @param inClone both are in the clone; otherwise what a change of owner drops is left out
+   * @param inClone both are in the clone; otherwise what cloning drops is left out
    */
   boolean haveSameAttributes(Inode one, Inode other, boolean inClone) {
     boolean exact = inClone || !clone.getReowned();
@@ -112,13 +112,14 @@ public final class CloneComparison {
   /** Like {@link #haveSameAttributes}, without the mode. */
   public boolean haveSameOwnerAndXattrs(Inode one, Inode other, boolean inClone) {
     boolean exact = inClone || !clone.getReowned();
+    CopyRules across = exact ? CopyRules.PRESERVE.forClone(state.semantics()) : CopyRules.ADOPT;
+    CopyRules rules = inClone ? CopyRules.PRESERVE : across;
     return (!exact || (one.uid() == other.uid() && one.gid() == other.gid()))
-        && xattrs(one, exact).equals(xattrs(other, exact));
+        && xattrs(one, rules).equals(xattrs(other, rules));
   }
 
-  private Map<String, ByteString> xattrs(Inode inode, boolean exact) {
-    Map<String, ByteString> found =
-        (exact ? CopyRules.PRESERVE : CopyRules.ADOPT).xattrs(state.xattrs, inode);
+  private Map<String, ByteString> xattrs(Inode inode, CopyRules rules) {
+    Map<String, ByteString> found = rules.xattrs(state.xattrs, inode);
     found.keySet().removeAll(CopyRules.DERIVED);
     return found;
   }

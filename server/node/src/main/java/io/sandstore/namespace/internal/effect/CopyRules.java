@@ -67,7 +67,7 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top, boolean c
   }
 
   /** A clone is no cache, and its promotion leaves the marks of the source as they are. */
-  private CopyRules forClone(TreeSemantics semantics) {
+  CopyRules forClone(TreeSemantics semantics) {
     return preserves() && semantics.narrowsCopies() ? new CopyRules(owner, user, top, false) : this;
   }
 
