@@ -43,7 +43,9 @@ final class FullDiskFeature implements Shortage {
   public void exhaust(World world) throws Exception {
     List<String> nodes = world.deployment.nodes;
     boolean capacity = world.random.nextBoolean() && noneDefersItsCapacity(world);
-    for (String node : world.random.nextInt(4) == 0 ? List.of(world.pick(nodes)) : nodes) {
+    // With two replicas, the other two nodes still have space for every block.
+    boolean one = world.random.nextInt(4) == 0 && !world.deployment.profile().equals("raft-r2");
+    for (String node : one ? List.of(world.pick(nodes)) : nodes) {
       if (capacity) {
         fillCapacity(world, node);
       } else {
