@@ -15,23 +15,28 @@
     <module>core/base</module>
     <module>core/replication</module>
     <module>core/crash</module>
+    <module>core/web</module>
     <module>server/raft</module>
     <module>server/blocks</module>
     <module>server/chain</module>
     <module>server/rocksdb</module>
     <module>server/zstd</module>
     <module>server/profiles</module>
+    <module>server/namespace</module>
     <module>server/node</module>
-    <module>server/web</module>
     <module>server/control</module>
     <module>clients/client</module>
+    <module>clients/trees</module>
+    <module>clients/workspaces</module>
     <module>clients/mount</module>
     <module>clients/backup</module>
     <module>clients/s3</module>
     <module>clients/mcp</module>
     <module>clients/csi</module>
+    <module>clients/console</module>
     <module>tools/bench</module>
     <module>tools/devcluster</module>
+    <module>tools/manifests</module>
     <module>tools/cli</module>
     <module>tools/generators</module>
     <module>tools/experiment</module>

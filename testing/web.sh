@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # testing/web.sh [--write|--install]: type-checks and lints the front end, and checks its format. Needs npm.
-# With --write, formats it first. With --install, only installs the tools, into server/web/node_modules.
+# With --write, formats it first. With --install, only installs the tools, into core/web/node_modules.
 set -euo pipefail
-cd "$(dirname "$0")/../server/web"
+cd "$(dirname "$0")/../core/web"
 
 case ${1:-} in
 '' | --write | --install) ;;

@@ -7,7 +7,7 @@
   <description>Backup and restore of a directory tree.</description>
 
   <dependencies>
-    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-trees</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>com.google.crypto.tink</groupId><artifactId>tink</artifactId></dependency>
   </dependencies>
 </project>

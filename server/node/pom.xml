@@ -5,24 +5,8 @@
   <artifactId>sandstore-node</artifactId>
   <name>Sand Store: node</name>
 
-  <properties>
-    <test.compiler>${test.compiler.c2}</test.compiler>
-    <test.memory>${test.memory.presized} -Xmx1g</test.memory>
-  </properties>
-
   <dependencies>
-    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-replication</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-namespace</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-profiles</artifactId><version>${project.version}</version><scope>test</scope></dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <!-- All remaining modules wait for this one, so its tests can use both cores. -->
-        <configuration><forkCount>2</forkCount></configuration>
-      </plugin>
-    </plugins>
-  </build>
 </project>

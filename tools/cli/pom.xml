@@ -11,6 +11,8 @@
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-mount</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-backup</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-workspaces</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-manifests</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-bench</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-devcluster</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
@@ -23,6 +25,7 @@
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-s3</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-mcp</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-csi</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-console</artifactId><version>${project.version}</version></dependency>
   </dependencies>
 
   <build>

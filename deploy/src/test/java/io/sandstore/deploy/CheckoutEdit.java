@@ -21,7 +21,7 @@ enum CheckoutEdit {
   LISTING_THROWS_IN_A_POD(
       Sources.QUERIES, Sources.QUERY, Sources.QUERY + Sources.throwInListingIf(Sources.IN_A_POD)),
   WRONG_SIZE_IN_A_POD(
-      "server/node/src/main/java/io/sandstore/namespace/internal/table/Inode.java",
+      "server/namespace/src/main/java/io/sandstore/namespace/internal/table/Inode.java",
       ".setSize(size)",
       ".setSize(size == 5 && " + Sources.IN_A_POD + " ? 4 : size)"),
   STORES_NO_BLOCK_IN_A_POD(
@@ -33,7 +33,7 @@ enum CheckoutEdit {
       "GRACE = Duration.ofHours(1)",
       "GRACE = Duration.ofSeconds(90)"),
   BASE_LEVEL_ONLY(
-      "server/node/src/main/java/io/sandstore/namespace/FeatureLevel.java",
+      "server/namespace/src/main/java/io/sandstore/namespace/FeatureLevel.java",
       "return values()[values().length - 1];",
       "return " + Sources.IN_A_POD + " ? BASE : values()[values().length - 1];"),
   OLDER_VERSION(Sources.NODE, '"' + Node.VERSION + '"', '"' + Node.VERSION + "-older\""),
@@ -61,7 +61,7 @@ enum CheckoutEdit {
     static final String NODE_COMMAND =
         "tools/cli/src/main/java/io/sandstore/cli/internal/admin/NodeCommand.java";
     static final String QUERIES =
-        "server/node/src/main/java/io/sandstore/namespace/internal/query/Queries.java";
+        "server/namespace/src/main/java/io/sandstore/namespace/internal/query/Queries.java";
     static final String QUERY = "  public Answer answer(Ask ask) {\n";
 
     /** A bug under this condition passes the checks of the image's build. */

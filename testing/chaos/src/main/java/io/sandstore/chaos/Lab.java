@@ -2,6 +2,8 @@ package io.sandstore.chaos;
 
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.LocalEtcd;
 import io.sandstore.host.Host;
 import io.sandstore.host.Subject;
 import io.sandstore.host.Telemetry;
@@ -9,8 +11,6 @@ import io.sandstore.host.jvm.Authority;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.replication.Profile;
-import io.sandstore.testkit.LocalCluster;
-import io.sandstore.testkit.LocalEtcd;
 import io.sandstore.testkit.faults.MovableClock;
 import io.sandstore.testkit.faults.Shell;
 import io.sandstore.testkit.faults.SlowDisks;

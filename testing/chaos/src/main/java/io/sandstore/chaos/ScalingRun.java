@@ -2,7 +2,7 @@ package io.sandstore.chaos;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
-import io.sandstore.testkit.LocalCluster;
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.text.Units;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.MemberStatus;

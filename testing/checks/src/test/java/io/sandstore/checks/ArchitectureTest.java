@@ -75,8 +75,8 @@ class ArchitectureTest {
           "extensions",
           "server/blocks",
           "server/control",
+          "server/namespace",
           "server/node",
-          "server/web/src",
           "testing",
           "tools",
           "Dockerfile",
@@ -91,7 +91,7 @@ class ArchitectureTest {
    */
   private static final Pattern OF_RAFT =
       Pattern.compile(
-          "(^|/)target/|/raft\\.proto$|/io/sandstore/raft/|/Planted\\w+Test\\.java$"
+          "(^|/)(target|node_modules)/|/raft\\.proto$|/io/sandstore/raft/|/Planted\\w+Test\\.java$"
               + "|/EtcdContender\\.java$|/kubernetes/control-plane\\.sh$|/ArchitectureTest\\.java$");
 
   private static JavaClasses all;
@@ -193,7 +193,7 @@ class ArchitectureTest {
         .layer("client")
         .definedBy("io.sandstore.client..")
         .layer("measures")
-        .definedBy("io.sandstore.bench..", "io.sandstore.testkit..")
+        .definedBy("io.sandstore.bench..", "io.sandstore.devcluster..", "io.sandstore.testkit..")
         .layer("mount")
         .definedBy("io.sandstore.mount..")
         .layer("csi")

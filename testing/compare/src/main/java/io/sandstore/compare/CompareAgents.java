@@ -1,7 +1,7 @@
 package io.sandstore.compare;
 
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.rpc.Addresses;
-import io.sandstore.testkit.LocalCluster;
 import io.sandstore.testkit.faults.Laptop;
 import io.sandstore.testkit.faults.SlowLink;
 import java.io.IOException;

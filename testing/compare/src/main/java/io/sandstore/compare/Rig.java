@@ -1,6 +1,6 @@
 package io.sandstore.compare;
 
-import io.sandstore.testkit.LocalCluster;
+import io.sandstore.devcluster.LocalCluster;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package io.sandstore.compare;
 
-import io.sandstore.testkit.LocalCluster;
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.testkit.faults.Laptop;
 import java.io.IOException;
 import java.nio.file.Files;

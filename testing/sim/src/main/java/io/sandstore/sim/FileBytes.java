@@ -7,13 +7,13 @@ import java.util.Arrays;
  * The content of a simulated file: an endless run of bytes that are zero until written. Zeros at
  * the end take no memory, because every node starts by filling its log's reserve with them.
  */
-final class FileBytes {
+public final class FileBytes {
 
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(1 << 20);
 
   private byte[] stored = new byte[0];
 
-  void read(ByteBuffer into, int at, int count) {
+  public void read(ByteBuffer into, int at, int count) {
     int present = storedOf(at, count);
     into.put(stored, Math.min(at, stored.length), present);
     for (int left = count - present; left > 0; left -= ZEROS.capacity()) {
@@ -22,7 +22,7 @@ final class FileBytes {
   }
 
   /** Consumes the buffer. */
-  void write(ByteBuffer from, int at) {
+  public void write(ByteBuffer from, int at) {
     int count = from.remaining();
     if (isZeros(from)) {
       clear(at, count);
@@ -34,7 +34,7 @@ final class FileBytes {
   }
 
   /** Makes a range equal to the same range of the source. */
-  void copy(FileBytes source, int at, int count) {
+  public void copy(FileBytes source, int at, int count) {
     int present = source.storedOf(at, count);
     if (present > 0) {
       grow(at + present);
@@ -43,12 +43,12 @@ final class FileBytes {
     clear(at + present, count - present);
   }
 
-  void flip(int at, int bit) {
+  public void flip(int at, int bit) {
     grow(at + 1);
     stored[at] ^= (byte) (1 << bit);
   }
 
-  FileBytes duplicate() {
+  public FileBytes duplicate() {
     FileBytes copy = new FileBytes();
     copy.stored = stored.clone();
     return copy;

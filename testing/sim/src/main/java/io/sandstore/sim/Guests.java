@@ -15,30 +15,30 @@ import java.util.Random;
  * do, in a thirteenth one that writes back, in a seventeenth one that uses batches, and in a
  * nineteenth one that clones.
  */
-final class Guests {
+public final class Guests {
 
   /** Seeds that it divides have clients that lock. */
-  static final int LOCKING = 3;
+  public static final int LOCKING = 3;
 
   /** Seeds that it divides have lock delegations, for all clients that lock but one. */
   static final int DELEGATING = 2 * LOCKING;
 
   /** Seeds that it divides have clients that watch. */
-  static final int WATCHING = 5;
+  public static final int WATCHING = 5;
 
   /** Seeds that it divides have clients that keep a file open, where those keep what they know. */
-  static final int KEEPING = 2;
+  public static final int KEEPING = 2;
 
   /** Seeds that it divides have little memory on every profile, and a client that copies trees. */
-  static final int COPYING = 7;
+  public static final int COPYING = 7;
 
   /** Seeds that it divides have clients that cache under directory leases. */
-  static final int CACHING = 11;
+  public static final int CACHING = 11;
 
   /**
    * Seeds that it divides have a client that writes back, where the primary answers all queries.
    */
-  static final int WRITING_BACK = 13;
+  public static final int WRITING_BACK = 13;
 
   /** Seeds that it divides have a client that writes and reads batches. */
   static final int BATCHING = 17;

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * A disk that keeps only what was forced. At a power loss every unforced write survives whole, in
  * part or not at all, and so does every unforced name; writes do not survive in order.
  */
-final class SimDisk implements Disk {
+public final class SimDisk implements Disk {
 
   private static final int PAGE = 4096;
 
@@ -56,13 +56,13 @@ final class SimDisk implements Disk {
   private final Random random;
   private final TreeMap<String, Data> names = new TreeMap<>();
   private final TreeMap<String, Data> durableNames = new TreeMap<>();
-  long capacityBytes = Long.MAX_VALUE;
+  public long capacityBytes = Long.MAX_VALUE;
 
   /** How many files there may be: the disk's inodes. */
-  long capacityFiles = Long.MAX_VALUE;
+  public long capacityFiles = Long.MAX_VALUE;
 
   /** Disks with the same id claim to be one file system. */
-  String id = "";
+  public String id = "";
 
   /** If set, a power loss never leaves a renamed file under both its old and its new name. */
   boolean atomicRenames;
@@ -71,7 +71,7 @@ final class SimDisk implements Disk {
   private boolean lost;
 
   /** What is about to change: bytes of a file, a file's or a directory's durable state, a name. */
-  enum Change {
+  public enum Change {
     WRITE,
     FORCE,
     NAME
@@ -79,22 +79,22 @@ final class SimDisk implements Disk {
 
   /** Sees every change before it is made; may take time, and may kill the process that asked. */
   @FunctionalInterface
-  interface Observer {
+  public interface Observer {
     void before(Change change, String path);
   }
 
-  Observer observer = (change, path) -> {};
+  public Observer observer = (change, path) -> {};
 
   /** Chance that a force fails. */
-  double forceFailure;
+  public double forceFailure;
 
   /** Is told the path of a force that fails. */
   Consumer<String> forceFailed = path -> {};
 
   /** Asked before every read: true makes it fail. */
-  BooleanSupplier failsToRead = () -> false;
+  public BooleanSupplier failsToRead = () -> false;
 
-  SimDisk(Random random) {
+  public SimDisk(Random random) {
     this.random = random;
   }
 
@@ -216,7 +216,7 @@ final class SimDisk implements Disk {
   }
 
   /** Bytes of all files. */
-  long used() {
+  public long used() {
     return names.values().stream().mapToLong(data -> data.size).sum();
   }
 
@@ -226,7 +226,7 @@ final class SimDisk implements Disk {
   }
 
   /** Returns the total size of the files whose paths start with the prefix. */
-  long used(String prefix) {
+  public long used(String prefix) {
     return names.entrySet().stream()
         .filter(file -> file.getKey().startsWith(prefix))
         .mapToLong(file -> file.getValue().size)
@@ -262,7 +262,7 @@ final class SimDisk implements Disk {
   }
 
   /** Power goes: unforced writes and names survive by chance. */
-  void loseUnforced() {
+  public void loseUnforced() {
     Map<Data, Boolean> torn = new HashMap<>();
     for (Data data : names.values()) {
       torn.computeIfAbsent(data, this::tear);
@@ -316,24 +316,24 @@ final class SimDisk implements Disk {
   }
 
   /** Everything is gone: a new disk. */
-  void wipe() {
+  public void wipe() {
     lost = false;
     names.clear();
     durableNames.clear();
   }
 
   /** How many files there are. */
-  long files() {
+  public long files() {
     return names.size();
   }
 
   /** How many of them have paths that begin so. */
-  long files(String prefix) {
+  public long files(String prefix) {
     return names.keySet().stream().filter(path -> path.startsWith(prefix)).count();
   }
 
   /** Makes all bytes of all files whose paths begin so worthless. */
-  void ruin(String prefix) {
+  public void ruin(String prefix) {
     names.forEach(
         (path, data) -> {
           if (path.startsWith(prefix)) {
@@ -347,7 +347,7 @@ final class SimDisk implements Disk {
   }
 
   /** Makes a file whose path begins so disappear; false if there is none. */
-  boolean lose(String prefix) {
+  public boolean lose(String prefix) {
     String path = names.tailMap(prefix, true).keySet().stream().findFirst().orElse("");
     if (!path.startsWith(prefix) || path.endsWith(".tmp")) {
       return false;
@@ -375,22 +375,22 @@ final class SimDisk implements Disk {
    * Flips one bit of a file whose path begins so, often of the newest; the path, or null. Never in
    * what was written last, which its owner could not tell from a torn write.
    */
-  @Nullable String flipBit(String prefix) {
+  public @Nullable String flipBit(String prefix) {
     return flipBit(path -> path.startsWith(prefix));
   }
 
   /** The same in a file that may be damaged. */
-  @Nullable String flipBit(Predicate<String> may) {
+  public @Nullable String flipBit(Predicate<String> may) {
     return damage(may, 0);
   }
 
   /** Makes a sector unreadable until it is written again, in the same way. */
-  @Nullable String loseSector(Predicate<String> may) {
+  public @Nullable String loseSector(Predicate<String> may) {
     return damage(may, 8);
   }
 
   /** Flips one bit or makes a sector unreadable, in the same way. */
-  @Nullable String damage(Predicate<String> may) {
+  public @Nullable String damage(Predicate<String> may) {
     return damage(may, 4);
   }
 
@@ -426,12 +426,12 @@ final class SimDisk implements Disk {
     return path.contains("/log-") && !path.startsWith("blocks/") ? data.newestWrite : data.size;
   }
 
-  List<String> paths(String prefix) {
+  public List<String> paths(String prefix) {
     return names.keySet().stream().filter(path -> path.startsWith(prefix)).toList();
   }
 
   /** A copy of a small file, as a look from outside finds it; empty if there is none. */
-  ByteBuffer contentOf(String path) {
+  public ByteBuffer contentOf(String path) {
     Data data = names.get(path);
     if (data == null) {
       return ByteBuffer.allocate(0);

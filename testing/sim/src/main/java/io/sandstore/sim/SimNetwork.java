@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * Links between simulated processes: frames are copied, delayed, and in bad weather lost, doubled
  * and reordered, which is worse than TCP does. One-way cuts drop everything silently.
  */
-final class SimNetwork {
+public final class SimNetwork {
 
   private record Port(SimProcess process, Consumer<Link> accept) {}
 
@@ -44,16 +44,16 @@ final class SimNetwork {
   private final List<End> ends = new ArrayList<>();
   double loss;
   double duplication;
-  long maxDelayNanos = 1_000_000;
+  public long maxDelayNanos = 1_000_000;
 
   /** Chance that a message of the log comes minutes late, of each type of message by itself. */
   double lateness;
 
   /** A frame that a process sent, whether it arrives or not. */
-  record Sent(SimProcess from, SimProcess to, Header header, Connection connection) {}
+  public record Sent(SimProcess from, SimProcess to, Header header, Connection connection) {}
 
   /** Two ends of a link. */
-  static final class Connection {
+  public static final class Connection {
     private boolean broken;
 
     /** Ids of the requests for a change that arrive twice. */
@@ -75,9 +75,9 @@ final class SimNetwork {
     }
   }
 
-  Consumer<Sent> observer = sent -> {};
+  public Consumer<Sent> observer = sent -> {};
 
-  SimNetwork(World world) {
+  public SimNetwork(World world) {
     this.world = world;
   }
 
@@ -101,12 +101,12 @@ final class SimNetwork {
     };
   }
 
-  void cut(String from, String to) {
+  public void cut(String from, String to) {
     cuts.add(from + ">" + to);
   }
 
   /** Payloads from and to a process pass at this rate from now on, all of them together. */
-  void throttle(String process, long bytesPerSecond) {
+  public void throttle(String process, long bytesPerSecond) {
     cables.put(process, new Cable(bytesPerSecond));
   }
 
@@ -124,12 +124,12 @@ final class SimNetwork {
     }
   }
 
-  void heal() {
+  public void heal() {
     cuts.clear();
   }
 
   /** What a dead process leaves behind: its links break, sooner or later. */
-  void drop(SimProcess process) {
+  public void drop(SimProcess process) {
     for (End end : List.copyOf(ends)) {
       if (end.process == process) {
         end.close();

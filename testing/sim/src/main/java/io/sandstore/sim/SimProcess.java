@@ -23,7 +23,7 @@ import java.util.function.Predicate;
  * A process: threads that all stop at once when it is killed, and stand still while it is paused. A
  * killed process's threads are simply never run again.
  */
-final class SimProcess {
+public final class SimProcess {
 
   /**
    * How a machine's clocks run; it outlives the processes on it.
@@ -42,8 +42,8 @@ final class SimProcess {
   private static final long WALL_EPOCH_MILLIS = 1_700_000_000_000L;
   private static final Duration MONITOR_TIMEOUT = Duration.ofSeconds(30);
 
-  final String name;
-  final Host host;
+  public final String name;
+  public final Host host;
   private final World world;
   final Clocks clocks;
   private final ArrayDeque<Runnable> held = new ArrayDeque<>();
@@ -58,10 +58,10 @@ final class SimProcess {
   long slownessNanos;
 
   /** Who it is to those at the other end of its links. */
-  Proof proof = new Proof.None();
+  public Proof proof = new Proof.None();
 
   /** Below this its state has room. */
-  long stateBytesMax = Long.MAX_VALUE;
+  public long stateBytesMax = Long.MAX_VALUE;
 
   /** A further limit, which other nodes learn of and which must not change once it runs. */
   long heapBytes = Long.MAX_VALUE;
@@ -69,7 +69,7 @@ final class SimProcess {
   /** How often a thread of this process began, or went on after it had waited. */
   private long handOvers;
 
-  SimProcess(World world, String name, SimNetwork network) {
+  public SimProcess(World world, String name, SimNetwork network) {
     this(world, name, network, new Clocks());
   }
 
@@ -113,7 +113,7 @@ final class SimProcess {
   }
 
   /** Parks the calling thread, which is one of this process, in the world's time. */
-  void park(long worldNanos) {
+  public void park(long worldNanos) {
     CompletableFuture<Boolean> over = new CompletableFuture<>();
     world.after(worldNanos, () -> over.complete(true));
     over.join();
@@ -141,7 +141,7 @@ final class SimProcess {
     return cause.map(type::cast).filter(matches).isPresent();
   }
 
-  void kill() {
+  public void kill() {
     alive = false;
     held.clear();
   }
@@ -160,11 +160,11 @@ final class SimProcess {
     killSelf();
   }
 
-  void pause() {
+  public void pause() {
     paused = true;
   }
 
-  void resume() {
+  public void resume() {
     paused = false;
     while (!held.isEmpty()) {
       schedule(held.pollFirst());

@@ -78,7 +78,7 @@ public final class Simulation {
   /** A run that must corrupt a block takes up to so many times its steps. */
   private static final int EXTENSION_MAX = 50;
 
-  static final long ROOMY = Long.MAX_VALUE;
+  public static final long ROOMY = Long.MAX_VALUE;
 
   /** Something that must never happen, with the seed that shows it. */
   public static final class Violation extends AssertionError {

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The JDK has no public way to give virtual threads a scheduler; its own tests use the
  * constructor that {@link SimThread} finds, which needs {@code --add-opens java.base/java.lang}.
  */
-final class World {
+public final class World {
 
   private record Timer(long atNanos, long order, Runnable action) {}
 
@@ -32,11 +32,11 @@ final class World {
   private volatile @Nullable Thread runner;
   private volatile String disturbedBy = "";
 
-  World(long seed) {
+  public World(long seed) {
     this.random = new Random(seed);
   }
 
-  long nowNanos() {
+  public long nowNanos() {
     return nowNanos;
   }
 
@@ -57,7 +57,7 @@ final class World {
     timers.add(new Timer(Math.max(whenNanos, nowNanos), order++, action));
   }
 
-  void after(long nanos, Runnable action) {
+  public void after(long nanos, Runnable action) {
     at(nowNanos + nanos, action);
   }
 
@@ -76,7 +76,7 @@ final class World {
   }
 
   /** Runs until the condition holds or the time is over; false if it was over. */
-  boolean run(long limitNanos, java.util.function.BooleanSupplier until) {
+  public boolean run(long limitNanos, java.util.function.BooleanSupplier until) {
     runner = Thread.currentThread();
     long end = nowNanos + limitNanos;
     while (!until.getAsBoolean()) {

@@ -13,13 +13,14 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import org.slf4j.LoggerFactory;
 
 /** Collects the audit events of one caller from all nodes in this process, until it is closed. */
-final class AuditEvents extends UnsynchronizedAppenderBase<ILoggingEvent> implements AutoCloseable {
+public final class AuditEvents extends UnsynchronizedAppenderBase<ILoggingEvent>
+    implements AutoCloseable {
 
   private final Logger logger = (Logger) LoggerFactory.getLogger(Audit.LOGGER);
   private final Queue<String> events = new ConcurrentLinkedQueue<>();
   private final String who;
 
-  AuditEvents(String who) {
+  public AuditEvents(String who) {
     this.who = who;
     start();
     logger.setAdditive(false);
@@ -42,7 +43,7 @@ final class AuditEvents extends UnsynchronizedAppenderBase<ILoggingEvent> implem
   }
 
   /** Returns each event's operation, files and outcome. */
-  List<String> all() {
+  public List<String> all() {
     return List.copyOf(events);
   }
 

@@ -18,22 +18,22 @@ import java.util.Random;
 import java.util.stream.IntStream;
 
 /** A simulated cluster whose client's requests are counted. */
-final class BatchCluster {
+public final class BatchCluster {
 
-  interface Action {
+  public interface Action {
     void run() throws Exception;
   }
 
-  final CalmCluster nodes;
-  final List<Header.BodyCase> requests = new ArrayList<>();
-  Host host;
-  SandstoreClient client;
+  public final CalmCluster nodes;
+  public final List<Header.BodyCase> requests = new ArrayList<>();
+  public Host host;
+  public SandstoreClient client;
 
-  BatchCluster(CalmCluster nodes) {
+  public BatchCluster(CalmCluster nodes) {
     this.nodes = nodes;
   }
 
-  void run(Action action) throws Exception {
+  public void run(Action action) throws Exception {
     nodes.run(
         test -> {
           host = test;
@@ -50,18 +50,18 @@ final class BatchCluster {
         });
   }
 
-  int count(Header.BodyCase request) {
+  public int count(Header.BodyCase request) {
     return Collections.frequency(requests, request);
   }
 
-  static byte[] content(int seed, int length) {
+  public static byte[] content(int seed, int length) {
     byte[] bytes = new byte[length];
     new Random(seed).nextBytes(bytes);
     return bytes;
   }
 
   /** Writes {@code /d/0}, {@code /d/1} and so on, in as few batches as possible. */
-  List<BatchItem> fill(int count, int length) throws IOException {
+  public List<BatchItem> fill(int count, int length) throws IOException {
     BatchWriter batch = new BatchWriter(client);
     for (int i = 0; i < count; i++) {
       NewFile file = NewFile.of("/d/" + i, content(i, length));
@@ -74,7 +74,7 @@ final class BatchCluster {
     return IntStream.range(0, count).mapToObj(i -> BatchItem.of("/d/" + i)).toList();
   }
 
-  void write(String path, long offset, byte[] bytes) throws IOException {
+  public void write(String path, long offset, byte[] bytes) throws IOException {
     try (SandFile file = client.open(path, EnumSet.of(OpenFlag.O_CREAT, OpenFlag.O_WRONLY), 0600)) {
       file.write(ByteBuffer.wrap(bytes), offset);
     }

@@ -63,13 +63,13 @@ import java.util.stream.IntStream;
  * The shipped block planes and namespaces on simulated hosts, joined by a log that the test
  * controls: it changes the members, delays commands and lets a node lag.
  */
-final class BlockCluster {
-  static final int BLOCK = 64 << 10;
+public final class BlockCluster {
+  public static final int BLOCK = 64 << 10;
 
-  final World world = new World(1);
-  final SimNetwork network = new SimNetwork(world);
-  final List<Node> nodes = new ArrayList<>();
-  final Map<String, String> settings =
+  public final World world = new World(1);
+  public final SimNetwork network = new SimNetwork(world);
+  public final List<Node> nodes = new ArrayList<>();
+  public final Map<String, String> settings =
       new HashMap<>(
           Map.of(
               "SANDSTORE_RESERVE_MB",
@@ -80,20 +80,20 @@ final class BlockCluster {
               "1000000"));
 
   /** The state at the end of the log. */
-  final Namespace committed;
+  public final Namespace committed;
 
-  Duration moveDelay = Duration.ZERO;
-  Duration repairDelay = Duration.ZERO;
-  long moveCommands;
-  long bytesMoved;
-  long rowsScanned;
+  public Duration moveDelay = Duration.ZERO;
+  public Duration repairDelay = Duration.ZERO;
+  public long moveCommands;
+  public long bytesMoved;
+  public long rowsScanned;
 
   private final List<Consumer<Namespace>> log = new ArrayList<>();
   private final String profile;
   private final long inode;
 
   /** Starts three voters. */
-  BlockCluster(String profile, String... zones) {
+  public BlockCluster(String profile, String... zones) {
     this.profile = profile;
     int replicas =
         Profile.named(profile).parts().stream()
@@ -124,7 +124,7 @@ final class BlockCluster {
         sink, whereabouts, FeatureLevel.newest(), FeatureLevel.newest(), Optional.empty());
   }
 
-  Node add(String zone) {
+  public Node add(String zone) {
     int slot = nodes.size();
     Node node =
         new Node(
@@ -142,13 +142,13 @@ final class BlockCluster {
     return node;
   }
 
-  void growTo(int size) {
+  public void growTo(int size) {
     while (nodes.size() < size) {
       add(nodes.get(nodes.size() % 3).member.getZone());
     }
   }
 
-  void configure(Configuration members) {
+  public void configure(Configuration members) {
     committed.configure(members);
     append(namespace -> namespace.configure(members));
   }
@@ -166,7 +166,7 @@ final class BlockCluster {
   }
 
   /** Writes blocks through the first node, and raises the floor so that the collector sees them. */
-  void write(int blocks) {
+  public void write(int blocks) {
     Node node = nodes.getFirst();
     node.run(
         () -> {
@@ -187,7 +187,7 @@ final class BlockCluster {
             .setRaiseBlockFloor(RaiseBlockFloor.newBuilder().setFloor(committed.lastBlock() + 1)));
   }
 
-  void writeInline(int blocks, int length) {
+  public void writeInline(int blocks, int length) {
     for (int i = 0; i < blocks; i++) {
       appendToFile(Write.newBuilder().setInlineData(ByteString.copyFrom(new byte[length])));
     }
@@ -201,15 +201,15 @@ final class BlockCluster {
         .isEmpty();
   }
 
-  List<Catalog.Row> rows() {
+  public List<Catalog.Row> rows() {
     return committed.rowsAfter(0, Integer.MAX_VALUE);
   }
 
-  void pass(int seconds) {
+  public void pass(int seconds) {
     world.run(Duration.ofSeconds(seconds).toNanos(), () -> false);
   }
 
-  void await(String what, int seconds, BooleanSupplier condition) {
+  public void await(String what, int seconds, BooleanSupplier condition) {
     for (int i = 0; i < seconds && !condition.getAsBoolean(); i++) {
       pass(1);
     }
@@ -217,7 +217,7 @@ final class BlockCluster {
   }
 
   /** Waits until nothing is left to move, and checks that each disk has exactly its blocks. */
-  void settle() {
+  public void settle() {
     pass(1);
     List<Node> running = nodes.stream().filter(node -> node.process.alive()).toList();
     await(
@@ -232,10 +232,10 @@ final class BlockCluster {
   }
 
   /** One member. Its disk outlives its processes. */
-  final class Node implements Cluster, RpcServer.Handler, Telemetry {
-    final Member member;
-    final SimDisk disk = new SimDisk(new Random(1));
-    BlockPlane plane;
+  public final class Node implements Cluster, RpcServer.Handler, Telemetry {
+    public final Member member;
+    public final SimDisk disk = new SimDisk(new Random(1));
+    public BlockPlane plane;
     private BackgroundBudget budget;
 
     /** The length of the log that has reached this node. */
@@ -250,15 +250,15 @@ final class BlockCluster {
       this.member = member;
     }
 
-    long held() {
+    public long held() {
       return committed.census().heldBy(member).blocks();
     }
 
-    long stored() {
+    public long stored() {
       return plane.health().blocks();
     }
 
-    void change(UnaryOperator<Member.Builder> change) {
+    public void change(UnaryOperator<Member.Builder> change) {
       Configuration.Builder members = committed.configuration().toBuilder();
       members.getMembersBuilderList().stream()
           .filter(other -> other.getId() == member.getId())
@@ -269,19 +269,19 @@ final class BlockCluster {
       configure(members.build());
     }
 
-    void lag(boolean lags) {
+    public void lag(boolean lags) {
       received = lags ? log.size() : Integer.MAX_VALUE;
       appended.offer(true);
     }
 
-    void losePower() {
+    public void losePower() {
       process.kill();
       network.drop(process);
       disk.loseUnforced();
     }
 
     /** Starts a process that replays the whole log, and takes this long for each entry. */
-    void start(Duration perEntry) {
+    public void start(Duration perEntry) {
       process = new SimProcess(world, self(), network, new SimProcess.Clocks(), this);
       appended = new Mailbox<>(process.host.clock(), 1);
       peers.clear();
@@ -343,7 +343,7 @@ final class BlockCluster {
     }
 
     /** Runs a step on a thread of this node, to its end. */
-    void run(SimCluster.Step step) {
+    public void run(SimCluster.Step step) {
       CompletableFuture<Boolean> done = new CompletableFuture<>();
       process
           .host
@@ -363,12 +363,12 @@ final class BlockCluster {
     }
 
     /** Keeps this node busy with clients from now on. */
-    void serveClients() {
+    public void serveClients() {
       budget.recordClientActivity();
       world.after(Duration.ofMillis(100).toNanos(), this::serveClients);
     }
 
-    void readAll() {
+    public void readAll() {
       run(
           () -> {
             for (Catalog.Row row : rows()) {

@@ -27,13 +27,13 @@ import java.util.stream.IntStream;
  * Three shipped nodes and some clients in virtual time, without any fault but those that a test
  * makes: hours pass in seconds, and the same test always runs the same way.
  */
-final class CalmCluster {
+public final class CalmCluster {
 
   private static final List<String> NAMES = List.of("sandstore-0", "sandstore-1", "sandstore-2");
   private static final Duration LIMIT = Duration.ofDays(2);
 
   /** What a test does, on a thread of a process of its own. */
-  interface Task {
+  public interface Task {
     void run(Host host) throws Exception;
   }
 
@@ -51,27 +51,27 @@ final class CalmCluster {
   /**
    * @param settings variables of the nodes that differ from their defaults
    */
-  CalmCluster(Map<String, String> settings) {
+  public CalmCluster(Map<String, String> settings) {
     this(settings, Build.THIS);
   }
 
   /** One in which other things happen at the same time. */
-  CalmCluster(Map<String, String> settings, long seed) {
+  public CalmCluster(Map<String, String> settings, long seed) {
     this(settings, seed, NAMES.size());
   }
 
-  CalmCluster(Map<String, String> settings, long seed, int nodes) {
+  public CalmCluster(Map<String, String> settings, long seed, int nodes) {
     this(settings, Build.THIS, name -> Telemetry.NONE, seed, nodes);
   }
 
-  CalmCluster(Map<String, String> settings, Build build) {
+  public CalmCluster(Map<String, String> settings, Build build) {
     this(settings, build, name -> Telemetry.NONE);
   }
 
   /**
    * @param telemetry of the process of a name: a node's, or "client"
    */
-  CalmCluster(Map<String, String> settings, Function<String, Telemetry> telemetry) {
+  public CalmCluster(Map<String, String> settings, Function<String, Telemetry> telemetry) {
     this(settings, Build.THIS, telemetry);
   }
 
@@ -123,21 +123,21 @@ final class CalmCluster {
     return name + ":9070";
   }
 
-  static String seeds() {
+  public static String seeds() {
     return String.join(",", NAMES.stream().map(CalmCluster::address).toList());
   }
 
   /** Starts a node on what its disk holds; it may be running: then nothing more happens to that. */
-  void start(String name) {
+  public void start(String name) {
     start(name, Build.THIS);
   }
 
-  void start(String name, Build build) {
+  public void start(String name, Build build) {
     start(name, build, Map.of());
   }
 
   /** With variables that differ from those that the cluster began with. */
-  void start(String name, Map<String, String> more) {
+  public void start(String name, Map<String, String> more) {
     start(name, Build.THIS, more);
   }
 
@@ -171,18 +171,18 @@ final class CalmCluster {
   }
 
   /** Tells of every frame from now on. */
-  void observe(Consumer<SimNetwork.Sent> observer) {
+  public void observe(Consumer<SimNetwork.Sent> observer) {
     network.observer = observer;
   }
 
   /** The test's process and a node do not hear each other any more. */
-  void cutOff(String name) {
+  public void cutOff(String name) {
     network.cut("client", name);
     network.cut(name, "client");
   }
 
   /** Another process and these nodes do not hear each other any more. */
-  void cutOff(String process, List<String> names) {
+  public void cutOff(String process, List<String> names) {
     for (String name : names) {
       network.cut(process, name);
       network.cut(name, process);
@@ -190,7 +190,7 @@ final class CalmCluster {
   }
 
   /** A node and the others do not hear each other any more; the test's process hears all. */
-  void isolate(String name) {
+  public void isolate(String name) {
     for (String other : names) {
       if (!other.equals(name)) {
         network.cut(other, name);
@@ -199,22 +199,22 @@ final class CalmCluster {
     }
   }
 
-  void heal() {
+  public void heal() {
     network.heal();
   }
 
   /** Messages take a microsecond from now on: next to nothing else happens meanwhile. */
-  void hurryMessages() {
+  public void hurryMessages() {
     network.maxDelayNanos = 1_000;
   }
 
   /** Delays each further message by a random time up to this one. */
-  void delayMessages(Duration max) {
+  public void delayMessages(Duration max) {
     network.maxDelayNanos = max.toNanos();
   }
 
   /** Each force of a node takes so long from now on. */
-  void slowForces(String name, Duration time) {
+  public void slowForces(String name, Duration time) {
     SimProcess process = processes.get(name);
     disks.get(name).observer =
         (change, path) -> {
@@ -230,18 +230,18 @@ final class CalmCluster {
   }
 
   /** All processes stand still for a while, as on machines that sleep. */
-  void pauseAll(Duration time) {
+  public void pauseAll(Duration time) {
     names.forEach(name -> pause(name, time));
   }
 
-  void pause(String name, Duration time) {
+  public void pause(String name, Duration time) {
     SimProcess process = processes.get(name);
     process.pause();
     world.after(time.toNanos(), process::resume);
   }
 
   /** As {@link #pause}, but the node's monotonic clock stops as well. */
-  void suspend(String name, Duration time) {
+  public void suspend(String name, Duration time) {
     SimProcess process = processes.get(name);
     process.pause();
     world.after(
@@ -253,77 +253,77 @@ final class CalmCluster {
   }
 
   /** Begins a process beside the test's own, another client's for instance. */
-  Host begin(String name) {
+  public Host begin(String name) {
     processes.put(name, process(name));
     return processes.get(name).host;
   }
 
   /** As {@link #begin(String)}, for a process that has a certificate. */
-  Host begin(String name, Proof proof) {
+  public Host begin(String name, Proof proof) {
     Host host = begin(name);
     processes.get(name).proof = proof;
     return host;
   }
 
   /** Ends one of those by force; what it has sent arrives. */
-  void end(String name) {
+  public void end(String name) {
     processes.get(name).kill();
     network.drop(processes.get(name));
   }
 
   /** Ends a node by force; what it had forced stays. */
-  void kill(String name) {
+  public void kill(String name) {
     end(name);
     disks.get(name).loseUnforced();
     nodes.remove(name);
   }
 
   /** Leaves no memory for the state to grow. */
-  void fillMemory() {
+  public void fillMemory() {
     names.forEach(name -> processes.get(name).stateBytesMax = inspect(name).namespace().bytes());
   }
 
-  SimDisk disk(String name) {
+  public SimDisk disk(String name) {
     return disks.get(name);
   }
 
-  void wipe(String name) {
+  public void wipe(String name) {
     disks.get(name).wipe();
   }
 
   /** Why a node's process ended itself; empty if it did not. */
-  String haltedBy(String name) {
+  public String haltedBy(String name) {
     return processes.get(name).haltedBy();
   }
 
-  Node node(String name) {
+  public Node node(String name) {
     return nodes.get(name);
   }
 
-  void restartAll() {
+  public void restartAll() {
     names.forEach(this::kill);
     names.forEach(name -> start(name));
   }
 
   /** From now on this node's wall clock shows so much more than real time. */
-  void setWallOffset(String name, Duration offset) {
+  public void setWallOffset(String name, Duration offset) {
     wallOffsets.put(name, offset.toMillis());
     processes.get(name).clocks.wallMillis = offset.toMillis();
   }
 
-  List<String> names() {
+  public List<String> names() {
     return names;
   }
 
   /** What runs and belongs to the cluster. */
-  List<Inspection> inspections() {
+  public List<Inspection> inspections() {
     List<Inspection> all = new ArrayList<>();
     nodes.values().forEach(node -> node.inspect().ifPresent(all::add));
     return all;
   }
 
   /** The name of the node that leads. */
-  String primary(Host host) throws InterruptedException {
+  public String primary(Host host) throws InterruptedException {
     while (true) {
       for (Map.Entry<String, Node> entry : nodes.entrySet()) {
         if (entry.getValue().inspect().map(Inspection::serves).orElse(false)) {
@@ -335,24 +335,24 @@ final class CalmCluster {
   }
 
   /** Waits until every node belongs to the cluster and is whole. */
-  void awaitAll(Host host) throws InterruptedException {
+  public void awaitAll(Host host) throws InterruptedException {
     while (inspections().size() < names.size()
         || !inspections().stream().allMatch(Inspection::ready)) {
       host.clock().sleep(Duration.ofMillis(50));
     }
   }
 
-  Inspection inspect(String name) {
+  public Inspection inspect(String name) {
     return nodes.get(name).inspect().orElseThrow();
   }
 
-  static SandstoreClient client(Host host) {
+  public static SandstoreClient client(Host host) {
     return new SandstoreClient(
         host, ClientConfig.of(seeds()).withBlockBytes(64 << 10).withInlineBytes(4 << 10));
   }
 
   /** Runs a task as a client's process until it returns or throws. */
-  void run(Task task) throws Exception {
+  public void run(Task task) throws Exception {
     SimProcess process = process("client");
     processes.put("client", process);
     CompletableFuture<Boolean> done = new CompletableFuture<>();

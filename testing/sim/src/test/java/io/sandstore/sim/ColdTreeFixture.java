@@ -14,15 +14,15 @@ import java.util.Optional;
 import java.util.Set;
 
 /** Trees that the mount has not cached, behind a link with a round trip of about 8 ms. */
-abstract class ColdTreeFixture extends WriteBackFixture {
+public abstract class ColdTreeFixture extends WriteBackFixture {
   // What the mount has sent.
-  int queries;
-  int reads;
-  long readBytes;
-  final Set<Long> reportedAsRead = new HashSet<>();
+  public int queries;
+  public int reads;
+  public long readBytes;
+  public final Set<Long> reportedAsRead = new HashSet<>();
 
   /** Creates files below /d/t as another client, and returns their paths relative to /d. */
-  List<String> tree(int directories, int filesEach, int bytes) throws Exception {
+  public List<String> tree(int directories, int filesEach, int bytes) throws Exception {
     List<String> paths = new ArrayList<>();
     try (SandstoreClient writer = new SandstoreClient(host, ClientConfig.of(CalmCluster.seeds()))) {
       KernelCalls calls =
@@ -50,18 +50,18 @@ abstract class ColdTreeFixture extends WriteBackFixture {
     return paths;
   }
 
-  static String contents(String path, int bytes) {
+  public static String contents(String path, int bytes) {
     return path + ".".repeat(bytes - path.length());
   }
 
-  KernelCalls secondMount() {
+  public KernelCalls secondMount() {
     SandstoreClient second = CalmCluster.client(cluster.begin("second"));
     return new KernelCalls(
         InodeCache.enable(second, InodeCache.Listener.NONE), second.as(ROOT), mount.root());
   }
 
   /** Lists a tree like ls -lR, and returns its paths with each directory after its entries. */
-  static List<String> walk(KernelCalls calls, String path) throws IOException {
+  public static List<String> walk(KernelCalls calls, String path) throws IOException {
     List<String> paths = new ArrayList<>();
     if (calls.stat(path).isDirectory()) {
       for (String name : calls.list(path)) {

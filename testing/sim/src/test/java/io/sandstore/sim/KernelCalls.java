@@ -18,9 +18,9 @@ import java.util.EnumSet;
 import java.util.List;
 
 /** Calls a caching client as a mount does: it looks up each name, and then acts by inode. */
-record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
+public record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
 
-  FileStat stat(String path) throws IOException {
+  public FileStat stat(String path) throws IOException {
     FileStat at = cache.stat(root).stat();
     for (String name : path.split("/", -1)) {
       at = name.isEmpty() ? at : cache.lookup(caller, at.inode(), name).stat();
@@ -44,15 +44,15 @@ record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
     return path.substring(path.lastIndexOf('/') + 1);
   }
 
-  void mkdir(String path, int mode) throws IOException {
+  public void mkdir(String path, int mode) throws IOException {
     parent(path).mkdir(name(path), mode);
   }
 
-  void symlink(String target, String path) throws IOException {
+  public void symlink(String target, String path) throws IOException {
     parent(path).symlink(target, name(path));
   }
 
-  void create(String path, int mode, String text) throws IOException {
+  public void create(String path, int mode, String text) throws IOException {
     var flags = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
     try (SandFile file = parent(path).open(name(path), flags, mode)) {
       file.write(ByteBuffer.wrap(text.getBytes(UTF_8)));
@@ -60,7 +60,7 @@ record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
   }
 
   /** A negative offset appends. */
-  void write(String path, long offset, String text) throws IOException {
+  public void write(String path, long offset, String text) throws IOException {
     var flags =
         offset < 0
             ? EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_APPEND)
@@ -70,7 +70,7 @@ record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
     }
   }
 
-  String read(String path) throws IOException {
+  public String read(String path) throws IOException {
     FileStat stat = stat(path);
     try (SandFile file = caller.open(stat.inode(), EnumSet.of(OpenFlag.O_RDONLY))) {
       cache.cacheSmallReads(file);
@@ -79,38 +79,38 @@ record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
     }
   }
 
-  void rewrite(String path, String text) throws IOException {
+  public void rewrite(String path, String text) throws IOException {
     try (SandFile file =
         caller.open(stat(path).inode(), EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_TRUNC))) {
       file.write(ByteBuffer.wrap(text.getBytes(UTF_8)));
     }
   }
 
-  void truncate(String path, long size) throws IOException {
+  public void truncate(String path, long size) throws IOException {
     caller.inode(stat(path).inode()).setattr(AttributeChange.NONE, size);
   }
 
-  void setattr(String path, AttributeChange change) throws IOException {
+  public void setattr(String path, AttributeChange change) throws IOException {
     caller.inode(stat(path).inode()).setattr(change);
   }
 
-  void link(String existing, String path) throws IOException {
+  public void link(String existing, String path) throws IOException {
     caller.inode(stat(existing).inode()).link(parent(path), name(path));
   }
 
-  void unlink(String path) throws IOException {
+  public void unlink(String path) throws IOException {
     parent(path).unlink(name(path));
   }
 
-  void rmdir(String path) throws IOException {
+  public void rmdir(String path) throws IOException {
     parent(path).rmdir(name(path));
   }
 
-  void rename(String from, String to, boolean noReplace) throws IOException {
+  public void rename(String from, String to, boolean noReplace) throws IOException {
     parent(from).rename(name(from), parent(to), name(to), noReplace);
   }
 
-  List<String> list(String path) throws IOException {
+  public List<String> list(String path) throws IOException {
     return cache.list(caller, stat(path).inode(), "").entries().stream()
         .map(DirectoryPage.Entry::name)
         .toList();

@@ -6,7 +6,7 @@ import java.util.Map;
 /** An eviction policy for tests, which has a fault for one size. */
 public final class LargestFirst implements EvictionPolicy.Provider {
 
-  static final int FAILS_FOR_BYTES = 59_999;
+  public static final int FAILS_FOR_BYTES = 59_999;
 
   @Override
   public String name() {

@@ -14,13 +14,13 @@ import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 
 /** A bug in a copy of shipped sources, compiled, for processes that find it before the shipped. */
-final class Planted {
+public final class Planted {
 
   /** One place of a bug: this text, which the source has once, becomes the other. */
-  record Edit(Path source, String find, String replacement) {
+  public record Edit(Path source, String find, String replacement) {
 
     /** Applies this edit to the copy of its source in a directory, creating the copy if needed. */
-    void apply(Path directory) throws IOException {
+    public void apply(Path directory) throws IOException {
       Path planted = directory.resolve(source.getFileName());
       String before = Files.readString(Files.exists(planted) ? planted : source);
       int matches = before.split(Pattern.quote(find), -1).length - 1;
@@ -30,7 +30,7 @@ final class Planted {
   }
 
   /** How a process ended, and what it printed. */
-  record Ended(int status, String output) {}
+  public record Ended(int status, String output) {}
 
   /** For a process of some seconds the thorough compiler costs more than it gains. */
   static final String SHORT_LIVED = "-XX:TieredStopAtLevel=1";
@@ -43,7 +43,7 @@ final class Planted {
   /**
    * @param directory empty, for this bug alone
    */
-  Planted(Path directory, List<Edit> edits) throws IOException {
+  public Planted(Path directory, List<Edit> edits) throws IOException {
     this.directory = directory;
     this.classes = Files.createDirectory(directory.resolve("classes"));
     Path sources = Files.createDirectory(directory.resolve("sources"));
@@ -62,13 +62,19 @@ final class Planted {
         .isZero();
   }
 
-  static Edit edit(String module, String file, String find, String replacement) {
-    Path source = module(module).resolve("src/main/java/io/sandstore/" + file + ".java");
+  public static Edit edit(String file, String find, String replacement) {
+    Path source =
+        Stream.of("core", "server", "clients")
+            .flatMap(group -> Stream.of(new File("../..", group).listFiles()))
+            .map(module -> module.toPath().resolve("src/main/java/io/sandstore/" + file + ".java"))
+            .filter(Files::exists)
+            .findAny()
+            .orElseThrow(() -> new AssertionError("no source " + file));
     return new Edit(source, find, replacement);
   }
 
   /** Returns the directory of the shipped module with this name. */
-  static Path module(String name) {
+  public static Path module(String name) {
     return Stream.of("core", "server", "clients")
         .map(group -> Path.of("../..", group, name))
         .filter(Files::isDirectory)
@@ -81,7 +87,7 @@ final class Planted {
    *
    * @param more what else the program needs on its class path
    */
-  Ended run(List<Path> more, Class<?> program, String... arguments) throws Exception {
+  public Ended run(List<Path> more, Class<?> program, String... arguments) throws Exception {
     List<String> path = new ArrayList<>(List.of(classes.toString()));
     more.forEach(entry -> path.add(entry.toString()));
     path.add(CLASS_PATH);

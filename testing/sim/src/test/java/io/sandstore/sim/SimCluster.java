@@ -32,40 +32,40 @@ import org.jspecify.annotations.Nullable;
 /**
  * Three simulated nodes of the shipped wiring and one client, for a test that says what happens.
  */
-final class SimCluster {
+public final class SimCluster {
 
-  static final List<String> NAMES = List.of("n-0", "n-1", "n-2");
+  public static final List<String> NAMES = List.of("n-0", "n-1", "n-2");
 
-  final World world;
-  final Map<String, SimDisk> disks = new LinkedHashMap<>();
-  final SandstoreClient client;
+  public final World world;
+  public final Map<String, SimDisk> disks = new LinkedHashMap<>();
+  public final SandstoreClient client;
   private final long seed;
   private final List<String> names;
   private final UnaryOperator<String> profiles;
-  final SimNetwork network;
-  final SimProcess clientProcess;
+  public final SimNetwork network;
+  public final SimProcess clientProcess;
   private final SimViews records;
   private final Map<String, SimProcess> processes = new LinkedHashMap<>();
   private final Map<String, Node> nodes = new LinkedHashMap<>();
   private long stateBytesMax = Long.MAX_VALUE;
 
   /** The settings with which a node starts, by name. */
-  Function<String, MemberSettings> settings = _ -> MemberSettings.STANDARD;
+  public Function<String, MemberSettings> settings = _ -> MemberSettings.STANDARD;
 
   /** The disk limits with which a node starts. */
-  SpaceLimits space = SpaceLimits.NONE;
+  public SpaceLimits space = SpaceLimits.NONE;
 
-  Build build = Build.THIS;
+  public Build build = Build.THIS;
 
   /** Changes the profile with which a node starts. */
-  UnaryOperator<Profile> adapt = UnaryOperator.identity();
+  public UnaryOperator<Profile> adapt = UnaryOperator.identity();
 
-  SimCluster(long seed) {
+  public SimCluster(long seed) {
     this(seed, NAMES, name -> "raft");
   }
 
   /** Nodes of a profile each. */
-  SimCluster(long seed, List<String> names, UnaryOperator<String> profiles) {
+  public SimCluster(long seed, List<String> names, UnaryOperator<String> profiles) {
     this.seed = seed;
     this.names = names;
     this.profiles = profiles;
@@ -81,7 +81,7 @@ final class SimCluster {
   }
 
   /** One that has seen nothing yet. */
-  SandstoreClient anotherClient() {
+  public SandstoreClient anotherClient() {
     return anotherClient(
         ClientConfig.of(seeds())
             .withTimeout(Duration.ofSeconds(30))
@@ -89,11 +89,11 @@ final class SimCluster {
             .withInlineBytes(4 << 10));
   }
 
-  SandstoreClient anotherClient(ClientConfig config) {
+  public SandstoreClient anotherClient(ClientConfig config) {
     return new SandstoreClient(clientProcess.host, config);
   }
 
-  String seeds() {
+  public String seeds() {
     return String.join(",", members().values());
   }
 
@@ -133,13 +133,13 @@ final class SimCluster {
   }
 
   /** Starts a node that is not a founder, with an empty disk. */
-  void add(String name) {
+  public void add(String name) {
     disks.put(name, new SimDisk(new Random(seed)));
     boot(name);
   }
 
   /** From now on states have room below this. */
-  void limitStates(long bytes) {
+  public void limitStates(long bytes) {
     stateBytesMax = bytes;
     processes.values().forEach(process -> process.stateBytesMax = bytes);
   }
@@ -164,7 +164,7 @@ final class SimCluster {
   }
 
   /** Nothing reaches anybody, for so long. */
-  void cutAllLinks(Duration time) {
+  public void cutAllLinks(Duration time) {
     List<String> all = new ArrayList<>(disks.keySet());
     all.add("client");
     all.forEach(from -> all.forEach(to -> network.cut(from, to)));
@@ -175,20 +175,20 @@ final class SimCluster {
   }
 
   /** For so long nobody has the memory that it takes to ask for the records of all. */
-  void lackMemoryForRecords(Duration time) {
+  public void lackMemoryForRecords(Duration time) {
     records.lacksMemory = true;
     world.run(time.toNanos(), () -> false);
     records.lacksMemory = false;
   }
 
   /** Ends a process, for as long as the test wants. */
-  void kill(String name) {
+  public void kill(String name) {
     processes.get(name).kill();
     network.drop(processes.get(name));
     nodes.remove(name);
   }
 
-  void restart(String name, boolean power) {
+  public void restart(String name, boolean power) {
     kill(name);
     if (power) {
       disks.get(name).loseUnforced();
@@ -197,18 +197,18 @@ final class SimCluster {
   }
 
   /** Ends a process from one of its own threads, to which this call does not return. */
-  void killFromWithin(String name) {
+  public void killFromWithin(String name) {
     processes.get(name).killSelf();
   }
 
   /** Restarts a node with this much memory for its state. */
-  void restartWithHeap(String name, long bytes) {
+  public void restartWithHeap(String name, long bytes) {
     restart(name, false);
     processes.get(name).heapBytes = bytes;
   }
 
   /** The node that takes commands. */
-  String primary() {
+  public String primary() {
     awaitWhole();
     return nodes.entrySet().stream()
         .filter(node -> node.getValue().inspect().map(Inspection::serves).orElse(false))
@@ -222,36 +222,36 @@ final class SimCluster {
    *
    * @param from as which node to greet; empty: as a client
    */
-  RpcClient link(String name, String from) {
+  public RpcClient link(String name, String from) {
     return link(name, Hello.newBuilder().setFrom(from).build());
   }
 
-  RpcClient link(String name, Hello hello) {
+  public RpcClient link(String name, Hello hello) {
     return new RpcClient(clientProcess.host, name + ":9070", () -> hello);
   }
 
-  Deadline deadline(Duration fromNow) {
+  public Deadline deadline(Duration fromNow) {
     return clientProcess.host.clock().deadline(fromNow);
   }
 
-  Node node(String name) {
+  public Node node(String name) {
     return Objects.requireNonNull(nodes.get(name));
   }
 
   /** Why a node's process ended itself; empty if it did not. */
-  String haltedBy(String name) {
+  public String haltedBy(String name) {
     return Objects.requireNonNull(processes.get(name)).haltedBy();
   }
 
   /** What runs, of the nodes that are in the cluster. */
-  List<Inspection> inspections() {
+  public List<Inspection> inspections() {
     List<Inspection> found = new ArrayList<>();
     nodes.values().forEach(node -> node.inspect().ifPresent(found::add));
     return found;
   }
 
   /** True if every disk has exactly the blocks that it should. */
-  boolean whole() {
+  public boolean whole() {
     nobodyHalted();
     List<Inspection> all = inspections();
     return all.size() == disks.size()
@@ -260,7 +260,7 @@ final class SimCluster {
         && all.stream().allMatch(i -> i.ready() && i.blocksAreAsReferenced());
   }
 
-  void awaitWhole() {
+  public void awaitWhole() {
     boolean whole = world.run(Duration.ofMinutes(3).toNanos(), this::whole);
     assertThat(whole).as("seed %d: every disk has what it should hold", seed).isTrue();
   }
@@ -271,16 +271,16 @@ final class SimCluster {
             assertThat(process.haltedBy()).as("seed %d: %s halted", seed, name).isEmpty());
   }
 
-  interface Step {
+  public interface Step {
     void run() throws IOException, InterruptedException;
   }
 
   /** Runs a step of the client to its end, in which no node may end itself. */
-  void inClient(Step step) {
+  public void inClient(Step step) {
     inClient(step, this::nobodyHalted);
   }
 
-  void inClientThoughSomeHalt(Step step) {
+  public void inClientThoughSomeHalt(Step step) {
     inClient(step, () -> {});
   }
 
@@ -313,7 +313,7 @@ final class SimCluster {
   }
 
   /** Runs something so many times at once, on the client's machine, and waits for all of it. */
-  void atOnce(int times, Step step) throws InterruptedException {
+  public void atOnce(int times, Step step) throws InterruptedException {
     List<CompletableFuture<Boolean>> all = new ArrayList<>();
     for (int i = 0; i < times; i++) {
       CompletableFuture<Boolean> done = new CompletableFuture<>();
@@ -333,7 +333,7 @@ final class SimCluster {
   }
 
   /** For the client. */
-  void sleep(Duration time) {
+  public void sleep(Duration time) {
     try {
       clientProcess.host.clock().sleep(time);
     } catch (InterruptedException e) {

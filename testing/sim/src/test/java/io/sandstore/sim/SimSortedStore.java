@@ -27,7 +27,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** Sorted rows in memory. Each checkpoint is one file on a simulated disk. */
-final class SimSortedStore implements SortedStore {
+public final class SimSortedStore implements SortedStore {
 
   private final Disk disk;
   private final RandomGenerator random;
@@ -41,7 +41,7 @@ final class SimSortedStore implements SortedStore {
   }
 
   /** Returns a profile that uses this store in place of RocksDB. */
-  static Profile in(Profile profile) {
+  public static Profile in(Profile profile) {
     InvocationHandler handler =
         (_, method, arguments) -> {
           if (method.getName().equals("metadata") && profile.line().contains("rocksdb")) {

@@ -28,15 +28,15 @@ import org.jspecify.annotations.Nullable;
  * What Linux does for a mount whose process may be ended by force: it keeps what has no answer, and
  * sends it to the next process again. Numbers are those of linux/fuse.h.
  */
-final class SimulatedKernel {
+public final class SimulatedKernel {
 
   private static final String PROCESS = "mount";
   private static final long RESENT = 1L << 63;
   private static final long ROOT = 1;
   private static final int EIO = 5;
-  static final int O_RDONLY = 0;
-  static final int O_RDWR = 2;
-  static final int O_APPEND = 02000;
+  public static final int O_RDONLY = 0;
+  public static final int O_RDWR = 2;
+  public static final int O_APPEND = 02000;
 
   /** Marks a direct read, which is what a file that is open for writing gets. */
   private static final int READ_LOCKOWNER = 2;
@@ -75,7 +75,7 @@ final class SimulatedKernel {
   private final Map<Long, Request> unanswered = new TreeMap<>();
 
   /** Null for a mount without write-back. */
-  WriteBack.Storage writeBack;
+  public WriteBack.Storage writeBack;
 
   private long last;
   private boolean mounted;
@@ -85,7 +85,7 @@ final class SimulatedKernel {
   /**
    * @param host of the programs, which is not the one that serves them
    */
-  SimulatedKernel(CalmCluster cluster, Host host, long seed) {
+  public SimulatedKernel(CalmCluster cluster, Host host, long seed) {
     this.cluster = cluster;
     this.host = host;
     this.random = new Random(seed);
@@ -98,7 +98,7 @@ final class SimulatedKernel {
   // --- The process that serves ---
 
   /** Starts a process that serves, the first one or one in the place of another. */
-  void serve() {
+  public void serve() {
     Host begun = cluster.begin(PROCESS);
     boolean takesOver = mounted;
     mounted = true;
@@ -130,7 +130,7 @@ final class SimulatedKernel {
   }
 
   /** Ends it by force, wherever it is. */
-  void kill() {
+  public void kill() {
     server = null;
     cluster.end(PROCESS);
   }
@@ -200,24 +200,24 @@ final class SimulatedKernel {
   }
 
   /** Sends LOOKUP for a name in the root, and returns whether it exists. */
-  boolean exists(String name) throws IOException {
+  public boolean exists(String name) throws IOException {
     return ask(1, ROOT, name.length() + 1, to -> to.put(ascii(name))).error == 0;
   }
 
   /** Sends LOOKUP for a name in the root, and returns its generation. */
-  long generation(String name) throws IOException {
+  public long generation(String name) throws IOException {
     return done(1, ROOT, name.length() + 1, to -> to.put(ascii(name))).getLong(8);
   }
 
-  void mkdir(String name) throws IOException {
+  public void mkdir(String name) throws IOException {
     done(9, ROOT, name.length() + 9, to -> to.putInt(0755).putInt(0).put(ascii(name)));
   }
 
-  void rmdir(String name) throws IOException {
+  public void rmdir(String name) throws IOException {
     done(11, ROOT, name.length() + 1, to -> to.put(ascii(name)));
   }
 
-  void rename(String from, String to) throws IOException {
+  public void rename(String from, String to) throws IOException {
     byte[] names = ascii(from + '\0' + to + '\0');
     done(12, ROOT, names.length + 8, body -> body.putLong(ROOT).put(names));
   }
@@ -227,7 +227,7 @@ final class SimulatedKernel {
   }
 
   /** Makes a file and opens it. */
-  File create(String name) throws IOException {
+  public File create(String name) throws IOException {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     ByteBuffer made =
         done(
@@ -239,7 +239,7 @@ final class SimulatedKernel {
   }
 
   /** A file that a program has open. */
-  final class File implements FileExerciser.Exercised {
+  public final class File implements FileExerciser.Exercised {
 
     private final long node;
     private final int flags;
@@ -252,41 +252,41 @@ final class SimulatedKernel {
     }
 
     /** The same file, open once more. */
-    File again() throws IOException {
+    public File again() throws IOException {
       return again(O_RDWR);
     }
 
-    File again(int how) throws IOException {
+    public File again(int how) throws IOException {
       return new File(node, how, open(how));
     }
 
     /** The same descriptor after fcntl(2) has changed its flags. */
-    File withFlags(int how) {
+    public File withFlags(int how) {
       return new File(node, how, handle);
     }
 
     /** lseek(2) with SEEK_HOLE. */
-    long seekHole(int at) throws IOException {
+    public long seekHole(int at) throws IOException {
       return done(46, node, 24, to -> to.putLong(handle).putLong(at).putInt(4)).getLong(0);
     }
 
     /** Closes one copy of the descriptor. Returns false if that reports a loss. */
-    boolean flush() throws IOException {
+    public boolean flush() throws IOException {
       return ask(25, node, 24, to -> to.putLong(handle)).error == 0;
     }
 
     /** Takes an exclusive OFD lock on the first byte. */
-    void lock() throws IOException {
+    public void lock() throws IOException {
       done(32, node, 48, to -> to.putLong(handle).putLong(77).putLong(0).putLong(0).putInt(1));
     }
 
     /** Reports that the last descriptor is closed, and returns the error number. */
-    int release() throws IOException {
+    public int release() throws IOException {
       return ask(18, node, 24, to -> to.putLong(handle)).error;
     }
 
     /** As when a program ends: nobody listens to an error. */
-    void leave() throws IOException {
+    public void leave() throws IOException {
       close(handle);
     }
 
@@ -349,7 +349,7 @@ final class SimulatedKernel {
     }
 
     /** fallocate(2) on this descriptor. */
-    void extend(int at, int length) throws IOException {
+    public void extend(int at, int length) throws IOException {
       done(43, node, 32, to -> to.putLong(handle).putLong(at).putLong(length));
     }
 
@@ -387,7 +387,7 @@ final class SimulatedKernel {
     }
 
     /** Returns the modification time that ftruncate(2) reports, in milliseconds. */
-    long truncateAndDate(int length) throws IOException {
+    public long truncateAndDate(int length) throws IOException {
       return mtime(
           done(4, node, 88, to -> to.putInt(8 | 64).putLong(8, handle).putLong(16, length)));
     }
@@ -396,7 +396,7 @@ final class SimulatedKernel {
       return attributes.getLong(48) * 1000 + attributes.getInt(68) / 1_000_000;
     }
 
-    long statSize() throws IOException {
+    public long statSize() throws IOException {
       return done(3, node, 16, to -> {}).getLong(24);
     }
 

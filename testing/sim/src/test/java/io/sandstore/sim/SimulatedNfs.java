@@ -32,49 +32,49 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 
 /** An NFS server in a simulated process, and a client that has mounted it. */
-final class SimulatedNfs {
+public final class SimulatedNfs {
 
-  static final int UID = 501;
+  public static final int UID = 501;
   static final NfsOptions OPTIONS = new NfsOptions(UID, 20, false, false);
-  static final NfsOptions MACOS = new NfsOptions(UID, 20, false, true);
+  public static final NfsOptions MACOS = new NfsOptions(UID, 20, false, true);
 
   // nfsstat3
-  static final int NOENT = 2;
-  static final int IO = 5;
-  static final int ACCES = 13;
-  static final int EXIST = 17;
-  static final int INVAL = 22;
-  static final int FBIG = 27;
-  static final int NOSPC = 28;
-  static final int ROFS = 30;
-  static final int NAMETOOLONG = 63;
-  static final int DQUOT = 69;
-  static final int STALE = 70;
-  static final int BADHANDLE = 10001;
-  static final int NOT_SYNC = 10002;
-  static final int BAD_COOKIE = 10003;
-  static final int TOOSMALL = 10005;
-  static final int JUKEBOX = 10008;
+  public static final int NOENT = 2;
+  public static final int IO = 5;
+  public static final int ACCES = 13;
+  public static final int EXIST = 17;
+  public static final int INVAL = 22;
+  public static final int FBIG = 27;
+  public static final int NOSPC = 28;
+  public static final int ROFS = 30;
+  public static final int NAMETOOLONG = 63;
+  public static final int DQUOT = 69;
+  public static final int STALE = 70;
+  public static final int BADHANDLE = 10001;
+  public static final int NOT_SYNC = 10002;
+  public static final int BAD_COOKIE = 10003;
+  public static final int TOOSMALL = 10005;
+  public static final int JUKEBOX = 10008;
 
-  interface Scenario {
+  public interface Scenario {
     void run(SimulatedNfs nfs) throws Exception;
   }
 
-  interface Action {
+  public interface Action {
     void run() throws Exception;
   }
 
-  final CalmCluster cluster;
-  final Host host;
+  public final CalmCluster cluster;
+  public final Host host;
 
   /** A client of the cluster that does not use NFS. */
-  final SandstoreClient admin;
+  public final SandstoreClient admin;
 
-  final MountSecret secret = MountSecret.random();
-  final NfsClient client = new NfsClient(this::exchange, UID);
+  public final MountSecret secret = MountSecret.random();
+  public final NfsClient client = new NfsClient(this::exchange, UID);
 
-  NfsService service;
-  NfsClient.Handle root;
+  public NfsService service;
+  public NfsClient.Handle root;
 
   private NfsOptions options = OPTIONS;
   private Optional<String> user = Optional.empty();
@@ -90,7 +90,7 @@ final class SimulatedNfs {
   }
 
   /** Runs a scenario with a server that nobody has mounted yet. */
-  static void unmounted(Scenario scenario) throws Exception {
+  public static void unmounted(Scenario scenario) throws Exception {
     unmounted(new CalmCluster(Map.of()), scenario);
   }
 
@@ -104,15 +104,15 @@ final class SimulatedNfs {
         });
   }
 
-  static void mounted(Scenario scenario) throws Exception {
+  public static void mounted(Scenario scenario) throws Exception {
     mounted(Map.of(), scenario);
   }
 
-  static void mounted(Map<String, String> settings, Scenario scenario) throws Exception {
+  public static void mounted(Map<String, String> settings, Scenario scenario) throws Exception {
     mounted(new CalmCluster(settings), scenario);
   }
 
-  static void mountedOnOneNode(Scenario scenario) throws Exception {
+  public static void mountedOnOneNode(Scenario scenario) throws Exception {
     mounted(new CalmCluster(Map.of(), 1, 1), scenario);
   }
 
@@ -126,14 +126,14 @@ final class SimulatedNfs {
         });
   }
 
-  static void assertStatus(int status, Action action) {
+  public static void assertStatus(int status, Action action) {
     assertThatThrownBy(action::run)
         .isInstanceOfSatisfying(
             NfsClient.StatusException.class, e -> assertThat(e.status()).isEqualTo(status));
   }
 
   /** Returns the name of the server's process. */
-  String process() {
+  public String process() {
     return "nfs-" + starts;
   }
 
@@ -158,19 +158,19 @@ final class SimulatedNfs {
   }
 
   /** Kills the server and starts its successor. */
-  void restart() {
+  public void restart() {
     cluster.end(process());
     start();
     service.confirmMount();
   }
 
-  void restartWith(NfsOptions other) {
+  public void restartWith(NfsOptions other) {
     options = other;
     restart();
   }
 
   /** Continues with write-back, and returns the disk of its journal. */
-  SimDisk restartWithJournal() {
+  public SimDisk restartWithJournal() {
     SimDisk disk = new SimDisk(new Random(1));
     journal = Optional.of(disk);
     restart();
@@ -178,7 +178,7 @@ final class SimulatedNfs {
   }
 
   /** Continues with the certificate of a new user, who may write to the root. */
-  void restartAsUser(int uid) throws IOException {
+  public void restartAsUser(int uid) throws IOException {
     new AccountBook(admin).addUser("ann", Account.User.newBuilder().setRole("user").setUid(uid));
     admin.setattr("/", AttributeChange.NONE.withMode(0777));
     user = Optional.of("ann");
@@ -187,28 +187,28 @@ final class SimulatedNfs {
   }
 
   /** Returns the number of entries in the cluster's log. */
-  long commits() throws IOException {
+  public long commits() throws IOException {
     return admin.status().getNodesList().stream()
         .mapToLong(node -> node.getStatus().getCommitIndex())
         .max()
         .orElseThrow();
   }
 
-  void disconnect() {
+  public void disconnect() {
     cluster.cutOff(process(), cluster.names());
   }
 
-  void sleep(Duration time) throws InterruptedException {
+  public void sleep(Duration time) throws InterruptedException {
     host.clock().sleep(time);
   }
 
-  void put(String path, byte[] bytes) throws IOException {
+  public void put(String path, byte[] bytes) throws IOException {
     try (SandFile file = admin.open(path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
       file.write(ByteBuffer.wrap(bytes));
     }
   }
 
-  ByteBuffer exchange(byte[] call) {
+  public ByteBuffer exchange(byte[] call) {
     return switch (service.accept(call, () -> true)) {
       case RpcService.Immediate immediate -> immediate.reply();
       case RpcService.Deferred deferred -> deferred.work().get();
@@ -216,7 +216,7 @@ final class SimulatedNfs {
   }
 
   /** Sends a call on another thread. */
-  CompletableFuture<ByteBuffer> begin(RpcMessage call) {
+  public CompletableFuture<ByteBuffer> begin(RpcMessage call) {
     CompletableFuture<ByteBuffer> reply = new CompletableFuture<>();
     host.threads().start("call", () -> reply.complete(exchange(call.toBytes())));
     return reply;

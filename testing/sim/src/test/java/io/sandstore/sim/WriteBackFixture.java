@@ -29,37 +29,37 @@ import java.util.Random;
 import java.util.Set;
 
 /** A simulated cluster with a client that writes back in /d, and another client. */
-abstract class WriteBackFixture {
+public abstract class WriteBackFixture {
 
-  static final Duration LEASE = Duration.ofMillis(700);
-  static final Duration ROUND_TRIPS = Duration.ofMillis(100);
-  static final Identity ROOT = Identity.of(0, 0).withUmask(0);
+  public static final Duration LEASE = Duration.ofMillis(700);
+  public static final Duration ROUND_TRIPS = Duration.ofMillis(100);
+  public static final Identity ROOT = Identity.of(0, 0).withUmask(0);
 
-  final SimDisk disk = new SimDisk(new Random(1));
-  WriteBack.Storage storage = WriteBack.Storage.of(Optional.of(disk));
-  final List<String> warnings = new ArrayList<>();
+  public final SimDisk disk = new SimDisk(new Random(1));
+  public WriteBack.Storage storage = WriteBack.Storage.of(Optional.of(disk));
+  public final List<String> warnings = new ArrayList<>();
 
-  CalmCluster cluster;
-  Host host;
-  SandstoreClient other;
-  SandstoreClient client;
-  WriteBack writeBack;
-  KernelCalls mount;
+  public CalmCluster cluster;
+  public Host host;
+  public SandstoreClient other;
+  public SandstoreClient client;
+  public WriteBack writeBack;
+  public KernelCalls mount;
 
   // What the client that writes back has sent.
-  int commands;
-  int blocks;
-  int steps;
+  public int commands;
+  public int blocks;
+  public int steps;
 
-  interface Action {
+  public interface Action {
     void run() throws Exception;
   }
 
-  void run(String profile, Action action) throws Exception {
+  public void run(String profile, Action action) throws Exception {
     run(new CalmCluster(Map.of("SANDSTORE_PROFILE", profile)), action);
   }
 
-  void run(CalmCluster started, Action action) throws Exception {
+  public void run(CalmCluster started, Action action) throws Exception {
     cluster = started;
     cluster.run(
         test -> {
@@ -83,16 +83,16 @@ abstract class WriteBackFixture {
         });
   }
 
-  void run(Action action) throws Exception {
+  public void run(Action action) throws Exception {
     run("raft", action);
   }
 
-  void start(String process) throws IOException {
+  public void start(String process) throws IOException {
     start(cluster.begin(process));
   }
 
   /** Replaces the client by one with the certificate of the user ann, whose uid is 501. */
-  void startAsUser() throws Exception {
+  public void startAsUser() throws Exception {
     client.close();
     new AccountBook(other).addUser("ann", Account.User.newBuilder().setRole("user").setUid(501));
     start(
@@ -107,22 +107,22 @@ abstract class WriteBackFixture {
     mount = new KernelCalls(cache, client.as(ROOT), other.stat("/d").inode());
   }
 
-  void sync() throws IOException {
+  public void sync() throws IOException {
     writeBack.sync(mount.root(), true);
   }
 
-  void sleep(int seconds) throws InterruptedException {
+  public void sleep(int seconds) throws InterruptedException {
     host.clock().sleep(Duration.ofSeconds(seconds));
   }
 
-  void overwrite(String path, String text) throws IOException {
+  public void overwrite(String path, String text) throws IOException {
     try (SandFile file = other.open(path, Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT), 0644)) {
       file.write(ByteBuffer.wrap(text.getBytes(UTF_8)));
     }
   }
 
   /** Runs another client's action before the mount can commit its pending changes. */
-  void overtake(Action action) throws Exception {
+  public void overtake(Action action) throws Exception {
     cluster.cutOff("mount", cluster.names());
     action.run();
     cluster.heal();
@@ -130,7 +130,7 @@ abstract class WriteBackFixture {
   }
 
   /** Returns the path of the only conflicting version of a name in /d. */
-  String conflictOf(String name) throws IOException {
+  public String conflictOf(String name) throws IOException {
     List<String> found =
         other.readdir("/d").stream()
             .map(DirectoryPage.Entry::name)
@@ -140,21 +140,21 @@ abstract class WriteBackFixture {
     return "/d/" + found.getFirst();
   }
 
-  String rescued(String path) {
+  public String rescued(String path) {
     return UTF_8.decode(disk.contentOf("rescued/" + path)).toString();
   }
 
-  String text(String path) throws IOException {
+  public String text(String path) throws IOException {
     return new String(other.readAll(path), UTF_8);
   }
 
-  Duration time(Action action) throws Exception {
+  public Duration time(Action action) throws Exception {
     long start = host.clock().nanos();
     action.run();
     return Duration.ofNanos(host.clock().nanos() - start);
   }
 
-  static void assertFails(Action action, Errno errno) {
+  public static void assertFails(Action action, Errno errno) {
     assertThatThrownBy(action::run)
         .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno));
   }

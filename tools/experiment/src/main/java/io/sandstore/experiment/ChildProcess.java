@@ -1,7 +1,7 @@
 package io.sandstore.experiment;
 
-import io.sandstore.testkit.LocalCluster;
-import io.sandstore.testkit.ProcessFile;
+import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.ProcessFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

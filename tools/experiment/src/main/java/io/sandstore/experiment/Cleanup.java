@@ -1,6 +1,6 @@
 package io.sandstore.experiment;
 
-import io.sandstore.testkit.ErrorText;
+import io.sandstore.devcluster.ErrorText;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

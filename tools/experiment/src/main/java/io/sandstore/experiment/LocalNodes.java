@@ -4,7 +4,7 @@ import io.sandstore.bench.internal.load.Load;
 import io.sandstore.bench.internal.load.LoadResult;
 import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.testkit.LocalCluster;
+import io.sandstore.devcluster.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,8 +1,8 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.Shell;
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.replication.Profile;
-import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.internal.load.LoadJob;
 import io.sandstore.bench.internal.load.LoadResult;
 import io.sandstore.bench.internal.load.Usage;
-import io.sandstore.testkit.Failover;
+import io.sandstore.devcluster.Failover;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -3,7 +3,7 @@ package io.sandstore.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.testkit.LocalCluster;
+import io.sandstore.devcluster.LocalCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -2,7 +2,7 @@ package io.sandstore.chaos.mixed;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
-import io.sandstore.testkit.LocalCluster;
+import io.sandstore.devcluster.LocalCluster;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

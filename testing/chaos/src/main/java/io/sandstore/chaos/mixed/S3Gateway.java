@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.AccountBook;
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.AccessKeys;
-import io.sandstore.testkit.LocalCluster;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InputStream;

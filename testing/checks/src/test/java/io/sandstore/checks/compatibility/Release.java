@@ -2,7 +2,7 @@ package io.sandstore.checks.compatibility;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.testkit.LocalCluster;
+import io.sandstore.devcluster.LocalCluster;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.FileSystem;

@@ -2,10 +2,10 @@ package io.sandstore.hadoop;
 
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.Gateway;
-import io.sandstore.testkit.LocalCluster;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

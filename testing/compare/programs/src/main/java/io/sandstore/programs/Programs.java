@@ -1,10 +1,10 @@
 package io.sandstore.programs;
 
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.experiment.internal.runner.Run;
 import io.sandstore.experiment.internal.runner.Runner;
 import io.sandstore.experiment.internal.runner.Runner.Rounds;
 import io.sandstore.replication.Profile;
-import io.sandstore.testkit.LocalCluster;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.FileSystem;

@@ -2,9 +2,9 @@ package io.sandstore.integration.mount;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.devcluster.internal.JvmOptions;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
-import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

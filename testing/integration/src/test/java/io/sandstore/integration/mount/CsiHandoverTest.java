@@ -9,11 +9,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Workspaces;
+import io.sandstore.devcluster.internal.JvmOptions;
 import io.sandstore.host.internal.MountEntry;
 import io.sandstore.integration.ShortTempDir;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.csi.CsiPlugin;
-import io.sandstore.testkit.internal.JvmOptions;
 import io.sandstore.wire.csi.NodePublishVolumeRequest;
 import java.io.FileOutputStream;
 import java.io.IOException;

@@ -2,8 +2,8 @@ package io.sandstore.integration.mount;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.integration.TestCluster;
-import io.sandstore.testkit.LocalCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;

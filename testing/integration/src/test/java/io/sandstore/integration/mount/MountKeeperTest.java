@@ -6,8 +6,8 @@ import static java.nio.file.StandardCopyOption.COPY_ATTRIBUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.sandstore.devcluster.internal.JvmOptions;
 import io.sandstore.testkit.FileExerciser;
-import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;

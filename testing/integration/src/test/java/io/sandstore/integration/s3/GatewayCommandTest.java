@@ -3,8 +3,8 @@ package io.sandstore.integration.s3;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.devcluster.internal.JvmOptions;
 import io.sandstore.integration.TestCluster;
-import io.sandstore.testkit.internal.JvmOptions;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;

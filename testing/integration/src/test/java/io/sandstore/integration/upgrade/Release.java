@@ -3,7 +3,7 @@ package io.sandstore.integration.upgrade;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.sandstore.testkit.internal.JvmOptions;
+import io.sandstore.devcluster.internal.JvmOptions;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.List;

@@ -2,11 +2,11 @@ package io.sandstore.integration.upgrade;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.experiment.internal.runner.ResultFile;
 import io.sandstore.experiment.internal.runner.Run;
 import io.sandstore.experiment.internal.runner.Runner;
 import io.sandstore.experiment.internal.runner.Runner.Rounds;
-import io.sandstore.testkit.LocalCluster;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -39,8 +39,8 @@ final class VerifiedObjects extends ObjectReader {
   }
 
   private final FilePages pages;
-  private final ObjectStore source;
-  private final ObjectStore workspace;
+  private final GitObjects source;
+  private final GitObjects workspace;
   private final Set<ObjectId> shallow;
   private final TransferLimits limits;
   private final byte[] buffer = new byte[64 << 10];
@@ -51,8 +51,8 @@ final class VerifiedObjects extends ObjectReader {
       SandstoreClient client, GitDirectory source, GitDirectory workspace, TransferLimits limits)
       throws IOException {
     this.pages = new FilePages(client);
-    this.source = new ObjectStore(source, pages);
-    this.workspace = new ObjectStore(workspace, pages);
+    this.source = new GitObjects(source, pages);
+    this.workspace = new GitObjects(workspace, pages);
     this.limits = limits;
     // Only the source may lack parents: it would not know of a cut in the workspace's history.
     this.shallow =

@@ -90,12 +90,12 @@ public final class ExtentView {
             .anyMatch(use -> use.references() > block.extents());
   }
 
-  /** Returns an extent's generation, or {@link MergePlan#FIXED} if a merge would save it. */
+  /** Returns an extent's generation, or {@link PiecesToMerge#FIXED} if a merge would save it. */
   long generation(Piece piece) {
     long generation = sharing.generation(new Keys.Offset(piece.inode(), piece.offset()));
     return generation == ExtentGenerations.PRIVATE || supports(FeatureLevel.RELEASE_0_5)
         ? generation
-        : MergePlan.FIXED;
+        : PiecesToMerge.FIXED;
   }
 
   boolean mayBeCopied(Piece piece) {

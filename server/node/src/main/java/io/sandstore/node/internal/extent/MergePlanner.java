@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds runs of small extents, and plans the merges that {@link MergePlan} chooses among them. It
- * visits the files that were just written. A slow sweep over all files finds the rest, such as
+ * Finds runs of small extents, and plans the merges that {@link PiecesToMerge} chooses among them.
+ * It visits the files that were just written. A slow sweep over all files finds the rest, such as
  * those written before a restart. Extents that another file may share wait for an {@link
  * OverlapScan}. Not thread-safe.
  */
@@ -121,13 +121,13 @@ final class MergePlanner {
     int from = 0;
     while (from < page.size()) {
       int to = from + 1;
-      while (to < page.size() && MergePlan.continues(page.get(to - 1), page.get(to))) {
+      while (to < page.size() && PiecesToMerge.continues(page.get(to - 1), page.get(to))) {
         to++;
       }
       if (to == page.size() && !last && from > 0) {
         break; // The run may continue, so the next page starts with it.
       }
-      for (List<Piece> part : MergePlan.of(page.subList(from, to), extents::generation)) {
+      for (List<Piece> part : PiecesToMerge.of(page.subList(from, to), extents::generation)) {
         if (!isMovable(part)) {
           continue;
         }
@@ -156,8 +156,9 @@ final class MergePlanner {
   private void mergeExclusive(List<Piece> part, Predicate<Piece> exclusive)
       throws IOException, InterruptedException {
     for (List<Piece> pieces :
-        MergePlan.of(
-            part, piece -> exclusive.test(piece) ? extents.generation(piece) : MergePlan.FIXED)) {
+        PiecesToMerge.of(
+            part,
+            piece -> exclusive.test(piece) ? extents.generation(piece) : PiecesToMerge.FIXED)) {
       walkedChanges = -1;
       merge(pieces);
     }

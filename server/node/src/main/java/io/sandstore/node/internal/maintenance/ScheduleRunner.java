@@ -3,7 +3,7 @@ package io.sandstore.node.internal.maintenance;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
-import io.sandstore.namespace.internal.effect.SnapshotCommands;
+import io.sandstore.namespace.internal.snapshot.SnapshotCommands;
 import io.sandstore.namespace.internal.state.ScheduleTable;
 import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.PosixException;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.sim.GitMirror;
 import io.sandstore.sim.Simulated;
+import io.sandstore.sim.workspaces.GitMirror;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -4,7 +4,7 @@ import io.sandstore.bench.Bench;
 import io.sandstore.bench.BenchResult;
 import io.sandstore.bench.SandstoreSubject;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.testkit.Failover;
+import io.sandstore.devcluster.Failover;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.sandstore.bench.internal.load;
 
-import io.sandstore.testkit.Failover;
+import io.sandstore.devcluster.Failover;
 import java.util.List;
 
 /** The measurements of one run. */

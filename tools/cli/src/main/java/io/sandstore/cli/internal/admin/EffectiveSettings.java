@@ -2,7 +2,7 @@ package io.sandstore.cli.internal.admin;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
 import io.sandstore.config.NodeConfig;
-import io.sandstore.testkit.NodeMemory;
+import io.sandstore.devcluster.NodeMemory;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.NodeSetting;
 import java.lang.management.ManagementFactory;

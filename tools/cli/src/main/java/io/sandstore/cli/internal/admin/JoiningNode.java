@@ -2,11 +2,11 @@ package io.sandstore.cli.internal.admin;
 
 import io.sandstore.config.NodeConfig;
 import io.sandstore.control.MemberView;
+import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.NodeMemory;
 import io.sandstore.host.Subject;
 import io.sandstore.host.jvm.Authority;
 import io.sandstore.host.jvm.Certificates;
-import io.sandstore.testkit.LocalCluster;
-import io.sandstore.testkit.NodeMemory;
 import io.sandstore.text.TextFile;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;

@@ -2,8 +2,8 @@ package io.sandstore.cli.internal.admin;
 
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.config.NodeConfig;
-import io.sandstore.testkit.ErrorText;
-import io.sandstore.testkit.NodeMemory;
+import io.sandstore.devcluster.ErrorText;
+import io.sandstore.devcluster.NodeMemory;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;

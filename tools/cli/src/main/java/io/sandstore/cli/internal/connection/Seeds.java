@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.connection;
 
 import io.sandstore.cli.internal.output.Output;
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
-import io.sandstore.testkit.LocalCluster;
 import io.sandstore.text.Escapes;
 import java.nio.file.Path;
 import java.time.Duration;

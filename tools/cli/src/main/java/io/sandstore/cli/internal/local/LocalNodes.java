@@ -2,10 +2,10 @@ package io.sandstore.cli.internal.local;
 
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.config.NodeConfig;
+import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.NodeMemory;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Settings;
-import io.sandstore.testkit.LocalCluster;
-import io.sandstore.testkit.NodeMemory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.testkit.LocalCluster;
-import io.sandstore.testkit.NodeMemory;
+import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.NodeMemory;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

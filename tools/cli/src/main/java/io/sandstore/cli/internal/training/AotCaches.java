@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.training;
 
+import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.internal.JvmOptions;
 import io.sandstore.host.ClassLocation;
 import io.sandstore.host.Failures;
-import io.sandstore.testkit.LocalCluster;
-import io.sandstore.testkit.internal.JvmOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

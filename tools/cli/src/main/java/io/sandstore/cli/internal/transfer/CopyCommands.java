@@ -87,7 +87,7 @@ public final class CopyCommands {
               .outageLimit(Duration.ofSeconds(outageSeconds));
       Copier copier = new Copier(client, direction(), options, progress, failures);
       try (var _ = new CleanupOnSignal(copier::abandon);
-          var _ = new StallWatch(client, progress)) {
+          var _ = new OutageWatch(client, progress)) {
         transfer(client, copier);
       }
     }

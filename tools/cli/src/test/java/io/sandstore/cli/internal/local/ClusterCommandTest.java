@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.cli.CommandLines;
 import io.sandstore.cli.internal.output.ExitCode;
-import io.sandstore.testkit.LocalCluster;
-import io.sandstore.testkit.ProcessFile;
+import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.ProcessFile;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.RandomAccessFile;

@@ -11,7 +11,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.control.MemberView;
-import io.sandstore.testkit.LocalCluster;
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.NodeStatus;

@@ -1,0 +1,69 @@
+package io.sandstore.sim.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sandstore.host.Host;
+import io.sandstore.node.Inspection;
+import io.sandstore.sim.CalmCluster;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** A chain member that stalls while it starts can be added and removed without seeing either. */
+class ChainLateStartTest {
+  private static final String LATE = "sandstore-2";
+  private static final Duration STALL = Duration.ofSeconds(6);
+  private static final Duration RECOVERY = Duration.ofSeconds(5);
+
+  private final CalmCluster cluster = new CalmCluster(Map.of("SANDSTORE_PROFILE", "chain"));
+
+  static IntStream frames() {
+    return IntStream.rangeClosed(1, 20);
+  }
+
+  @ParameterizedTest
+  @MethodSource("frames")
+  void stalledFounderIsSoonAMember(int frame) throws Exception {
+    cluster.run(host -> stallAndRecover(host, frame));
+  }
+
+  @ParameterizedTest
+  @MethodSource("frames")
+  void stalledJoinerIsSoonAMember(int frame) throws Exception {
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          cluster.kill(LATE);
+          host.clock().sleep(Duration.ofSeconds(2));
+          cluster.start(LATE);
+          stallAndRecover(host, frame);
+        });
+  }
+
+  /** Stalls the node when it sends that frame, and restarts any node that halts. */
+  private void stallAndRecover(Host host, int frame) throws InterruptedException {
+    AtomicInteger left = new AtomicInteger(frame);
+    cluster.observe(
+        sent -> {
+          if (sent.from().name.equals(LATE) && left.decrementAndGet() == 0) {
+            cluster.pause(LATE, STALL);
+          }
+        });
+    while (left.get() > 0) {
+      host.clock().sleep(Duration.ofMillis(10));
+    }
+    for (long millis = 0; millis < STALL.plus(RECOVERY).toMillis(); millis += 100) {
+      host.clock().sleep(Duration.ofMillis(100));
+      for (String name : cluster.names()) {
+        if (!cluster.haltedBy(name).isEmpty()) {
+          cluster.kill(name);
+          cluster.start(name);
+        }
+      }
+    }
+    assertThat(cluster.inspections()).hasSize(3).allMatch(Inspection::ready);
+  }
+}

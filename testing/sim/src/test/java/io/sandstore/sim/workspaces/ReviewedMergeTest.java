@@ -1,0 +1,442 @@
+package io.sandstore.sim.workspaces;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sandstore.client.AttributeChange;
+import io.sandstore.client.Diagnostics;
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.MergeOptions;
+import io.sandstore.client.MergePlan;
+import io.sandstore.client.MergePlan.Change;
+import io.sandstore.client.MergePlan.Side;
+import io.sandstore.client.Quotas;
+import io.sandstore.client.Resolution;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
+import io.sandstore.client.TreeDiff;
+import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.merge.Promoter;
+import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.host.Host;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.Build;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.sim.CalmCluster;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A merge plan on a cluster: what it lists, what its version covers, and what lands. */
+class ReviewedMergeTest {
+  private static final String LINES = "1\n2\n3\n4\n5\n6\n7\n8\n9\n";
+  private static final MergeOptions LAND = MergeOptions.DEFAULT.withLandIgnored(true);
+
+  @TempDir Path scratch;
+  private Host host;
+  private SandstoreClient client;
+  private Workspaces workspaces;
+
+  private interface Action {
+    void run() throws Exception;
+  }
+
+  private void run(Action action) throws Exception {
+    run(new CalmCluster(Map.of()), action);
+  }
+
+  private void run(CalmCluster cluster, Action action) throws Exception {
+    cluster.run(
+        test -> {
+          host = test;
+          cluster.awaitAll(host);
+          client = CalmCluster.client(host);
+          workspaces = new Workspaces(client);
+          write("/src/d/f", LINES);
+          action.run();
+        });
+  }
+
+  private void write(String path, String text) throws IOException {
+    client.mkdirs(path.substring(0, path.lastIndexOf('/') + 1));
+    new AtomicFile(client, path).write(text.getBytes(UTF_8));
+  }
+
+  private String read(String path) throws IOException {
+    return new String(client.readAll(path), UTF_8);
+  }
+
+  private void edit(String path, String from, String to) throws IOException {
+    write(path, read(path).replace(from, to));
+  }
+
+  private List<String> names(String directory) throws IOException {
+    return client.readdir(directory).stream().map(DirectoryPage.Entry::name).toList();
+  }
+
+  private void create(String... targets) throws IOException {
+    for (String target : targets) {
+      workspaces.create("/src", target, Optional.empty());
+    }
+  }
+
+  private MergePlan plan(String workspace) throws IOException {
+    return workspaces.plan(workspace, MergeOptions.DEFAULT);
+  }
+
+  private static List<String> paths(MergePlan plan) {
+    return plan.changes().stream().map(Change::path).toList();
+  }
+
+  private static void assertFails(Errno errno, Action action) {
+    assertThatThrownBy(action::run)
+        .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno));
+  }
+
+  private void checkOut() throws Exception {
+    GitMirror git = new GitMirror(client, scratch);
+    git.sh("src", "git init -q; commit .gitignore '*.o\nbuild/'; commit d/f; commit d/tracked");
+    git.upload("src");
+  }
+
+  @Test
+  void sourceKeepsItsTimeUnlessOnlyTheWorkspaceHasSetOne() throws Exception {
+    run(
+        () -> {
+          Instant ours = Instant.ofEpochSecond(2000);
+          Instant theirs = Instant.ofEpochSecond(1000);
+          write("/src/both", "a");
+          write("/src/ours", "b");
+          write("/src/theirs", "c");
+          create("/w");
+          for (String path : List.of("/w/both", "/w/ours")) {
+            client.setattr(path, AttributeChange.NONE.withMtime(ours));
+          }
+          for (String path : List.of("/src/both", "/src/theirs")) {
+            client.setattr(path, AttributeChange.NONE.withMtime(theirs));
+          }
+          edit("/w/d/f", "1", "one");
+          edit("/src/d/f", "9", "nine");
+          workspaces.merge(plan("/w"));
+          assertThat(List.of("/src/both", "/src/ours", "/src/theirs"))
+              .map(path -> client.stat(path).mtime())
+              .containsExactly(theirs, ours, theirs);
+        });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"raft", "chain"})
+  void baseSurvivesCompactionAndMergedTextGetsTheOriginalOwner(String profile) throws Exception {
+    run(
+        new CalmCluster(Map.of("SANDSTORE_PROFILE", profile, "SANDSTORE_BLOCK_GRACE_S", "120")),
+        () -> {
+          String padding = "padding\n".repeat(2500);
+          for (int i = 0; i < 60; i++) {
+            write("/src/d/" + i, LINES + padding);
+          }
+          client.setattr("/src/d/7", AttributeChange.NONE.withUid(7).withGid(8).withMode(0640));
+          workspaces.create("/src", "/w", Optional.of(new Workspaces.Owner(2001, 2001)));
+          for (String top : List.of("/src", "/w")) {
+            String text = read(top + "/d/7").replace(top.equals("/w") ? "9" : "1", top);
+            new AtomicFile(client, top + "/d/7")
+                .replacing(client.stat(top + "/d/7"))
+                .write(text.getBytes(UTF_8));
+          }
+          host.clock().sleep(Duration.ofSeconds(200));
+          assertThat(new Snapshots(client).held().largest())
+              .containsExactly(new Snapshots.Holder("/w", LINES.length() + padding.length()));
+          var options = new Diagnostics.Options("/", true, true, 3);
+          assertThat(new Diagnostics(client).check(options, (_, _, _) -> {}).findings()).isEmpty();
+
+          MergePlan plan = plan("/w");
+          assertThat(plan.changes()).singleElement().matches(Change::combined);
+          assertThat(plan.read(plan.changes().getFirst(), Side.BASE, 1 << 20))
+              .hasValue((LINES + padding).getBytes(UTF_8));
+          assertFails(Errno.EFBIG, () -> plan.read(plan.changes().getFirst(), Side.RESULT, 10));
+          workspaces.merge(plan);
+          assertThat(read("/src/d/7"))
+              .isEqualTo(LINES.replace("1", "/src").replace("9", "/w") + padding);
+          assertThat(client.stat("/src/d/7"))
+              .extracting(FileStat::uid, FileStat::gid, FileStat::mode)
+              .containsExactly(7, 8, 0640);
+        });
+  }
+
+  @Test
+  void eightConcurrentMergesOfOneFileAllLandAndEachCanBeUndone() throws Exception {
+    run(
+        () -> {
+          write("/src/d/f", LINES.replace("\n", "\n-\n"));
+          List<CompletableFuture<Workspaces.Merged>> merges = new ArrayList<>();
+          for (int i = 1; i <= 8; i++) {
+            create("/w" + i);
+            edit("/w" + i + "/d/f", "" + i, "agent");
+          }
+          for (int i = 1; i <= 8; i++) {
+            String workspace = "/w" + i;
+            merges.add(
+                Uninterrupted.start(
+                    host,
+                    workspace,
+                    () -> new Promoter(client).merge(workspace, "/src", Optional.empty())));
+          }
+          List<Long> landedBefore = new ArrayList<>();
+          merges.forEach(CompletableFuture::join);
+          assertThat(read("/src/d/f")).isEqualTo("agent\n-\n".repeat(8) + "9\n-\n");
+          for (var merge : merges) {
+            new Snapshots(client).restore("/src", merge.join().snapshot().orElseThrow());
+            landedBefore.add(read("/src/d/f").lines().filter("agent"::equals).count());
+          }
+          assertThat(landedBefore).containsExactlyInAnyOrder(0L, 1L, 2L, 3L, 4L, 5L, 6L, 7L);
+        });
+  }
+
+  @Test
+  void versionCoversWhatLandsAndNothingElse() throws Exception {
+    run(
+        () -> {
+          create("/one", "/two", "/three");
+          write("/one/new/one", "");
+          write("/one/same", "x");
+          write("/two/new/two", "");
+          write("/three/same", "x");
+          MergePlan second = plan("/two");
+          workspaces.merge(plan("/one"));
+          assertThat(plan("/two").version()).isEqualTo(second.version());
+          workspaces.merge(second);
+          assertThat(names("/src/new")).containsExactly("one", "two");
+
+          MergePlan third = plan("/three");
+          assertThat(third.changes()).isEmpty();
+          client.unlink("/src/same");
+          assertFails(Errno.ESTALE, () -> workspaces.merge(third));
+          MergePlan again = plan("/three");
+          write("/three/late", "");
+          assertFails(Errno.ESTALE, () -> workspaces.merge(again));
+          assertThat(names("/src")).containsExactly("d", "new");
+        });
+  }
+
+  @Test
+  void resolutionRecreatesARemovedDirectoryAndARefusalLeavesNoFile() throws Exception {
+    run(
+        () -> {
+          new Quotas(client).setForDirectory("/src", 0, 100);
+          create("/w");
+          edit("/w/d/f", "1", "ours");
+          client.unlink("/src/d/f");
+          client.rmdir("/src/d");
+          MergePlan conflict = plan("/w");
+          assertThat(conflict.conflicts()).map(Change::path).containsExactly("d/f");
+          assertFails(Errno.ESTALE, () -> workspaces.merge(conflict));
+          MergeOptions edited =
+              MergeOptions.DEFAULT.withResolutions(
+                  Map.of("d/f", Resolution.edited("edited".getBytes(UTF_8))));
+          MergePlan resolved = workspaces.plan("/w", edited);
+          assertThat(resolved.version()).isEqualTo(conflict.version());
+
+          write("/w/late", "");
+          assertFails(Errno.ESTALE, () -> workspaces.merge(resolved));
+          host.clock().sleep(Duration.ofSeconds(90));
+          assertThat(new Quotas(client).at("/src").getFirst().files()).isOne();
+          client.unlink("/w/late");
+          workspaces.merge(resolved);
+          assertThat(read("/src/d/f")).isEqualTo("edited");
+        });
+  }
+
+  @Test
+  void ignoredFilesNeverConflictAndLandOnlyIfAsked() throws Exception {
+    run(
+        () -> {
+          checkOut();
+          create("/kept", "/first", "/second");
+          for (String workspace : List.of("/kept", "/first", "/second")) {
+            write(workspace + "/build/out", workspace);
+            write(workspace + workspace + "/a.c", "");
+            write(workspace + workspace + "/a.o", "");
+            write(workspace + "/objects/a.o", workspace);
+          }
+          MergePlan plan = plan("/kept");
+          assertThat(paths(plan)).containsExactly("kept", "kept/a.c");
+          assertThat(plan.ignored())
+              .map(each -> each.path() + " " + each.files() + " " + each.lands())
+              .containsExactly("build 1 false", "kept 1 false", "objects 1 false");
+          write("/kept/build/late", "");
+          workspaces.merge(plan);
+          assertThat(names("/src")).containsExactly(".git", ".gitignore", "d", "kept");
+          assertThat(names("/src/kept")).containsExactly("a.c");
+
+          write("/second/build/second", "");
+          workspaces.merge("/first", "/src", Optional.empty());
+          MergePlan second = workspaces.plan("/second", LAND);
+          assertThat(second.ignored().getFirst().reason()).startsWith("1 replace");
+          String saved = workspaces.merge(second).snapshot().orElseThrow();
+          assertThat(names("/src/build")).containsExactly("out", "second");
+          assertThat(read("/src/build/out") + read("/src/objects/a.o")).isEqualTo("/second/second");
+          assertThat(read(Snapshots.path("/src", saved) + "/build/out")).isEqualTo("/first");
+          assertThat(names("/src/second")).containsExactly("a.c", "a.o");
+        });
+  }
+
+  @Test
+  void ignoredFilesLandInARemovedDirectoryButReplaceNothingWithoutASnapshot() throws Exception {
+    run(
+        () -> {
+          checkOut();
+          write("/src/build/deep/old", "");
+          write("/src/tracked/file", "");
+          create("/w");
+          write("/w/build/deep/new", "");
+          write("/w/tracked/a.o", "");
+          write("/w/same.o", "ours");
+          write("/w/.snapshots", "");
+          write("/src/same.o", "theirs");
+          for (String path : List.of("/src/build/deep/old", "/src/tracked/file")) {
+            client.unlink(path);
+            client.rmdir(path.substring(0, path.lastIndexOf('/')));
+          }
+          assertThatThrownBy(() -> workspaces.merge("/w", "/src", Optional.empty()))
+              .hasMessageContaining("--no-snapshot");
+          assertThat(read("/src/same.o")).isEqualTo("theirs");
+          client.unlink("/w/.snapshots");
+          workspaces.merge("/w", "/src", Optional.empty());
+          assertThat(read("/src/same.o")).isEqualTo("ours");
+          assertThat(names("/src/build/deep")).containsExactly("new");
+          assertThat(names("/src/tracked")).containsExactly("a.o");
+        });
+  }
+
+  @Test
+  void commitAfterThePlanFailsTheMergeButANewIndexDoesNot() throws Exception {
+    run(
+        () -> {
+          checkOut();
+          create("/w");
+          GitMirror git = new GitMirror(client, scratch);
+          git.sh(".", "cp -a src w; cd w; echo new >d/f; git add d/f");
+          git.upload("w");
+          MergePlan uncommitted = plan("/w");
+          git.sh("w", "git commit -qm work");
+          git.upload("w");
+          assertFails(Errno.ESTALE, () -> workspaces.merge(uncommitted));
+
+          MergePlan committed = plan("/w");
+          git.sh("w", "touch d/tracked; git status");
+          git.upload("w");
+          assertThat(workspaces.merge(committed).branches()).hasSize(1);
+          git.download("src");
+          assertThat(git.sh("src", "git fsck; git log -1 --format=%s workspace/w"))
+              .isEqualTo("work");
+        });
+  }
+
+  @Test
+  void workspaceCannotHideAChangeOrAHook() throws Exception {
+    run(
+        () -> {
+          checkOut();
+          create("/w");
+          write("/w/.gitignore", "*\n");
+          write("/w/d/tracked", "changed");
+          write("/w/hidden", "");
+          write("/w/.git/hooks/pre-commit", "");
+          write("/w/d/.git/hooks/post-checkout", "");
+          assertThat(paths(plan("/w")))
+              .contains(".gitignore", "d/tracked")
+              .doesNotContain("hidden");
+          MergePlan plan = workspaces.plan("/w", LAND);
+          assertThat(paths(plan)).contains("d/tracked", "hidden", "d/.git/hooks/post-checkout");
+          assertThat(plan.notes()).anyMatch(note -> note.contains("1 hook(s) (post-checkout)"));
+
+          // A plain promotion would land the hook, which this plan has not listed.
+          Optional<String> version = Optional.of(plan.version());
+          assertFails(Errno.ESTALE, () -> workspaces.promote("/w", "/src", false, version));
+          workspaces.merge(plan);
+          assertThat(names("/src/.git")).doesNotContain("hooks");
+        });
+  }
+
+  @Test
+  void ownChangesLeaveOutTheSourcesAndTheirVersionGuardsEveryPromotion() throws Exception {
+    run(
+        () -> {
+          Promoter promoter = new Promoter(client);
+          create("/plain", "/merged", "/released");
+          write("/plain/plain", "");
+          Optional<String> early = Optional.of(promoter.ownChanges("/plain", "/src").version());
+          edit("/plain/d/f", "1", "one");
+          assertFails(Errno.ESTALE, () -> workspaces.promote("/plain", "/src", false, early));
+          String version = promoter.ownChanges("/plain", "/src").version();
+          workspaces.promote("/plain", "/src", false, Optional.of(version));
+
+          edit("/merged/d/f", "9", "x");
+          MergePlan own = promoter.ownChanges("/merged", "/src");
+          assertThat(paths(own)).containsExactly("d/f");
+          assertThat(own.readAll(own.changes(), Side.SOURCE, 100).get("d/f"))
+              .isEqualTo(LINES.getBytes(UTF_8));
+          assertThat(TreeDiff.sinceCloned(client, "/merged", "").nextPage())
+              .map(entry -> entry.kind() + " " + entry.path())
+              .containsExactly("CHANGED d/f");
+          workspaces.merge("/merged", "/src", Optional.of(own.version()));
+
+          write("/released/released", "");
+          workspaces.merge("/released", "/src", Optional.of(workspaces.version("/released")));
+          assertThat(names("/src")).containsExactly("d", "plain", "released");
+        });
+  }
+
+  @Test
+  void undoSnapshotIsDeletedBeforeAClusterOfLevel12IsFull() throws Exception {
+    run(
+        new CalmCluster(
+            Map.of("SANDSTORE_PROFILE", "memory", "SANDSTORE_MEMORY_MB", "8"),
+            new Build(FeatureLevel.RELEASE_0_5, Duration.ofHours(1))),
+        () -> {
+          String block = "x".repeat(60_000);
+          for (int i = 0; i < 80; i++) {
+            write("/src/old/" + i, block);
+          }
+          create("/w");
+          workspaces.promote("/w");
+          for (int i = 0; i < 80; i++) {
+            client.unlink("/src/old/" + i);
+          }
+          host.clock().sleep(Duration.ofSeconds(60));
+          assertThat(new Snapshots(client).list("/src")).hasSize(1);
+          for (int i = 0; i < 80; i++) {
+            write("/new/" + i, block);
+            host.clock().sleep(Duration.ofSeconds(2));
+          }
+          assertThat(new Snapshots(client).list("/src")).isEmpty();
+        });
+  }
+
+  @Test
+  void belowLevel12MergesAreByPathAndPlansAreRejected() throws Exception {
+    run(
+        new CalmCluster(Map.of(), new Build(FeatureLevel.RELEASE_0_4, Duration.ofSeconds(1))),
+        () -> {
+          create("/w");
+          write("/w/new", "");
+          assertFails(Errno.EPROTO, () -> plan("/w"));
+          workspaces.merge("/w", "/src", Optional.of(workspaces.version("/w")));
+          assertThat(names("/src")).containsExactly("d", "new");
+          assertThat(new Snapshots(client).list("/src")).isEmpty();
+        });
+  }
+}
