@@ -145,7 +145,7 @@ class PlantedInTestsTest {
         "namespace.TreeRulesTest",
         edit(
             "namespace/internal/snapshot/TreeSync",
-            "TreeWalk.requireRead(state.caller, source, name);",
+            "BoundedWalk.requireRead(state.caller, source, name);",
             "// unchecked")),
     A_CLONE_MISSES_PENDING_WRITE_BACK(
         "sim.workspaces.WorkspaceTest",
