@@ -36,7 +36,8 @@ async function usesEveryTool(agent) {
   assert.deepEqual(await agent.entries("list", { path: "copy" }), [{ name: "old", type: "file", size: 3 }]);
   await agent.apply("snapshot", { action: "restore", path: "copy", name: "start" });
   await agent.apply("snapshot", { action: "delete", path: "copy", name: "start" });
-  assert.equal((await agent.entries("snapshots", { path: "copy" })).length, 2);
+  const purposes = (await agent.entries("snapshots", { path: "copy" })).map(({ name }) => name.split("-", 2).join("-"));
+  assert.deepEqual(purposes.sort(), ["before-delete", "before-restore", "mcp-auto", "mcp-auto"]);
 
   await agent.apply("edit", { path: "copy/src/a.py", old_text: "two", new_text: "$1" });
   assert.deepEqual(await agent.entries("search", { path: "copy", name: "*.py", text: "$1 É", ignore_case: true }), [
@@ -193,7 +194,8 @@ test("plans and automatic snapshots", async (t) => {
     await agent.apply("snapshot", { action: "restore", path: "tight", name: kept[0].name });
     assert.equal(Number(await agent.text(path)), 296);
 
-    for (const name of "efg") await keepVersion(name);
+    // The snapshot that undoes the restore holds one version, which counts toward no other snapshot.
+    for (const name of "efgi") await keepVersion(name);
     await agent.create("tight/empty", "");
     await agent.apply("delete", { path: "tight/empty" });
     await overwrite();

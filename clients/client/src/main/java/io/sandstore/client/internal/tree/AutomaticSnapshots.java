@@ -27,6 +27,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /** Takes, finds and deletes the snapshots that no user has named. Thread-safe. */
@@ -77,6 +78,23 @@ public final class AutomaticSnapshots {
         .filter(snapshot -> SnapshotPurposes.of(snapshot) == purpose)
         .sorted(Comparator.comparingLong(TreeRecord::getRoot))
         .toList();
+  }
+
+  /** Finds a snapshot of any purpose, without listing the others. */
+  Optional<TreeRecord> find(String directory, String name) throws IOException {
+    int end = name.isEmpty() ? 0 : name.offsetByCodePoints(name.length(), -1);
+    String stem = name.substring(0, end);
+    var op = ListSnapshots.newBuilder().setDirectory(location(directory)).setWithoutSizes(true);
+    for (op.setAfter(stem); ; ) {
+      Answer page = parts.metadata().query(Query.newBuilder().setListSnapshots(op));
+      List<TreeRecord> listed = page.getTreesList();
+      Optional<TreeRecord> found =
+          listed.stream().filter(each -> each.getName().equals(name)).findAny();
+      if (found.isPresent() || !page.getMore() || !listed.getLast().getName().startsWith(stem)) {
+        return found;
+      }
+      op.setAfter(listed.getLast().getName());
+    }
   }
 
   private List<TreeRecord> all(Location directory) throws IOException {
@@ -166,6 +184,10 @@ public final class AutomaticSnapshots {
   /** Deletes a snapshot unless it is gone, wherever its directory has moved. */
   public void delete(TreeRecord snapshot) throws IOException {
     send(deletion(snapshot));
+  }
+
+  void delete(String directory, String name) throws IOException {
+    send(DeleteSnapshot.newBuilder().setDirectory(location(directory)).setName(name));
   }
 
   /** Records that a backup is complete, so that its snapshot no longer prevents a delete. */

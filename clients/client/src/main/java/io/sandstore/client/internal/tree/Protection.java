@@ -1,7 +1,6 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.ClusterLevel;
@@ -171,9 +170,8 @@ public final class Protection {
 
   /** Deletes the snapshot of a command that has changed nothing. */
   private void drop(Undo undo, PosixException failure) {
-    Snapshots snapshots = new Snapshots(client);
     try {
-      Attempts.run(() -> snapshots.delete(undo.path(), undo.snapshot()), Errno.ENOENT);
+      new AutomaticSnapshots(client).delete(undo.path(), undo.snapshot());
     } catch (IOException e) {
       failure.addSuppressed(e); // It expires.
     }

@@ -3,7 +3,6 @@ package io.sandstore.client.internal.tree;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
@@ -15,6 +14,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.RestoreSnapshot;
 import io.sandstore.wire.SnapshotPurpose;
+import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -102,17 +102,13 @@ public final class SnapshotRestore {
   /** Returns empty for a wrong name, which the command reports. Creates missing parents. */
   private Optional<String> replacedDirectory(String directory, String name) throws IOException {
     Optional<String> removed =
-        new Snapshots(client)
-            .listWithoutSizes(directory).stream()
-                .filter(each -> each.name().equals(name))
-                .map(Snapshots.Details::removedPath)
-                .findFirst();
+        new AutomaticSnapshots(client).find(directory, name).map(TreeRecord::getRemovedPath);
     if (removed.isEmpty() || removed.get().isEmpty()) {
       return removed.map(_ -> directory);
     }
     String path = directory + (directory.endsWith("/") ? "" : "/") + removed.get();
     if (removed.get().contains("/")) {
-      client.access(Snapshots.path(directory, name), SandstoreClient.READ);
+      client.access(directory + "/.snapshots/" + name, SandstoreClient.READ);
       client.mkdirs(NamedEntry.directoryOf(path), 0700); // Their former modes are unknown.
     }
     return Optional.of(path);

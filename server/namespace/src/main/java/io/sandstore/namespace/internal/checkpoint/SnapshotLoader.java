@@ -114,6 +114,7 @@ public final class SnapshotLoader {
     namespace.accounts.all.clear();
     namespace.linked.names.clear();
     namespace.copies.clear();
+    namespace.copyIndex.clear();
     namespace.quotas.clear();
     namespace.schedules.records.clear();
     namespace.journals.rows.clear();

@@ -53,6 +53,7 @@ public final class CacheDirectories {
         && !isBucket(directory)
         && state.locks.files.get(directory.id()) == null
         && !bindings.isBound(directory)
+        && state.copies.get(directory.id()) == null
         && !referenced().contains(directory.id());
   }
 
@@ -88,11 +89,11 @@ public final class CacheDirectories {
     return new Access.Checked(uid, gid, List.of()).may(directory, Access.WRITE);
   }
 
-  /** Returns the directories that are clones or have been cloned. */
+  /** Returns the directories that have clones or snapshots. */
   private Set<Long> referenced() {
     if (referenced == null) {
-      Set<Long> ids = new HashSet<>(state.copies.live.keySet());
-      state.copies.live.values().forEach(copy -> ids.add(copy.getSource()));
+      Set<Long> ids = new HashSet<>(state.copyIndex.snapshotHolders());
+      state.copyIndex.clones().forEach(clone -> ids.add(clone.getSource()));
       referenced = ids;
     }
     return referenced;

@@ -9,7 +9,6 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -112,11 +111,7 @@ final class LargeTrees {
   }
 
   private Map<Long, List<Inode>> index() {
-    for (TreeRecord copy : state.copies.live.values()) {
-      if (!copy.getName().isEmpty()) {
-        withRecords.add(copy.getSource());
-      }
-    }
+    withRecords.addAll(state.copyIndex.snapshotHolders());
     state.quotas.records.live.values().forEach(quota -> withRecords.add(quota.getDirectory()));
     for (Account account : state.accounts.all.live.values()) {
       account.getUser().getTreesList().forEach(grant -> withRecords.add(grant.getDirectory()));

@@ -174,8 +174,7 @@ final class PrefixRules {
   private boolean isNeededByClone(Inode directory) {
     long id = directory.id();
     return state.copies.live.containsKey(id)
-        || state.copies.live.values().stream()
-            .filter(copy -> copy.getName().isEmpty()) // Snapshots have a name.
+        || state.copyIndex.clones().stream()
             .anyMatch(
                 clone ->
                     clone.getSource() == id

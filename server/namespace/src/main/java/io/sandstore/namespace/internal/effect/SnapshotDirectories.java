@@ -161,7 +161,7 @@ public final class SnapshotDirectories {
   /** A clone that was copied in steps needs its source's version once the snapshot is gone. */
   private void storeVersionInClones(Inode snapshot) {
     List<TreeRecord> clones =
-        state.copies.live.values().stream()
+        state.copyIndex.clones().stream()
             .filter(
                 copy -> copy.getBase() == snapshot.id() && copy.getFiles() - 1 <= tree.walkLimit)
             .toList();

@@ -69,11 +69,10 @@ final class Revival {
     this.top = tree.inode(snapshot.getSource());
     this.bindings = new Bindings(state);
     snapshot.getBindingsList().forEach(binding -> bound.add(binding.getSource()));
-    for (TreeRecord copy : state.copies.live.values()) {
-      cloned.add(copy.getSource());
-      if (copy.getName().isEmpty()) {
-        promotionTargets.add(copy.getSource());
-      }
+    cloned.addAll(state.copyIndex.snapshotHolders());
+    for (TreeRecord clone : state.copyIndex.clones()) {
+      cloned.add(clone.getSource());
+      promotionTargets.add(clone.getSource());
     }
     if (state.semantics().copiesOrphans()) {
       state.quotas.records.live.values().forEach(quota -> limited.add(quota.getDirectory()));

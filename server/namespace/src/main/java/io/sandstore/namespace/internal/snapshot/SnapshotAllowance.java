@@ -9,13 +9,23 @@ import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Moment;
 import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.TreeRecord;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Limits what users' snapshots hold under a quota. They do not count as usage, or a full directory
  * could not be saved before a cleanup.
  */
 record SnapshotAllowance(NamespaceState state, boolean countsUndo) {
+
+  /** What decides the quotas that a snapshot or clone counts toward. */
+  private record Charge(long quotaDirectory, long directory, int creator) {
+    static Charge of(TreeRecord copy) {
+      long directory = copy.getName().isEmpty() ? copy.getRoot() : copy.getSource();
+      return new Charge(copy.getQuotaDirectory(), directory, copy.getCreator());
+    }
+  }
 
   /** Snapshots that undo a command only limit each other. */
   SnapshotAllowance(NamespaceState state) {
@@ -48,13 +58,16 @@ record SnapshotAllowance(NamespaceState state, boolean countsUndo) {
     long bytes = 0;
     long files = 0;
     SnapshotDirectories directories = new SnapshotDirectories(state);
+    Map<Charge, Boolean> charged = new HashMap<>();
     for (TreeRecord other : state.copies.live.values()) {
+      if (other.getCreator() == 0
+          || (!countsUndo && directories.isExempt(other))
+          || !charged.computeIfAbsent(Charge.of(other), charge -> limits(charge).contains(quota))) {
+        continue;
+      }
       boolean isClone = other.getName().isEmpty();
       Moment moment = state.history.moments.of(isClone ? other.getStart() : other.getRoot());
-      if ((moment != null || !isClone)
-          && other.getCreator() != 0
-          && (countsUndo || !directories.isExempt(other))
-          && state.quotas.limits(chargedProject(other), other.getCreator()).contains(quota)) {
+      if (moment != null || !isClone) {
         bytes = Usage.saturate(bytes + (moment == null ? other.getBytes() : moment.heldBytes()));
         files += moment == null ? other.getFiles() : Math.max(1, moment.heldFiles());
       }
@@ -66,11 +79,10 @@ record SnapshotAllowance(NamespaceState state, boolean countsUndo) {
   }
 
   /** Moving a directory away does not free the allowance that its snapshots have used. */
-  private int chargedProject(TreeRecord record) {
-    Inode charged = state.tree.inodes.get(record.getQuotaDirectory());
-    long own = record.getName().isEmpty() ? record.getRoot() : record.getSource();
-    Inode directory = charged == null ? state.tree.inodes.get(own) : charged;
-    return directory == null ? 0 : directory.project();
+  private List<QuotaRecord> limits(Charge charge) {
+    Inode charged = state.tree.inodes.get(charge.quotaDirectory);
+    Inode directory = charged == null ? state.tree.inodes.get(charge.directory) : charged;
+    return state.quotas.limits(directory == null ? 0 : directory.project(), charge.creator);
   }
 
   private static long allowance(long limit) {

@@ -38,6 +38,7 @@ public final class NamespaceState {
   /** Snapshots and clones, by their top directory. */
   public final FrozenMap<Long, TreeRecord> copies = new FrozenMap<>(Weights::message);
 
+  public final CopyIndex copyIndex = new CopyIndex();
   public final QuotaTable quotas = new QuotaTable();
   public final ScheduleTable schedules = new ScheduleTable();
   public final Accounts accounts = new Accounts();
@@ -77,6 +78,7 @@ public final class NamespaceState {
         new ExtentGenerations(history, () -> level.includes(FeatureLevel.RELEASE_0_5));
     this.extents = new Extents(history.tables, blocks, generations);
     tree.inodes.observe(this::inodeChanged);
+    copies.observe(copyIndex::changed);
     blocks.spent.setLevel(founded);
     tree.format();
     tree.setPosix(isPosix());
