@@ -5,25 +5,26 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 
 /** Turns the output of the Helm chart into the committed manifests. */
-@Command(name = "import", description = "Write the committed manifests from the chart's output.")
-final class ChartImport implements Callable<Integer> {
+public final class ChartImport {
 
   private static final String HEADER =
       "# Generated from deploy/helm/sandstore by 'make k8s-generate', which overwrites edits.\n";
 
-  @Option(names = "--from", required = true, description = "directory of rendered templates")
-  Path from = Path.of("");
+  private final Path from;
+  private final Path into;
 
-  @Option(names = "--into", required = true, description = "directory with the layout of deploy/")
-  Path into = Path.of("");
+  /**
+   * @param from a directory of rendered templates
+   * @param into a directory with the layout of {@code deploy}
+   */
+  public ChartImport(Path from, Path into) {
+    this.from = from;
+    this.into = into;
+  }
 
-  @Override
-  public Integer call() throws IOException {
+  public void write() throws IOException {
     List<YamlNode> access = new ArrayList<>(read("rbac").documents());
     access.addAll(read("network-policies").documents());
     write("k8s/rbac.yaml", access);
@@ -43,7 +44,6 @@ final class ChartImport implements Callable<Integer> {
     YamlFile certificates = read("certificates");
     certificates.documents().removeIf(object -> object.text("kind").equals("Job"));
     write("certificates/certificates.yaml", certificates.documents());
-    return 0;
   }
 
   private YamlFile read(String template) throws IOException {

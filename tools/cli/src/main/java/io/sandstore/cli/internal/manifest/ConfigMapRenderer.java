@@ -6,39 +6,41 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 
 /** Renders the nodes' ConfigMap. It is also the first step of {@link DeploymentRenderer}. */
-@Command(name = "config", description = "Render only the ConfigMap, named by its checksum.")
-final class ConfigMapRenderer implements Callable<Integer> {
+public final class ConfigMapRenderer {
 
   private static final String NAME = "sandstore-config";
 
   /** Starts the comment above the keys of the default profile, which other profiles may reject. */
   private static final String PROFILE_SECTION = "Of the profile";
 
-  @Option(names = "--from", required = true, description = "the directory deploy/")
-  Path from = Path.of("");
+  final Path from;
+  final String instance;
+  private final Path into;
+  private final String settings;
+  private final List<String> omitted;
 
-  @Option(names = "--into", required = true, description = "existing directory for the result")
-  Path into = Path.of("");
+  /**
+   * @param from the directory {@code deploy}
+   * @param into an existing directory for the result
+   * @param instance the value of {@link InstanceMark#LABEL}
+   * @param settings lines of KEY=VALUE
+   * @param omitted keys to omit, without SANDSTORE_
+   */
+  public ConfigMapRenderer(
+      Path from, Path into, String instance, String settings, List<String> omitted) {
+    this.from = from;
+    this.into = into;
+    this.instance = instance;
+    this.settings = settings;
+    this.omitted = List.copyOf(omitted);
+  }
 
-  @Option(names = "--instance", required = true, description = "value of " + InstanceMark.LABEL)
-  String instance = "";
-
-  @Option(names = "--settings", required = true, description = "lines of KEY=VALUE")
-  String settings = "";
-
-  @Option(names = "--omit", split = "\\|", description = "keys to omit, without SANDSTORE_")
-  List<String> omitted = List.of();
-
-  @Override
-  public Integer call() throws IOException {
+  /** Writes only the ConfigMap, named by its checksum. */
+  public void write() throws IOException {
     write("configmap.yaml", new YamlFile(NAME, List.of(render(true))));
-    return 0;
   }
 
   /** Returns the ConfigMap. A versioned one has the checksum of its data in its name. */

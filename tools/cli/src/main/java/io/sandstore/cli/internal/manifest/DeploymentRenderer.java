@@ -12,16 +12,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 
 /** Applies the choices of a deployment to the committed manifests. */
-@Command(name = "render", description = "Render all manifests of a deployment.")
-final class DeploymentRenderer implements Callable<Integer> {
+public final class DeploymentRenderer {
 
   private static final String IMAGE = "sandstore-node:raft-latest";
   private static final String OWN_CLASS = "sandstore-local-ssd";
@@ -30,21 +26,26 @@ final class DeploymentRenderer implements Callable<Integer> {
   private static final String SOCKET_VOLUME =
       "{name: sockets, persistentVolumeClaim: {claimName: sandstore-sockets}}";
 
-  @Mixin ConfigMapRenderer config = new ConfigMapRenderer();
-  @Mixin Choices choices = new Choices();
+  private final ConfigMapRenderer config;
+  private final Choices choices;
 
   /** The output by file name. Nothing is written before all edits have succeeded. */
   private final Map<String, YamlFile> files = new TreeMap<>();
 
-  @Override
-  public Integer call() throws IOException {
+  public DeploymentRenderer(ConfigMapRenderer config, Choices choices) {
+    this.config = config;
+    this.choices = choices;
+  }
+
+  /** Writes the manifests into the directory of the ConfigMap. Call it once. */
+  public void write() throws IOException {
     for (Path source : yamlFiles(config.from.resolve("k8s"))) {
       if (!source.endsWith("configmap.yaml")) {
         load(source);
       }
     }
     load(config.from.resolve("certificates/certificates.yaml"));
-    YamlNode configMap = config.render(choices.standalone);
+    YamlNode configMap = config.render(choices.standalone());
     add("configmap.yaml", configMap);
 
     YamlNode nodes = object("statefulset-sandstore", "StatefulSet", "sandstore");
@@ -52,27 +53,26 @@ final class DeploymentRenderer implements Callable<Integer> {
     editStorage(nodes);
     editClientPort();
     editCertificates(configMap.at("data.SANDSTORE_ETCD_PREFIX").text());
-    if (!choices.etcdImage.isEmpty()) {
-      etcd().at(POD + ".containers.etcd.image").set(choices.etcdImage);
+    if (!choices.etcdImage().isEmpty()) {
+      etcd().at(POD + ".containers.etcd.image").set(choices.etcdImage());
     }
-    if (choices.s3Port != null) {
-      addGateway(choices.s3Port);
+    if (choices.s3Port() != null) {
+      addGateway(choices.s3Port());
     }
-    if (choices.sockets) {
+    if (choices.sockets()) {
       shareSockets(nodes);
     }
-    if (choices.standalone) {
+    if (choices.standalone()) {
       addSetupJob();
     } else {
       leaveRolloutToFlows(nodes);
     }
-    if (choices.overlay != null) {
-      editOverlay(choices.overlay);
+    if (choices.overlay() != null) {
+      editOverlay(choices.overlay());
     }
     for (Map.Entry<String, YamlFile> file : files.entrySet()) {
       config.write(file.getKey(), file.getValue());
     }
-    return 0;
   }
 
   /** Reads a manifest and makes the edits that apply to all, including those that a user added. */
@@ -82,10 +82,10 @@ final class DeploymentRenderer implements Callable<Integer> {
     chooseApis(file);
     for (YamlNode image : file.valuesOf("image")) {
       if (image.text().equals(IMAGE)) {
-        image.set(choices.image);
+        image.set(choices.image());
       }
     }
-    if (!choices.pullSecret.isEmpty()) {
+    if (!choices.pullSecret().isEmpty()) {
       file.nodes().stream()
           .filter(node -> node.keys().contains("containers"))
           .forEach(this::addPullSecret);
@@ -95,7 +95,7 @@ final class DeploymentRenderer implements Callable<Integer> {
 
   private void chooseApis(YamlFile file) {
     for (YamlNode object : file.documents()) {
-      if (choices.betaApis && object.text("kind").matches("CronJob|PodDisruptionBudget")) {
+      if (choices.betaApis() && object.text("kind").matches("CronJob|PodDisruptionBudget")) {
         YamlNode version = object.at("apiVersion");
         version.set(version.text().replaceFirst("/v1$", "/v1beta1"));
       }
@@ -107,37 +107,37 @@ final class DeploymentRenderer implements Callable<Integer> {
       pod.put("imagePullSecrets", literal("[]"));
     }
     YamlNode secret = YamlNode.mapping();
-    secret.put("name", choices.pullSecret);
+    secret.put("name", choices.pullSecret());
     pod.at("imagePullSecrets").add(secret);
   }
 
   private void requireImage(YamlNode container) {
     YamlNode image = container.at("image");
-    if (!image.text().equals(choices.image)) {
+    if (!image.text().equals(choices.image())) {
       throw image.error(
           "is '%s' instead of '%s', so it cannot be changed to '%s'"
-              .formatted(image.text(), IMAGE, choices.image));
+              .formatted(image.text(), IMAGE, choices.image()));
     }
   }
 
   private void editNodes(YamlNode nodes, String configMap) {
     requireImage(nodes.at(NODE));
     YamlNode annotations = nodes.at("metadata.annotations");
-    annotations.put("sandstore.io/manifests", choices.checksum);
-    annotations.put("sandstore.io/choices", choices.variables);
+    annotations.put("sandstore.io/manifests", choices.checksum());
+    annotations.put("sandstore.io/choices", choices.variables());
     Workloads.configMapReference(nodes).set(configMap);
-    nodes.replaceDefault("spec.replicas", 3, choices.nodes);
+    nodes.replaceDefault("spec.replicas", 3, choices.nodes());
     String requests = NODE + ".resources.requests";
     String limits = NODE + ".resources.limits";
-    nodes.replaceDefault(requests + ".memory", "640Mi", choices.memoryMb + "Mi");
-    nodes.replaceDefault(limits + ".memory", "640Mi", choices.memoryMb + "Mi");
-    nodes.replaceDefault(requests + ".cpu", "250m", choices.cpus * 125 + "m");
-    nodes.replaceDefault(limits + ".cpu", "2", Integer.toString(choices.cpus));
-    if (!choices.javaOptions.isEmpty()) {
-      addVariable(nodes, "_JAVA_OPTIONS", choices.javaOptions); // It overrides the command line.
+    nodes.replaceDefault(requests + ".memory", "640Mi", choices.memoryMb() + "Mi");
+    nodes.replaceDefault(limits + ".memory", "640Mi", choices.memoryMb() + "Mi");
+    nodes.replaceDefault(requests + ".cpu", "250m", choices.cpus() * 125 + "m");
+    nodes.replaceDefault(limits + ".cpu", "2", Integer.toString(choices.cpus()));
+    if (!choices.javaOptions().isEmpty()) {
+      addVariable(nodes, "_JAVA_OPTIONS", choices.javaOptions()); // It overrides the command line.
     }
     NodeSecrets.mount(nodes, choices);
-    NodeSecrets.grant(object("rbac", "Role", "sandstore"), "", choices.prepared);
+    NodeSecrets.grant(object("rbac", "Role", "sandstore"), "", choices.prepared());
   }
 
   private static void addVariable(YamlNode nodes, String name, String value) {
@@ -149,11 +149,11 @@ final class DeploymentRenderer implements Callable<Integer> {
 
   private void editStorage(YamlNode nodes) {
     dataClaim(nodes)
-        .replaceDefault("spec.resources.requests.storage", "20Gi", choices.claimGb + "Gi");
+        .replaceDefault("spec.resources.requests.storage", "20Gi", choices.claimGb() + "Gi");
     for (YamlNode set : List.of(nodes, etcd())) {
-      dataClaim(set).replaceDefault("spec.storageClassName", OWN_CLASS, choices.storageClass);
+      dataClaim(set).replaceDefault("spec.storageClassName", OWN_CLASS, choices.storageClass());
     }
-    if (!choices.storageClass.equals(OWN_CLASS)) {
+    if (!choices.storageClass().equals(OWN_CLASS)) {
       files.remove("storageclass.yaml");
     }
   }
@@ -168,21 +168,21 @@ final class DeploymentRenderer implements Callable<Integer> {
 
   private void editClientPort() {
     YamlNode service = object("service-nodeport", "Service", "sandstore-client");
-    if (choices.nodePort == null) {
+    if (choices.nodePort() == null) {
       service.at(PORTS + ".client").remove("nodePort");
     } else {
-      service.replaceDefault(PORTS + ".client.nodePort", 30080, choices.nodePort);
+      service.replaceDefault(PORTS + ".client.nodePort", 30080, choices.nodePort());
     }
   }
 
   private void editCertificates(String etcdPrefix) {
     YamlNode container = renewal().at(CERTIFICATES);
     requireImage(container);
-    setArgument(container, "--nodes=", choices.founders);
-    setArgument(container, "--max-nodes=", choices.prepared);
+    setArgument(container, "--nodes=", choices.founders());
+    setArgument(container, "--max-nodes=", choices.prepared());
     setArgument(container, "--etcd-prefix=", etcdPrefix);
     YamlNode role = object("certificates", "Role", "sandstore-certificates");
-    NodeSecrets.grant(role, "-tls", choices.prepared);
+    NodeSecrets.grant(role, "-tls", choices.prepared());
   }
 
   private static void setArgument(YamlNode container, String option, Object value) {
@@ -196,7 +196,7 @@ final class DeploymentRenderer implements Callable<Integer> {
     YamlNode container = gateway().at(GATEWAY);
     requireImage(container);
     String targets =
-        IntStream.range(0, choices.founders)
+        IntStream.range(0, choices.founders())
             .mapToObj(node -> "sandstore-" + node + ".sandstore-headless:9070")
             .collect(Collectors.joining(","));
     setArgument(container, "--target=", targets);
@@ -209,7 +209,7 @@ final class DeploymentRenderer implements Callable<Integer> {
     YamlNode arguments = container.at("args");
     arguments.addAfter(
         arguments.itemStartingWith("maintain-secrets"),
-        "--https-host=" + choices.httpsHosts + ",$(HOST_IP)");
+        "--https-host=" + choices.httpsHosts() + ",$(HOST_IP)");
     container.put(
         "env", literal("[{name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}]"));
     YamlNode role = object("certificates", "Role", "sandstore-certificates");
@@ -237,7 +237,7 @@ final class DeploymentRenderer implements Callable<Integer> {
     nodes.at(POD + ".volumes").addFirst(literal(SOCKET_VOLUME));
     YamlNode mounts = nodes.at(NODE + ".volumeMounts");
     mounts.addAfter(mounts.at("data"), literal("{name: sockets, mountPath: /run/sandstore}"));
-    if (choices.s3Port != null) {
+    if (choices.s3Port() != null) {
       gateway().at(POD + ".volumes").addFirst(literal(SOCKET_VOLUME));
       gateway()
           .at(GATEWAY + ".volumeMounts")
@@ -247,7 +247,7 @@ final class DeploymentRenderer implements Callable<Integer> {
 
   /** Runs the CronJob's pod once. A Job cannot be changed, so each build gets its own. */
   private void addSetupJob() {
-    if (choices.s3Port != null) {
+    if (choices.s3Port() != null) {
       YamlNode arguments = renewal().at(CERTIFICATES + ".args");
       arguments.addAfter(arguments.itemStartingWith("maintain-secrets"), "--s3-key");
     }
@@ -308,7 +308,7 @@ final class DeploymentRenderer implements Callable<Integer> {
   private void listClients(YamlNode list) {
     if (list.items().stream().anyMatch(item -> item.text().equals("CLIENTS"))) {
       list.removeItems(item -> item.text().equals("CLIENTS"));
-      choices.clients.stream().filter(range -> !range.isEmpty()).forEach(list::add);
+      choices.clients().stream().filter(range -> !range.isEmpty()).forEach(list::add);
     }
   }
 

@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.manifest;
 
 /** The label by which the flows recognize the objects of one deployment. */
-final class InstanceMark {
+public final class InstanceMark {
 
-  static final String LABEL = "sandstore.io/instance";
+  public static final String LABEL = "sandstore.io/instance";
 
   /** The value in the committed manifests. */
   static final String BY_HAND = "by-hand";

@@ -23,9 +23,9 @@ final class NodeSecrets {
       }
       sources.removeItems(source -> source.text("secret.name").matches("sandstore-[1-8]-tls"));
       for (YamlNode pattern : patterns) {
-        for (int node = choices.prepared - 1; node > 0; node--) {
+        for (int node = choices.prepared() - 1; node > 0; node--) {
           YamlNode source = copyFor(node, pattern);
-          if (node >= choices.founders && node < LISTED) {
+          if (node >= choices.founders() && node < LISTED) {
             source.at("secret").put("optional", true); // A user's own issuer may omit spare ones.
           }
           sources.addAfter(pattern, source);

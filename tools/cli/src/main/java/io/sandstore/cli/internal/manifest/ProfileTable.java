@@ -4,30 +4,27 @@ import io.sandstore.config.NodeConfig;
 import io.sandstore.replication.Profile;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Parameters;
 
-/** Prints the properties of profiles that the Helm chart needs, by the same rules as the flows. */
-@Command(name = "profiles", description = "Print the chart's table of profiles.")
-final class ProfileTable implements Callable<Integer> {
+/** Lists the properties of profiles that the Helm chart needs, by the same rules as the flows. */
+public final class ProfileTable {
 
-  @Parameters(arity = "1..*", paramLabel = "PROFILE")
-  List<String> names = List.of();
+  private ProfileTable() {}
 
-  @Override
-  public Integer call() {
-    System.out.println(
-        "# Generated from profiles/ by 'make k8s-generate', which overwrites edits.");
+  /** Returns the table as YAML, with a line for each profile. */
+  public static String text(List<String> names) {
+    StringBuilder table =
+        new StringBuilder(
+            "# Generated from profiles/ by 'make k8s-generate', which overwrites edits.\n");
     for (String name : names.stream().sorted().toList()) {
       Map<String, String> settings = NodeConfig.environment(Profile.named(name));
-      System.out.printf(
-          "%s: {scales: %s, blocksInMemory: %s, metadataMb: %s}%n",
-          name,
-          settings.containsKey("SANDSTORE_ELECTION_MS"),
-          settings.containsKey("SANDSTORE_MEMORY_MB"),
-          settings.getOrDefault("SANDSTORE_METADATA_MB", "0"));
+      table.append(
+          "%s: {scales: %s, blocksInMemory: %s, metadataMb: %s}\n"
+              .formatted(
+                  name,
+                  settings.containsKey("SANDSTORE_ELECTION_MS"),
+                  settings.containsKey("SANDSTORE_MEMORY_MB"),
+                  settings.getOrDefault("SANDSTORE_METADATA_MB", "0")));
     }
-    return 0;
+    return table.toString();
   }
 }
