@@ -12,7 +12,7 @@ import io.sandstore.client.internal.tree.CopyPlan;
 import io.sandstore.client.internal.tree.Entries;
 import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.client.internal.tree.LocalWalk;
-import io.sandstore.devcluster.ErrorText;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package io.sandstore.cli;
 import static java.util.stream.Collectors.joining;
 
 import io.sandstore.cli.internal.output.ExitCode;
-import io.sandstore.devcluster.ErrorText;
+import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.text.Escapes;
 import java.io.PrintWriter;
 import java.util.ArrayList;

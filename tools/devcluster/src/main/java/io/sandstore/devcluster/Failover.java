@@ -5,6 +5,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

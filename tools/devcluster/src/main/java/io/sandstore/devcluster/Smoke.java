@@ -9,6 +9,7 @@ import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.sandstore.experiment;
 
-import io.sandstore.devcluster.ErrorText;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

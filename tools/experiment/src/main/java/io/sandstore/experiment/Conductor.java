@@ -1,8 +1,8 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.PhaseResult;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

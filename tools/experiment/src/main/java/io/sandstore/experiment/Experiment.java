@@ -2,10 +2,10 @@ package io.sandstore.experiment;
 
 import io.sandstore.bench.Bench;
 import io.sandstore.bench.internal.load.Shell;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Machine;
 import io.sandstore.replication.Profile;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

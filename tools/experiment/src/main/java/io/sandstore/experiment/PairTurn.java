@@ -1,7 +1,7 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.LoadResult;
-import io.sandstore.devcluster.ErrorText;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

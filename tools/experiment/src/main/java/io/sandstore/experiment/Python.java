@@ -1,8 +1,8 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.Shell;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

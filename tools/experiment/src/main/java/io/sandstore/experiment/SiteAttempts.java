@@ -1,7 +1,7 @@
 package io.sandstore.experiment;
 
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -1,10 +1,10 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.Shell;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Run;
 import io.sandstore.experiment.internal.runner.Runner;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

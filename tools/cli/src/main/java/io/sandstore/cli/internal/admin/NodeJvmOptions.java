@@ -2,8 +2,8 @@ package io.sandstore.cli.internal.admin;
 
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.config.NodeConfig;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.devcluster.NodeMemory;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;

@@ -2,12 +2,12 @@ package io.sandstore.cli.internal.admin;
 
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.ExitCode;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.etcd.EtcdClient;
 import io.sandstore.etcd.EtcdUsers;
 import io.sandstore.kubernetes.SecretCheck;
 import io.sandstore.kubernetes.SecretMaintenance;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package io.sandstore.cli.internal.connection;
 
 import io.sandstore.cli.internal.connection.Context.Setting;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.rpc.Addresses;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package io.sandstore.cli.internal.console;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.StatusJson;
-import io.sandstore.devcluster.ErrorText;
+import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.s3.internal.server.SlowReaderConnector;
 import java.io.Closeable;
 import java.io.IOException;

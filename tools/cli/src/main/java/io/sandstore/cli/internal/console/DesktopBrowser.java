@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.console;
 
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.devcluster.ErrorText;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

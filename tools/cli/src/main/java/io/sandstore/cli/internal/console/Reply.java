@@ -3,8 +3,8 @@ package io.sandstore.cli.internal.console;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.web.WebAssets;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -2,9 +2,9 @@ package io.sandstore.cli.internal.local;
 
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.MountPoint;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

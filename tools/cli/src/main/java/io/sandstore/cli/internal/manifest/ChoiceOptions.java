@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.manifest;
 
+import io.sandstore.manifests.Choices;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -72,6 +73,27 @@ final class ChoiceOptions {
   List<String> clients = List.of();
 
   Choices choices() {
-    return new Choices(image, etcdImage, pullSecret, checksum, variables, founders, nodes, prepared, memoryMb, javaOptions, cpus, claimGb, storageClass, nodePort, s3Port, httpsHosts, sockets, betaApis, standalone, overlay, clients);
+    return new Choices(
+        image,
+        etcdImage,
+        pullSecret,
+        checksum,
+        variables,
+        founders,
+        nodes,
+        prepared,
+        memoryMb,
+        javaOptions,
+        cpus,
+        claimGb,
+        storageClass,
+        nodePort,
+        s3Port,
+        httpsHosts,
+        sockets,
+        betaApis,
+        standalone,
+        overlay,
+        clients);
   }
 }

@@ -1,5 +1,10 @@
 package io.sandstore.cli.internal.manifest;
 
+import io.sandstore.manifests.ChartImport;
+import io.sandstore.manifests.ConfigMapRenderer;
+import io.sandstore.manifests.DeploymentRenderer;
+import io.sandstore.manifests.InstanceMark;
+import io.sandstore.manifests.ProfileTable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

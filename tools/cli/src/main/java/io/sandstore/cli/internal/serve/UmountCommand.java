@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.devcluster.ErrorText;
 import io.sandstore.mount.MountPoint;
 import io.sandstore.mount.internal.nfs.SystemMounts;
+import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;

@@ -1,10 +1,10 @@
-package io.sandstore.cli.internal.manifest;
+package io.sandstore.manifests;
 
-import static io.sandstore.cli.internal.manifest.Workloads.CERTIFICATES;
-import static io.sandstore.cli.internal.manifest.Workloads.GATEWAY;
-import static io.sandstore.cli.internal.manifest.Workloads.NODE;
-import static io.sandstore.cli.internal.manifest.Workloads.POD;
-import static io.sandstore.cli.internal.manifest.YamlFile.literal;
+import static io.sandstore.manifests.Workloads.CERTIFICATES;
+import static io.sandstore.manifests.Workloads.GATEWAY;
+import static io.sandstore.manifests.Workloads.NODE;
+import static io.sandstore.manifests.Workloads.POD;
+import static io.sandstore.manifests.YamlFile.literal;
 
 import java.io.IOException;
 import java.nio.file.Files;

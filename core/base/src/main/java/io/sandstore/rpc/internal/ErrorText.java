@@ -1,4 +1,4 @@
-package io.sandstore.devcluster;
+package io.sandstore.rpc.internal;
 
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;

@@ -1,4 +1,4 @@
-package io.sandstore.cli.internal.manifest;
+package io.sandstore.manifests;
 
 import io.sandstore.config.NodeConfig;
 import io.sandstore.replication.Profile;

@@ -1,4 +1,4 @@
-package io.sandstore.cli.internal.manifest;
+package io.sandstore.manifests;
 
 import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32;

@@ -1,4 +1,4 @@
-package io.sandstore.cli.internal.manifest;
+package io.sandstore.manifests;
 
 import java.util.ArrayList;
 import java.util.List;

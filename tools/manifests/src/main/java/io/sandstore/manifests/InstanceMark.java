@@ -1,4 +1,4 @@
-package io.sandstore.cli.internal.manifest;
+package io.sandstore.manifests;
 
 /** The label by which the flows recognize the objects of one deployment. */
 public final class InstanceMark {

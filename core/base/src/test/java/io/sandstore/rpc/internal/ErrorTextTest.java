@@ -1,4 +1,4 @@
-package io.sandstore.devcluster;
+package io.sandstore.rpc.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.sandstore.cli.internal.manifest;
+package io.sandstore.manifests;
 
 import java.io.IOException;
 import java.nio.file.Files;
