@@ -37,6 +37,21 @@ def test_create_list_restore_and_delete(client, bucket):
         client.snapshots.restore(directory, "s")
 
 
+def test_restore_returns_its_way_back(client, bucket):
+    undo = client.snapshots.restore(f"{bucket}/d", "s")
+    assert undo.command.startswith("sandstore snapshot restore ")
+    assert client.snapshots.restore(undo.directory, undo.snapshot, snapshot=False) is None
+    assert client.get(bucket, "d/a") == b"new"
+
+
+def test_discard_returns_its_way_back(client, bucket):
+    client.workspaces.clone(f"{bucket}/d", f"{bucket}/w")
+    client.put(bucket, "w/own", b"work")
+    undo = client.workspaces.discard(f"{bucket}/w")
+    client.snapshots.restore(undo.directory, undo.snapshot)
+    assert client.get(bucket, "w/own") == b"work"
+
+
 def test_snapshot_is_readable_and_listed_only_under_its_prefix(client, s3, bucket):
     assert s3.get_object(Bucket=bucket, Key=OLD)["Body"].read() == b"old"
     assert s3.head_object(Bucket=bucket, Key=OLD)["ContentLength"] == 3

@@ -4,6 +4,7 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.merge.Landed;
 import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
@@ -57,8 +58,14 @@ public final class Workspaces {
    *
    * @param snapshot the name of the source's snapshot from just before, which undoes the merge;
    *     empty if none was wanted, or if a limit prevented it at feature level 12
+   * @param workspace brings back the clone, if it had files that were ignored, combined or overruled
    */
-  public record Merged(Optional<String> snapshot, List<MergePlan.Branch> branches) {}
+  public record Merged(
+      Optional<String> snapshot, List<MergePlan.Branch> branches, Optional<Undo> workspace) {
+    private Merged(Landed landed) {
+      this(landed.snapshot(), landed.branches(), landed.workspace());
+    }
+  }
 
   private final SandstoreClient client;
   private final MetadataClient metadata;
@@ -245,7 +252,7 @@ public final class Workspaces {
    *     version; no file is changed then
    */
   public Merged merge(MergePlan plan) throws IOException {
-    return new Promoter(client).merge(plan);
+    return new Merged(new Promoter(client).merge(plan));
   }
 
   /**
@@ -256,7 +263,7 @@ public final class Workspaces {
    */
   public Merged merge(MergePlan plan, long inode, Undo.Mode mode) throws IOException {
     requireInode(plan.workspace(), inode);
-    return new Promoter(client).with(inode, mode).merge(plan);
+    return new Merged(new Promoter(client).with(inode, mode).merge(plan));
   }
 
   /** From feature level 13, the command checks this again. */

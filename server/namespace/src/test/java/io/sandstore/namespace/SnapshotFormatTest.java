@@ -381,6 +381,21 @@ class SnapshotFormatTest {
   }
 
   @Test
+  void storedUidOfARevokedUserStaysRevoked() throws IOException {
+    TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_6);
+    Path file = Path.of("src/test/resources/formats/namespace-level13-revoked");
+    if (Boolean.getBoolean("formats.write") && Files.notExists(file)) {
+      trees.ok(TestTrees.mkdir("/t"));
+      trees.addUser("ann", 7, "/t");
+      trees.ok(TestTrees.command("set_account { account { name: 'ann' user {} } revoke: true }"));
+      Files.write(file, written(trees.namespace));
+    }
+    TestTrees loaded = new TestTrees(FeatureLevel.RELEASE_0_6);
+    loaded.namespace.restore(new ByteArrayInputStream(Files.readAllBytes(file)));
+    assertThat(loaded.state.accounts.revokedUids).containsExactly(7);
+  }
+
+  @Test
   void storedCloneOfLevel12KeepsItsMoveTargets() throws IOException {
     TestTrees trees = new TestTrees(FeatureLevel.RELEASE_0_5);
     Path file = Path.of("src/test/resources/formats/namespace-level12-moves");

@@ -19,6 +19,7 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.client.internal.merge.Landed;
 import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.host.Host;
@@ -181,7 +182,7 @@ class ReviewedMergeTest {
     run(
         () -> {
           write("/src/d/f", LINES.replace("\n", "\n-\n"));
-          List<CompletableFuture<Workspaces.Merged>> merges = new ArrayList<>();
+          List<CompletableFuture<Landed>> merges = new ArrayList<>();
           for (int i = 1; i <= 8; i++) {
             create("/w" + i);
             edit("/w" + i + "/d/f", "" + i, "agent");
@@ -277,7 +278,10 @@ class ReviewedMergeTest {
               .map(each -> each.path() + " " + each.files() + " " + each.lands())
               .containsExactly("build 1 false", "kept 1 false", "objects 1 false");
           write("/kept/build/late", "");
-          workspaces.merge(plan);
+          var back = workspaces.merge(plan).workspace().orElseThrow();
+          assertThat(back.command()).startsWith("sandstore undelete /kept --at ");
+          assertThat(read(Snapshots.path(back.directory(), back.snapshot()) + "/build/out"))
+              .isEqualTo("/kept");
           assertThat(names("/src")).containsExactly(".git", ".gitignore", "d", "kept");
           assertThat(names("/src/kept")).containsExactly("a.c");
 

@@ -1,13 +1,16 @@
 package io.sandstore.client.internal.merge;
 
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
+
+import io.sandstore.wire.DescribeTree;
+import io.sandstore.wire.Query;
+import java.util.HexFormat;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
-import io.sandstore.client.Workspaces;
-import io.sandstore.client.Workspaces.Merged;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
@@ -20,7 +23,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** Plans, merges and promotes clones. {@link Workspaces} documents the operations. Thread-safe. */
+/** Plans, merges and promotes clones. {@code Workspaces} documents the operations. Thread-safe. */
 public final class Promoter {
   /** Each lost race means that another merge has landed, or that the workspace is in use. */
   private static final int ATTEMPTS_MAX = 32;
@@ -120,7 +123,7 @@ public final class Promoter {
     return new PlannedMerge(new PlannedMerge.Request(client, workspace, source, options, limits));
   }
 
-  public Merged merge(MergePlan plan) throws IOException {
+  public Landed merge(MergePlan plan) throws IOException {
     if (!(plan instanceof PlanView view) || view.ofAll) {
       throw new PosixException(
           Errno.EINVAL, "cannot merge a plan that is not from Workspaces.plan");
@@ -128,13 +131,13 @@ public final class Promoter {
     return merge(view.planned, next -> next.version.equals(plan.version()), Optional.empty());
   }
 
-  public Merged merge(String workspace, String source, Optional<String> version)
+  public Landed merge(String workspace, String source, Optional<String> version)
       throws IOException {
     Optional<String> ofTree = treeVersion(workspace, version);
     Optional<PlannedMerge> planned = plannedIfSupported(workspace, source);
     if (planned.isEmpty()) {
       PromotionSender sender = sender(workspace, source);
-      return new Merged(sender.merge().ifTreeVersion(version).send(), List.of());
+      return new Landed(sender.merge().ifTreeVersion(version).send());
     }
     if (version.isEmpty() || ofTree.isPresent()) {
       return merge(planned.get(), _ -> true, ofTree);
@@ -147,7 +150,7 @@ public final class Promoter {
   }
 
   /** Plans again if the cluster finds other changes than the plan has listed. */
-  private Merged merge(
+  private Landed merge(
       PlannedMerge first, Predicate<PlannedMerge> reviewed, Optional<String> treeVersion)
       throws IOException {
     PlannedMerge plan = first;
@@ -156,13 +159,13 @@ public final class Promoter {
       requireNoConflicts(plan);
       Directives directives = new Directives(plan.listing, plan.result());
       try {
-        Optional<String> snapshot =
+        Landed landed =
             sender(request.workspace(), request.source())
                 .ifTreeVersion(treeVersion)
                 .send(plan, directives);
         plan.notes().forEach(notes);
         plan.result().losses().forEach(notes);
-        return new Merged(snapshot, plan.transfer.branches());
+        return landed;
       } catch (PosixException e) {
         if (e.errno() != Errno.ESTALE || attempt == ATTEMPTS_MAX) {
           throw e;
@@ -204,7 +207,7 @@ public final class Promoter {
     return sender.ifChanges(planned.get()).send();
   }
 
-  /** Returns the version if it is the present {@link Workspaces#version}, and not a plan's. */
+  /** Returns the version if it is the present {@code Workspaces.version}, and not a plan's. */
   private Optional<String> treeVersion(String workspace, Optional<String> version)
       throws IOException {
     if (version.isEmpty()) {
@@ -213,7 +216,10 @@ public final class Promoter {
     if (!version.get().matches("[0-9a-f]{32}")) {
       throw new PosixException(Errno.EINVAL, "invalid version: expected 32 hexadecimal digits");
     }
-    return Attempts.get(() -> new Workspaces(client).version(workspace), Errno.E2BIG, Errno.EACCES)
+    var op = DescribeTree.newBuilder().setDirectory(location(workspace)).setVersion(true);
+    Query.Builder query = Query.newBuilder().setDescribeTree(op);
+    return Attempts.get(() -> client.parts().metadata().query(query), Errno.E2BIG, Errno.EACCES)
+        .map(answer -> HexFormat.of().formatHex(answer.getValue().toByteArray()))
         .filter(version.get()::equals);
   }
 

@@ -86,8 +86,8 @@ final class PromotionSender {
     return this;
   }
 
-  /** Merges as a plan without conflicts says. Returns the name of the source's snapshot. */
-  Optional<String> send(PlannedMerge plan, Directives directives) throws IOException {
+  /** Merges as a plan without conflicts says. */
+  Landed send(PlannedMerge plan, Directives directives) throws IOException {
     int bytes =
         directives.all.stream()
             .mapToInt(each -> each.getSerializedSize() + DIRECTIVE_OVERHEAD_BYTES)
@@ -118,13 +118,16 @@ final class PromotionSender {
     try {
       stage(contents, staged);
       if (directives.all.isEmpty()) {
-        return send();
+        return new Landed(send(), plan.transfer.branches(), Optional.empty());
       }
       // Files of the clone that are ignored, or lose a conflict, would be gone with it.
       AtomicReference<Optional<String>> snapshot = new AtomicReference<>(Optional.empty());
-      new Protection(client, mode)
-          .aroundRemoval(plan.request.workspace(), () -> snapshot.set(send()));
-      return Objects.requireNonNull(snapshot.get());
+      Protection protection = new Protection(client, mode);
+      protection.aroundRemoval(plan.request.workspace(), () -> snapshot.set(send()));
+      return new Landed(
+          Objects.requireNonNull(snapshot.get()),
+          plan.transfer.branches(),
+          protection.undos().stream().findAny());
     } finally {
       staged.forEach(PromotionSender::release);
     }

@@ -156,7 +156,7 @@ final class PrefixRules {
 
   /**
    * Returns true, from feature level 13 on, if a new prefix would give a user control that this
-   * directory withholds. In a shared parent, whoever comes first owns a prefix.
+   * directory withholds. In a shared parent, the first writer owns a prefix.
    */
   private boolean keepsOutWriters(Inode directory, Inode parent) {
     if (!state.level.includes(FeatureLevel.RELEASE_0_6)) {

@@ -11,6 +11,7 @@ import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.merge.Landed;
 import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
@@ -282,11 +283,10 @@ public final class WorkspaceCommands {
           new Promoter(client, note -> System.err.println(Escapes.value(note)))
               .with(0, undo.mode());
       Optional<String> reviewed = Optional.ofNullable(version);
-      Workspaces.Merged result =
+      Landed result =
           merge
               ? promoter.merge(absolute(clone), onto, reviewed)
-              : new Workspaces.Merged(
-                  promoter.promote(absolute(clone), onto, force, reviewed), List.of());
+              : new Landed(promoter.promote(absolute(clone), onto, force, reviewed));
       for (MergePlan.Branch branch : result.branches()) {
         System.err.println(Escapes.value("the clone's commits are in the branch " + branch.name()));
       }
@@ -298,6 +298,9 @@ public final class WorkspaceCommands {
           .snapshot()
           .ifPresent(
               name -> System.err.println("to return to it: " + Undo.restoreCommand(onto, name)));
+      result
+          .workspace()
+          .ifPresent(back -> System.err.println("to get what did not land: " + back.command()));
       System.out.println(Escapes.value("promoted " + absolute(clone) + " to " + onto));
     }
   }

@@ -310,6 +310,10 @@ final class MergeCommands {
                       "to undo this within 7 days (later changes go into another snapshot): %s%n",
                       VisibleText.line(Undo.restoreCommand(plan.source(), snapshot))),
               () -> Output.warn("no snapshot of the source was taken to undo this merge"));
+      merged
+          .workspace()
+          .map(back -> VisibleText.line(back.command()))
+          .ifPresent(command -> System.out.println("to get what did not land: " + command));
     }
   }
 }
