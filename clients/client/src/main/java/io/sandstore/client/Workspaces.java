@@ -58,7 +58,8 @@ public final class Workspaces {
    *
    * @param snapshot the name of the source's snapshot from just before, which undoes the merge;
    *     empty if none was wanted, or if a limit prevented it at feature level 12
-   * @param workspace brings back the clone, if it had files that were ignored, combined or overruled
+   * @param workspace brings back the clone, if it had files that were ignored, combined or
+   *     overruled
    */
   public record Merged(
       Optional<String> snapshot, List<MergePlan.Branch> branches, Optional<Undo> workspace) {

@@ -2,9 +2,6 @@ package io.sandstore.client.internal.merge;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
-import io.sandstore.wire.DescribeTree;
-import io.sandstore.wire.Query;
-import java.util.HexFormat;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergeOptions;
@@ -14,9 +11,12 @@ import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.DescribeTree;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
