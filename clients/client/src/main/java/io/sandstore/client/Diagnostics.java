@@ -53,7 +53,7 @@ public final class Diagnostics {
 
   public Diagnostics(SandstoreClient client) {
     this.client = client;
-    this.metadata = client.metadata();
+    this.metadata = client.parts().metadata();
   }
 
   /**

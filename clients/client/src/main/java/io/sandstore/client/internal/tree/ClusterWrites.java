@@ -69,7 +69,7 @@ final class ClusterWrites {
     List<Compound.Step> steps = new ArrayList<>();
     for (int i = 0; i < files.size(); i++) {
       byte[] bytes = contents.get(i).orElse(null);
-      if (bytes == null || FileBytes.hasHole(bytes) || !LocalSource.hasListedMode(files.get(i))) {
+      if (bytes == null || SparseCopy.hasHole(bytes) || !LocalSource.hasListedMode(files.get(i))) {
         remaining.add(files.get(i));
       } else {
         sent.add(files.get(i));
@@ -160,7 +160,7 @@ final class ClusterWrites {
       ResumableUpload.Rest rest =
           (out, start) ->
               context.transfer(
-                  source, file.from(), in, FileBytes.to(client.parts(), out), start, reached);
+                  source, file.from(), in, SparseCopy.to(client.parts(), out), start, reached);
       AtomicFile.Content content =
           in instanceof ClusterSource.OpenFile shared
               ? out -> out.copyFrom(shared.file())

@@ -37,7 +37,7 @@ public final class Copier {
       CopyOptions options,
       CopyListener listener,
       EntryFailures failures) {
-    Outages outages = new Outages(client, options.outageLimit, listener);
+    Outages outages = new Outages(client, options.outageLimit, listener::notice);
     boolean downloads = direction == Direction.DOWNLOAD;
     this.context =
         new CopyContext(client, options, listener, failures, outages, new TemporaryFiles());

@@ -27,16 +27,16 @@ record CopyContext(
       CopySource source,
       String path,
       CopySource.Reader in,
-      FileBytes.Output out,
+      SparseCopy.Output out,
       long start,
       LongConsumer reached)
       throws IOException {
-    FileBytes.copy(in, out, start, reached);
+    SparseCopy.copy(in, out, start, reached);
     boolean changed = isTorn(in, out);
     for (int pass = 1; changed && out.isRegular() && pass < PASSES_MAX; pass++) {
       try (CopySource.Reader again = source.open(path)) {
         out.setSize(0);
-        FileBytes.copy(again, out, 0, reached);
+        SparseCopy.copy(again, out, 0, reached);
         changed = isTorn(again, out);
       }
     }
@@ -46,7 +46,7 @@ record CopyContext(
     }
   }
 
-  private static boolean isTorn(CopySource.Reader in, FileBytes.Output out) throws IOException {
+  private static boolean isTorn(CopySource.Reader in, SparseCopy.Output out) throws IOException {
     return switch (in.change()) {
       case NONE -> false;
       case UNKNOWN -> !out.isStartOf(in);

@@ -189,7 +189,7 @@ final class CopyPlanner {
 
     @Override
     public ModeLimit limit(CopyStep step) throws IOException {
-      ModeLimit limit = limits.of(step);
+      ModeLimit limit = limits.of(step.toLimit());
       if (!targetIncomplete || step.old() != null || !step.stat().isDirectory()) {
         return limit;
       }

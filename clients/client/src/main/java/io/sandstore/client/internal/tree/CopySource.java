@@ -9,7 +9,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Reads one side of a copy: this machine or a cluster. Thread-safe. */
-interface CopySource {
+interface CopySource extends ModeLimits.Side {
   /** How a tree is listed. A link at the top is always followed. */
   enum Scan {
     SOURCE,
@@ -41,8 +41,6 @@ interface CopySource {
       return new SmallFile(step.from(), (int) step.stat().size(), step.entry().layout());
     }
   }
-
-  Optional<FileStat> find(String path, boolean followLink) throws IOException;
 
   Entries list(String path, FileStat top, Scan scan);
 

@@ -110,6 +110,11 @@ record CopyStep(
     return entry.depth() == 0;
   }
 
+  ModeLimits.Entry toLimit() {
+    return new ModeLimits.Entry(
+        from(), to(), stat(), old, entry.depth(), entry.parent() != 0, root.to);
+  }
+
   CopyStep as(Kind otherKind, long otherInode) {
     return new CopyStep(otherKind, root, entry, old, otherInode, limit);
   }

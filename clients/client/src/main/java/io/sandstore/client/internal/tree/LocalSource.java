@@ -27,8 +27,13 @@ final class LocalSource implements CopySource {
     }
   }
 
-  /** Returns true if every user of this machine can reach and read a path. */
-  static boolean isOpenToEveryone(String text) {
+  @Override
+  public boolean isLocal() {
+    return true;
+  }
+
+  @Override
+  public boolean isOpenToEveryone(String text) {
     try {
       Path real = path(text).toRealPath();
       int needed = 044;

@@ -174,7 +174,7 @@ final class LocalTarget implements CopyTarget {
 
   private boolean tryWrite(CopyStep file, byte[] bytes) throws IOException {
     Path path = Path.of(file.to());
-    Spool.Sink<FileChannel> content = out -> FileBytes.write(bytes, FileBytes.to(out, true));
+    Spool.Sink<FileChannel> content = out -> SparseCopy.write(bytes, SparseCopy.to(out, true));
     try {
       if (file.old() == null) {
         createSmall(path, content);
@@ -207,7 +207,7 @@ final class LocalTarget implements CopyTarget {
     boolean regular = isLinkInTree || !Files.exists(path) || Files.isRegularFile(path);
     try (CopySource.Reader in = source.open(file.from())) {
       Spool.Sink<FileChannel> content =
-          out -> context.transfer(source, file.from(), in, FileBytes.to(out, regular), 0, reached);
+          out -> context.transfer(source, file.from(), in, SparseCopy.to(out, regular), 0, reached);
       if (options.resumes() && (isFile || !Files.exists(path))) {
         resume(file, in, reached);
       } else if (isLinkInTree
@@ -258,7 +258,7 @@ final class LocalTarget implements CopyTarget {
       if (kept < size) {
         out.truncate(kept);
       }
-      context.transfer(source, file.from(), in, FileBytes.to(out, true), kept, reached);
+      context.transfer(source, file.from(), in, SparseCopy.to(out, true), kept, reached);
     }
     publish(partial, file, file.stat(in.version()));
     context.temporaries().forget(key);

@@ -22,6 +22,39 @@ import org.jspecify.annotations.Nullable;
 final class ModeLimits {
   private static final int SET_GROUP_ID = 02000;
 
+  /** The source or the target of a copy. The defaults describe a cluster. */
+  interface Side {
+    Optional<FileStat> find(String path, boolean followLink) throws IOException;
+
+    /** Returns true for this machine. */
+    default boolean isLocal() {
+      return false;
+    }
+
+    /** Returns true if a path is known to be readable by every user of its side. */
+    default boolean isOpenToEveryone(String path) {
+      return false;
+    }
+  }
+
+  /**
+   * An entry that is copied.
+   *
+   * @param old what the target has at its path
+   * @param depth 0 for the top of the copy
+   * @param listed false for the top and for a followed link, which were not found in a listing of
+   *     their directory
+   * @param top the path of the copy's top in the target
+   */
+  record Entry(
+      String from,
+      String to,
+      FileStat stat,
+      @Nullable FileStat old,
+      int depth,
+      boolean listed,
+      String top) {}
+
   /**
    * @param hiding the source's directories that its entries leave behind
    */
@@ -30,9 +63,9 @@ final class ModeLimits {
   private final SandstoreClient client;
   private final Outages outages;
   private final boolean preserve;
-  private final CopySource target;
+  private final Side origin;
+  private final Side target;
   private final boolean withinCluster;
-  private final boolean uploads;
   private final Ancestors ancestors;
   private final ArrayDeque<Level> levels = new ArrayDeque<>();
   private final Map<String, Optional<FileStat>> parentsOfTops = new HashMap<>();
@@ -42,14 +75,14 @@ final class ModeLimits {
       SandstoreClient client,
       Outages outages,
       boolean preserve,
-      CopySource source,
-      CopySource target) {
+      Side origin,
+      Side target) {
     this.client = client;
     this.outages = outages;
     this.preserve = preserve;
+    this.origin = origin;
     this.target = target;
-    this.withinCluster = source instanceof ClusterSource && target instanceof ClusterSource;
-    this.uploads = source instanceof LocalSource;
+    this.withinCluster = !origin.isLocal() && !target.isLocal();
     this.ancestors = new Ancestors(client, outages);
   }
 
@@ -63,43 +96,42 @@ final class ModeLimits {
     parentsOfTops.put(directory.endsWith("/") ? directory : directory + "/", Optional.of(stat));
   }
 
-  ModeLimit of(CopyStep step) throws IOException {
-    FileStat source = step.stat();
-    while (levels.size() > step.entry().depth()) {
+  ModeLimit of(Entry entry) throws IOException {
+    FileStat source = entry.stat();
+    while (levels.size() > entry.depth()) {
       levels.pop();
     }
     if (preserve || source.isSymlink()) {
       return ModeLimit.NONE;
     }
-    List<Directory> hiding = withinCluster ? hiding(step) : List.of();
+    List<Directory> hiding = withinCluster ? hiding(entry) : List.of();
     int allowed = ModeLimit.NONE.allowed();
     for (Directory directory : hiding) {
       allowed &= directory.admitsOnlyGroup() && directory.gid() == source.gid() ? ~07 : ~077;
     }
     int mode = source.mode() & allowed;
-    boolean sameGroup = mode == ModeLimit.forAnyGroup(mode) || groupOfNew(step) == source.gid();
-    boolean inExisting = step.isTop() || levels.getFirst().old != null;
+    boolean sameGroup = mode == ModeLimit.forAnyGroup(mode) || groupOfNew(entry) == source.gid();
+    boolean inExisting = entry.depth() == 0 || levels.getFirst().old != null;
     boolean newIsPrivate =
-        target instanceof ClusterSource
-            && step.old() == null
+        !target.isLocal()
+            && entry.old() == null
             && inExisting
-            && existingParent(step).filter(DefaultMode::sharesNothing).isPresent()
-            && !(uploads && LocalSource.isOpenToEveryone(step.from()));
+            && existingParent(entry).filter(DefaultMode::sharesNothing).isPresent()
+            && !origin.isOpenToEveryone(entry.from());
     if (source.isDirectory()) {
-      levels.push(new Level(step.old(), withinCluster ? hidingBelow(step, hiding) : List.of()));
+      levels.push(new Level(entry.old(), withinCluster ? hidingBelow(entry, hiding) : List.of()));
     }
     return new ModeLimit(allowed, sameGroup, newIsPrivate);
   }
 
-  private List<Directory> hiding(CopyStep step) throws IOException {
-    boolean topOrFollowedLink = step.entry().parent() == 0;
-    if (!topOrFollowedLink) {
+  private List<Directory> hiding(Entry entry) throws IOException {
+    if (entry.listed()) {
       return levels.getFirst().hiding;
-    } else if ((step.stat().mode() & 077) == 0 && !step.stat().isDirectory()) {
+    } else if ((entry.stat().mode() & 077) == 0 && !entry.stat().isDirectory()) {
       return List.of();
     }
-    List<Directory> left = ancestors.of(step.from());
-    List<Directory> entered = ancestors.of(step.to());
+    List<Directory> left = ancestors.of(entry.from());
+    List<Directory> entered = ancestors.of(entry.to());
     List<Directory> common = left.stream().filter(entered::contains).toList();
     left.removeAll(common);
     entered.removeAll(common);
@@ -108,21 +140,21 @@ final class ModeLimits {
   }
 
   /** A new directory hides what its source did. An existing one keeps its mode, and may not. */
-  private static List<Directory> hidingBelow(CopyStep step, List<Directory> above) {
-    FileStat old = step.old();
+  private static List<Directory> hidingBelow(Entry entry, List<Directory> above) {
+    FileStat old = entry.old();
     if (old == null) {
       return List.of();
     }
     List<Directory> hiding = new ArrayList<>(above);
-    hiding.add(Directory.of(step.from(), step.stat()));
-    hiding.removeIf(each -> each.isOpen() || each.isReplacedBy(Directory.of(step.to(), old)));
+    hiding.add(Directory.of(entry.from(), entry.stat()));
+    hiding.removeIf(each -> each.isOpen() || each.isReplacedBy(Directory.of(entry.to(), old)));
     return hiding;
   }
 
   /** Returns the gid that a new entry gets. On macOS, every directory passes on its own. */
-  private int groupOfNew(CopyStep step) throws IOException {
-    boolean local = target instanceof LocalSource;
-    Optional<FileStat> parent = existingParent(step);
+  private int groupOfNew(Entry entry) throws IOException {
+    boolean local = target.isLocal();
+    Optional<FileStat> parent = existingParent(entry);
     if (local && !Platform.usesLinuxInterfaces()) {
       return parent.map(FileStat::gid).orElse(-1);
     } else if (parent.isPresent() && (parent.get().mode() & SET_GROUP_ID) != 0) {
@@ -134,13 +166,13 @@ final class ModeLimits {
     return caller.gid();
   }
 
-  private Optional<FileStat> existingParent(CopyStep step) throws IOException {
+  private Optional<FileStat> existingParent(Entry entry) throws IOException {
     for (Level level : levels) {
       if (level.old != null) {
         return Optional.of(level.old);
       }
     }
-    String directory = CopyEntry.directoryOf(step.root().to());
+    String directory = entry.top().substring(0, entry.top().lastIndexOf('/') + 1);
     Optional<FileStat> parent = parentsOfTops.getOrDefault(directory, Optional.empty());
     if (!parentsOfTops.containsKey(directory)) {
       parent = target.find(directory.isEmpty() ? "." : directory, true);

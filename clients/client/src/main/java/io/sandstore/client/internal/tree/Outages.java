@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
@@ -34,24 +35,24 @@ public final class Outages {
   private final Server server;
   private final Clock clock;
   private final Duration limit;
-  private final CopyListener listener;
+  private final Consumer<String> notices;
   private final AtomicBoolean down = new AtomicBoolean();
   private volatile boolean reached;
   private volatile boolean gaveUp;
 
-  public Outages(SandstoreClient client, Duration limit, CopyListener listener) {
+  public Outages(SandstoreClient client, Duration limit, Consumer<String> notices) {
     this(
         new Server("the cluster", () -> succeeds(client::statfs), Outages::isOutage),
         client.parts().host().clock(),
         limit,
-        listener);
+        notices);
   }
 
-  public Outages(Server server, Clock clock, Duration limit, CopyListener listener) {
+  public Outages(Server server, Clock clock, Duration limit, Consumer<String> notices) {
     this.server = server;
     this.clock = clock;
     this.limit = limit;
-    this.listener = listener;
+    this.notices = notices;
   }
 
   /** Also recognizes the later errors of a handle whose write has timed out. */
@@ -95,7 +96,7 @@ public final class Outages {
         if (!isStale(e) || gaveUp || attempt == ATTEMPTS_MAX) {
           throw e;
         }
-        listener.notice("retrying " + path + ": " + e.getMessage());
+        notices.accept("retrying " + path + ": " + e.getMessage());
       }
     }
   }
@@ -132,7 +133,7 @@ public final class Outages {
   /** Returns the time that is left when the server responds again. */
   private Duration await(IOException cause, Deadline deadline) throws IOException {
     if (!gaveUp && !deadline.passed() && down.compareAndSet(false, true)) {
-      listener.notice(
+      notices.accept(
           "%s is not responding; waiting up to %d s for it (%s)"
               .formatted(server.name, limit.toSeconds(), cause.getMessage()));
     }
@@ -140,7 +141,7 @@ public final class Outages {
       Waits.sleep(clock, PAUSE);
       if (!down.get() || responds()) {
         if (down.compareAndSet(true, false)) {
-          listener.notice(server.name + " is responding again; continuing");
+          notices.accept(server.name + " is responding again; continuing");
         }
         return deadline.left();
       }

@@ -131,7 +131,7 @@ public final class PartialFiles {
       int length = (int) Math.min(Math.min(end, limit) - offset, CHUNK_BYTES);
       if (FileBytes.fill(local, buffer.clear().limit(length), offset) < length
           || !(hole
-              ? FileBytes.isZero(buffer)
+              ? SparseCopy.isZero(buffer)
               : matches(client, extents.getFirst(), offset, buffer))) {
         break;
       }

@@ -66,9 +66,10 @@ public final class Placement {
   private static ModeLimit limit(SandstoreClient client, String from, FileStat source, String to)
       throws IOException {
     Outages outages = new Outages(client, Duration.ZERO, _ -> {});
-    ClusterSource cluster = new ClusterSource(client, outages, 0);
-    CopyEntry top = new CopyEntry("", 0, 0, source, "", null);
+    ModeLimits.Side cluster =
+        (path, follow) ->
+            Attempts.get(() -> follow ? client.stat(path) : client.lstat(path), Errno.ENOENT);
     return new ModeLimits(client, outages, false, cluster, cluster)
-        .of(new CopyStep(CopyStep.Kind.FILE, new CopyStep.Root(from, to), top, null, 0));
+        .of(new ModeLimits.Entry(from, to, source, null, 0, false, to));
   }
 }

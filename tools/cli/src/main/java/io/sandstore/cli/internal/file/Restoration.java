@@ -2,7 +2,6 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.RequestPipeline;
-import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;
@@ -16,6 +15,7 @@ import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.ShellSyntax;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
@@ -77,7 +77,7 @@ public final class Restoration {
       copy(version.path(), beside, ~present.get().mode() & 077);
       notes.accept(
           "%s exists and was kept; to replace it: sandstore mv %s %s"
-              .formatted(live, Text.shellWord(beside), Text.shellWord(live)));
+              .formatted(live, ShellSyntax.word(beside), ShellSyntax.word(live)));
     }
   }
 
