@@ -6,7 +6,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.ClusterLevel;
-import io.sandstore.client.internal.tree.SubtreeCopies;
+import io.sandstore.trees.SubtreeCopies;
 import io.sandstore.wire.BackupInventory;
 import io.sandstore.wire.BackupOmission;
 import io.sandstore.wire.ListedCopy;

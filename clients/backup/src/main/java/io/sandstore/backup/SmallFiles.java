@@ -4,7 +4,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
-import io.sandstore.client.internal.tree.FileBatches;
+import io.sandstore.trees.write.FileBatches;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.FileType;

@@ -1,9 +1,9 @@
 package io.sandstore.chaos;
 
-import io.sandstore.client.CheckReport;
-import io.sandstore.client.CheckReport.Severity;
-import io.sandstore.client.Diagnostics;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.trees.check.CheckReport;
+import io.sandstore.trees.check.CheckReport.Severity;
+import io.sandstore.trees.check.Diagnostics;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -1,9 +1,6 @@
 package io.sandstore.compare;
 
-import io.sandstore.client.CheckReport;
-import io.sandstore.client.CheckReport.Severity;
 import io.sandstore.client.ClientConfig;
-import io.sandstore.client.Diagnostics;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -12,6 +9,9 @@ import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.experiment.internal.runner.ResidentMemory;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.check.CheckReport;
+import io.sandstore.trees.check.CheckReport.Severity;
+import io.sandstore.trees.check.Diagnostics;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,18 +1,18 @@
 package io.sandstore.cli;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.transfer.CopyProgress;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.tree.Copier;
-import io.sandstore.client.internal.tree.CopyEntry;
-import io.sandstore.client.internal.tree.CopyOptions;
-import io.sandstore.client.internal.tree.CopyPlan;
-import io.sandstore.client.internal.tree.Entries;
-import io.sandstore.client.internal.tree.EntryFailures;
-import io.sandstore.client.internal.tree.LocalWalk;
 import io.sandstore.rpc.internal.ErrorText;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.copy.Copier;
+import io.sandstore.trees.copy.CopyEntry;
+import io.sandstore.trees.copy.CopyOptions;
+import io.sandstore.trees.copy.CopyPlan;
+import io.sandstore.trees.copy.Entries;
+import io.sandstore.trees.copy.EntryFailures;
+import io.sandstore.trees.copy.LocalWalk;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;

@@ -3,9 +3,9 @@ package io.sandstore.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.cli.internal.output.ExitCode;
-import io.sandstore.client.internal.tree.NotCopiedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.UntrustedException;
+import io.sandstore.trees.copy.NotCopiedException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;

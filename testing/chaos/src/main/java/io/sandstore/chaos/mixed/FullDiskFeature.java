@@ -1,11 +1,11 @@
 package io.sandstore.chaos.mixed;
 
-import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.health.internal.Code;
 import io.sandstore.health.internal.Health;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.testkit.faults.Shell;
+import io.sandstore.trees.check.SpaceReport;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.RandomAccessFile;

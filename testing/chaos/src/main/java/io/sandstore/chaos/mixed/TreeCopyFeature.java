@@ -2,11 +2,11 @@ package io.sandstore.chaos.mixed;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.tree.Copier;
-import io.sandstore.client.internal.tree.CopyOptions;
-import io.sandstore.client.internal.tree.CopyPlan;
-import io.sandstore.client.internal.tree.EntryFailures;
-import io.sandstore.client.internal.tree.FileBatches;
+import io.sandstore.trees.copy.Copier;
+import io.sandstore.trees.copy.CopyOptions;
+import io.sandstore.trees.copy.CopyPlan;
+import io.sandstore.trees.copy.EntryFailures;
+import io.sandstore.trees.write.FileBatches;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AccountBook;
-import io.sandstore.client.Diagnostics;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
@@ -21,6 +20,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.SimCluster;
 import io.sandstore.sim.SimDisk;
 import io.sandstore.sim.SimSortedStore;
+import io.sandstore.trees.check.Diagnostics;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.NodeStatus;

@@ -3,8 +3,6 @@ package io.sandstore.sim.trees;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.cli.internal.file.Restoration;
-import io.sandstore.cli.internal.file.Version;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.NewFile;
@@ -17,6 +15,8 @@ import io.sandstore.namespace.WalkLimits;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.SimNetwork;
 import io.sandstore.sim.WriteBackFixture;
+import io.sandstore.trees.history.Restoration;
+import io.sandstore.trees.history.Version;
 import io.sandstore.wire.Header;
 import java.io.IOException;
 import java.time.Duration;

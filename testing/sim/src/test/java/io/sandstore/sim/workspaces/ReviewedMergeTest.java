@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.AttributeChange;
-import io.sandstore.client.Diagnostics;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergeOptions;
@@ -27,6 +26,7 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
+import io.sandstore.trees.check.Diagnostics;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Path;

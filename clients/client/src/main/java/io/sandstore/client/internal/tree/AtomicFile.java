@@ -103,7 +103,7 @@ public final class AtomicFile {
   }
 
   /** Limits the mode bits that are kept of a replaced file. */
-  AtomicFile keepingBits(int mask) {
+  public AtomicFile keepingBits(int mask) {
     keptBits = mask;
     return this;
   }
@@ -184,7 +184,7 @@ public final class AtomicFile {
     return keepPermissions ? files.keepingPermissions(keptBits, "") : files;
   }
 
-  int initialMode() {
+  public int initialMode() {
     if (old != null) {
       return PRIVATE;
     }

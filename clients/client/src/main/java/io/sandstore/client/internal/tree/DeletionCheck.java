@@ -21,9 +21,10 @@ import java.util.Set;
  * @param byCluster one query sufficed, so one command may suffice for the removal
  * @param expendable the directory is empty or a cache, and so needs no snapshot
  */
-record DeletionCheck(int snapshots, long scheduledTtlMs, boolean byCluster, boolean expendable) {
+public record DeletionCheck(
+    int snapshots, long scheduledTtlMs, boolean byCluster, boolean expendable) {
 
-  static DeletionCheck of(SandstoreClient client, NamedEntry entry) throws IOException {
+  public static DeletionCheck of(SandstoreClient client, NamedEntry entry) throws IOException {
     if (!entry.stat().isDirectory()) {
       return new DeletionCheck(0, 0, false, false); // A single unlink cannot stop halfway.
     }

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param newIsPrivate its directory shares nothing; see {@link io.sandstore.client.DefaultMode}
  */
 public record ModeLimit(int allowed, boolean sameGroup, boolean newIsPrivate) {
-  static final ModeLimit NONE = new ModeLimit(07777, true, false);
+  public static final ModeLimit NONE = new ModeLimit(07777, true, false);
 
   private static final int STICKY = 01000;
   private static final int SET_GROUP_ID = 02000;
@@ -30,7 +30,7 @@ public record ModeLimit(int allowed, boolean sameGroup, boolean newIsPrivate) {
   }
 
   /** Returns the mode of a copy. Set-ID bits without their owner would grant another's rights. */
-  int mode(FileStat source, @Nullable FileStat old) {
+  public int mode(FileStat source, @Nullable FileStat old) {
     if (old == null || old.type() != source.type()) {
       return granted(source, sameGroup) & (newIsPrivate ? ~077 : ~0);
     }
@@ -43,12 +43,12 @@ public record ModeLimit(int allowed, boolean sameGroup, boolean newIsPrivate) {
   }
 
   /** Returns the mode for the command that creates an entry. It also selects the default owner. */
-  int toCreate(int mode) {
+  public int toCreate(int mode) {
     return newIsPrivate ? mode | NewModes.BY_DIRECTORY : mode;
   }
 
   /** Returns the bits that a replaced file may keep: those of the classes that read the source. */
-  int keptBits(FileStat source, FileStat old) {
+  public int keptBits(FileStat source, FileStat old) {
     int granted = granted(source, old.gid() == source.gid());
     return 0700 | ((granted & 040) == 0 ? 0 : 070) | ((granted & 04) == 0 ? 0 : 07);
   }

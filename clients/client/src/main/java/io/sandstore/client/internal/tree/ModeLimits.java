@@ -19,11 +19,11 @@ import org.jspecify.annotations.Nullable;
  * Finds the {@link ModeLimit} of each entry that a copy plans, in the order of the walk. It looks
  * up a directory or group only if the result depends on it. Not thread-safe.
  */
-final class ModeLimits {
+public final class ModeLimits {
   private static final int SET_GROUP_ID = 02000;
 
   /** The source or the target of a copy. The defaults describe a cluster. */
-  interface Side {
+  public interface Side {
     Optional<FileStat> find(String path, boolean followLink) throws IOException;
 
     /** Returns true for this machine. */
@@ -46,7 +46,7 @@ final class ModeLimits {
    *     their directory
    * @param top the path of the copy's top in the target
    */
-  record Entry(
+  public record Entry(
       String from,
       String to,
       FileStat stat,
@@ -71,12 +71,8 @@ final class ModeLimits {
   private final Map<String, Optional<FileStat>> parentsOfTops = new HashMap<>();
   private @Nullable Identity caller;
 
-  ModeLimits(
-      SandstoreClient client,
-      Outages outages,
-      boolean preserve,
-      Side origin,
-      Side target) {
+  public ModeLimits(
+      SandstoreClient client, Outages outages, boolean preserve, Side origin, Side target) {
     this.client = client;
     this.outages = outages;
     this.preserve = preserve;
@@ -87,16 +83,16 @@ final class ModeLimits {
   }
 
   /** Saves the lookup of a source that is known to be no link. */
-  void remember(String path, FileStat file) {
+  public void remember(String path, FileStat file) {
     ancestors.remember(path, file);
   }
 
   /** Saves the lookup of a directory in the target. */
-  void rememberTarget(String directory, FileStat stat) {
+  public void rememberTarget(String directory, FileStat stat) {
     parentsOfTops.put(directory.endsWith("/") ? directory : directory + "/", Optional.of(stat));
   }
 
-  ModeLimit of(Entry entry) throws IOException {
+  public ModeLimit of(Entry entry) throws IOException {
     FileStat source = entry.stat();
     while (levels.size() > entry.depth()) {
       levels.pop();

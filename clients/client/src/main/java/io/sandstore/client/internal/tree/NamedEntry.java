@@ -81,7 +81,7 @@ public record NamedEntry(String path, long parent, FileStat stat) {
     return directoryOf(path);
   }
 
-  String name() {
+  public String name() {
     return path.substring(path.lastIndexOf('/') + 1);
   }
 
@@ -96,7 +96,7 @@ public record NamedEntry(String path, long parent, FileStat stat) {
         .build();
   }
 
-  PosixException cannotRemove(PosixException cause) {
+  public PosixException cannotRemove(PosixException cause) {
     return cannotRemove(path, cause);
   }
 

@@ -56,21 +56,21 @@ public final class Outages {
   }
 
   /** Also recognizes the later errors of a handle whose write has timed out. */
-  static boolean isOutage(Throwable failure) {
+  public static boolean isOutage(Throwable failure) {
     Throwable cause = failure.getCause();
     return (failure instanceof PosixException e && e.errno() == Errno.ETIMEDOUT)
         || (cause != null && isOutage(cause));
   }
 
   /** Returns true if the cluster has dropped a file or block that this client left for too long. */
-  static boolean isStale(Throwable failure) {
+  public static boolean isStale(Throwable failure) {
     Throwable cause = failure.getCause();
     return (failure instanceof PosixException e && e.errno() == Errno.ESTALE)
         || (cause != null && isStale(cause));
   }
 
   /** Runs a request that has a fallback. Returns false if it is rejected, but throws a timeout. */
-  static boolean succeeds(Attempts.Task request) throws IOException {
+  public static boolean succeeds(Attempts.Task request) throws IOException {
     try {
       request.run();
       return true;
@@ -87,7 +87,7 @@ public final class Outages {
   }
 
   /** Also repeats the task if its open files or blocks have expired, as when this machine slept. */
-  void runOnFile(String path, Attempts.Task task) throws IOException {
+  public void runOnFile(String path, Attempts.Task task) throws IOException {
     for (int attempt = 1; ; attempt++) {
       try {
         run(task);

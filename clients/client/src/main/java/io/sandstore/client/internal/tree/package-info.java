@@ -1,4 +1,4 @@
-/** Lists, copies and deletes trees for every front end. Start with {@code TreeWalk}. */
+/** Lists, protects and deletes trees, and writes single entries. Start with {@code TreeWalk}. */
 @NullMarked
 package io.sandstore.client.internal.tree;
 

@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.bench;
 
 import io.sandstore.client.ClientConfig;
-import io.sandstore.client.Diagnostics;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
@@ -11,6 +10,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.ErrorText;
+import io.sandstore.trees.check.Diagnostics;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;

@@ -2,8 +2,6 @@ package io.sandstore.cli.internal.console;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -12,7 +10,9 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
-import io.sandstore.client.internal.tree.SubtreeCopies;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.RequestPipeline;
+import io.sandstore.trees.SubtreeCopies;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.ListedCopy;
 import java.io.IOException;

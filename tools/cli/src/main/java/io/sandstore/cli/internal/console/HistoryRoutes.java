@@ -1,9 +1,5 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.cli.internal.file.FileHistory;
-import io.sandstore.cli.internal.file.Restoration;
-import io.sandstore.cli.internal.file.Version;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
@@ -14,6 +10,10 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.history.FileHistory;
+import io.sandstore.trees.history.Restoration;
+import io.sandstore.trees.history.Version;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Instant;

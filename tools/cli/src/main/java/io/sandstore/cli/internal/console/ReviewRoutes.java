@@ -3,7 +3,6 @@ package io.sandstore.cli.internal.console;
 import static io.sandstore.cli.internal.file.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.console.OpenReviews.Review;
 import io.sandstore.cli.internal.file.FilePatch;
 import io.sandstore.cli.internal.file.PlanPatches;
@@ -22,6 +21,7 @@ import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
+import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,14 +1,14 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.check.SpaceReport;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.SpaceLimit;

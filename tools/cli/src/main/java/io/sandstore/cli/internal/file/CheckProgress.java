@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.output.EscapingPrintStream;
-import io.sandstore.client.CheckReport;
+import io.sandstore.trees.check.CheckReport;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.Locale;

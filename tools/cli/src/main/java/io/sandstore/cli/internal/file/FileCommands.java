@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.Output;
@@ -14,11 +13,12 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.tree.Placement;
-import io.sandstore.client.internal.tree.SpaceReport;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.Units;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.check.SpaceReport;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;

@@ -1,12 +1,13 @@
 package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.output.Text;
-import io.sandstore.client.CheckReport;
-import io.sandstore.client.CheckReport.Finding;
-import io.sandstore.client.Diagnostics;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.trees.check.CheckReport;
+import io.sandstore.trees.check.CheckReport.Finding;
+import io.sandstore.trees.check.Diagnostics;
+import io.sandstore.trees.history.Version;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;

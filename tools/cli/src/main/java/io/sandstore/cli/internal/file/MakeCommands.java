@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.AttributeChange;
@@ -10,6 +9,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
+import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Clock;

@@ -3,8 +3,6 @@ package io.sandstore.cli.internal.file;
 import static io.sandstore.cli.internal.file.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
 import io.sandstore.cli.internal.output.VisibleText;
@@ -16,6 +14,8 @@ import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.text.Escapes;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.RequestPipeline;
 import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.client.FileStat;
@@ -9,6 +8,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.Units;
+import io.sandstore.trees.ClusterFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

@@ -1,17 +1,17 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.LineBuffer;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.client.internal.tree.StepBatch;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.internal.ShellPattern;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;

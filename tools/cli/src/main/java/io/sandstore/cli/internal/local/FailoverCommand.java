@@ -1,12 +1,12 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.rpc.internal.ErrorText;
+import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.ClusterStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;

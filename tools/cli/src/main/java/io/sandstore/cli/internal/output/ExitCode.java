@@ -1,10 +1,10 @@
 package io.sandstore.cli.internal.output;
 
 import io.sandstore.backup.DamagedBackupException;
-import io.sandstore.client.internal.tree.EntryFailures;
-import io.sandstore.client.internal.tree.NotCopiedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.UntrustedException;
+import io.sandstore.trees.copy.EntryFailures;
+import io.sandstore.trees.copy.NotCopiedException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;

@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
@@ -8,13 +7,14 @@ import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.tree.Copier;
-import io.sandstore.client.internal.tree.CopyOptions;
-import io.sandstore.client.internal.tree.CopyOptions.Way;
-import io.sandstore.client.internal.tree.CopyPlan;
-import io.sandstore.client.internal.tree.SourceGroups;
-import io.sandstore.client.internal.tree.SourceGroups.Source;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.copy.Copier;
+import io.sandstore.trees.copy.CopyOptions;
+import io.sandstore.trees.copy.CopyOptions.Way;
+import io.sandstore.trees.copy.CopyPlan;
+import io.sandstore.trees.copy.SourceGroups;
+import io.sandstore.trees.copy.SourceGroups.Source;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;

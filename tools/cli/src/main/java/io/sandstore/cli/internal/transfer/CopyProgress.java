@@ -1,8 +1,8 @@
 package io.sandstore.cli.internal.transfer;
 
 import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.client.internal.tree.CopyListener;
 import io.sandstore.text.Escapes;
+import io.sandstore.trees.copy.CopyListener;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 

@@ -2,9 +2,9 @@ package io.sandstore.cli.internal.transfer;
 
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.tree.CopyListener;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.trees.copy.CopyListener;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 

@@ -1,13 +1,13 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.tree.Copier;
-import io.sandstore.client.internal.tree.CopyPlan;
-import io.sandstore.client.internal.tree.Entries;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.copy.Copier;
+import io.sandstore.trees.copy.CopyPlan;
+import io.sandstore.trees.copy.Entries;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InputStream;

@@ -2,7 +2,6 @@ package io.sandstore.cli.internal.workspace;
 
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
@@ -18,6 +17,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InputStream;

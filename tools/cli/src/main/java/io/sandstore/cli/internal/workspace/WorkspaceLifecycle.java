@@ -1,8 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
 import io.sandstore.cli.internal.admin.Grants;
-import io.sandstore.cli.internal.connection.ClusterFiles;
-import io.sandstore.cli.internal.connection.RequestPipeline;
 import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.DefaultMode;
@@ -16,6 +14,8 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.RequestPipeline;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.Errno;

@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.workspace;
 
 import io.sandstore.cli.internal.admin.WorkspaceUsers;
-import io.sandstore.cli.internal.connection.ClusterFiles;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.client.internal.WorkspaceHome;
+import io.sandstore.trees.ClusterFiles;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.cli.internal.connection.Patterns;
-import io.sandstore.client.internal.tree.EntryFailures;
 import io.sandstore.text.internal.ShellPattern;
+import io.sandstore.trees.copy.EntryFailures;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.List;
