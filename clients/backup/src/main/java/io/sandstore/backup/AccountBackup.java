@@ -36,7 +36,7 @@ final class AccountBackup {
    * @param required fail if the caller may not list the accounts
    */
   AccountBackup(SandstoreClient client, boolean required) throws IOException {
-    Optional<List<Account>> listed = OwnerMap.accountsOf(client);
+    Optional<List<Account>> listed = accountsOf(client);
     // There are no quotas below feature level 10.
     this.quotas = Attempts.get(new Quotas(client)::list, Errno.EPROTO).orElse(List.of());
     this.withAccounts =
@@ -94,5 +94,18 @@ final class AccountBackup {
       }
       tree.setAccounts(record);
     }
+  }
+
+  /** Returns the users and groups of a cluster, or empty unless the caller may list them. */
+  static Optional<List<Account>> accountsOf(SandstoreClient client) throws IOException {
+    List<Account> all = new ArrayList<>();
+    AccountBook book = new AccountBook(client);
+    Attempts.Task list =
+        () -> {
+          all.addAll(book.list(KindCase.USER));
+          all.addAll(book.list(KindCase.GROUP));
+        };
+    boolean allowed = Attempts.run(() -> Attempts.run(list, Errno.EPROTO), Errno.EACCES);
+    return allowed ? Optional.of(all) : Optional.empty();
   }
 }

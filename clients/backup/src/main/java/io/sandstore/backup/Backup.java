@@ -128,7 +128,23 @@ public final class Backup {
   public Report run(String source, Set<Option> options, Progress progress)
       throws IOException, InterruptedException {
     Outages outages = new Outages(client, outageLimit, notices::accept);
-    return new BackupRun(client, place, settings, options).run(source, outages, progress);
+    BackupRun.Settings ofRun =
+        new BackupRun.Settings(
+            settings.parallel,
+            settings.packBytes,
+            settings.large,
+            settings.anew,
+            settings.clock,
+            settings.random,
+            options.contains(Option.ACCOUNTS),
+            options.contains(Option.VERIFY),
+            options.contains(Option.RELEASE_SNAPSHOT),
+            options.contains(Option.KEEP_SNAPSHOT));
+    BackupRun.Result result = new BackupRun(client, place, ofRun).run(source, outages, progress);
+    Done done =
+        new Done(
+            result.name(), result.totals().files(), result.newBytes(), result.totals().bytes());
+    return new Report(done, result.accounts(), result.incomplete(), result.warnings());
   }
 
   /** Returns the name of the snapshot that a backup keeps in its source directory. */

@@ -180,4 +180,9 @@ final class BackupFiles {
       throw new DamagedBackupException(name, "has an index that cannot be parsed");
     }
   }
+
+  /** Returns the name of a file without its folder. */
+  static String nameOf(String file) {
+    return file.substring(file.indexOf('/') + 1);
+  }
 }

@@ -10,6 +10,8 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.time.Instant;
+import java.time.InstantSource;
+import java.util.random.RandomGenerator;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -29,10 +31,36 @@ final class BackupRun {
   /** The number of manifests that are searched for a list of this cluster's packs. */
   private static final int MANIFESTS_MAX = 16;
 
+  /** The settings and options of one backup, with the meanings that {@code Backup} documents. */
+  record Settings(
+      int parallel,
+      int packBytes,
+      boolean large,
+      boolean anew,
+      InstantSource clock,
+      RandomGenerator random,
+      boolean requiresAccounts,
+      boolean verify,
+      boolean releaseSnapshot,
+      boolean keepSnapshot) {}
+
+  /**
+   * A backup that was written.
+   *
+   * @param newBytes the file data that was added to the repository
+   * @param incomplete the files whose data could not be read
+   */
+  record Result(
+      String name,
+      Entry.Totals totals,
+      long newBytes,
+      int accounts,
+      List<String> incomplete,
+      List<String> warnings) {}
+
   private final SandstoreClient client;
   private final PrunedPlace place;
-  private final Backup.Settings settings;
-  private final Set<Backup.Option> options;
+  private final Settings settings;
   private final SuspectPacks suspects;
   private final List<String> warnings = new ArrayList<>();
   private final Set<String> written = new TreeSet<>();
@@ -41,21 +69,19 @@ final class BackupRun {
   BackupRun(
       SandstoreClient client,
       BackupPlace place,
-      Backup.Settings settings,
-      Set<Backup.Option> options) {
+      Settings settings) {
     this.client = client;
     this.place = new PrunedPlace(place);
     this.settings = settings;
-    this.options = options;
     this.suspects = new SuspectPacks(this.place);
   }
 
-  Backup.Report run(String path, Outages outages, Progress progress)
+  Result run(String path, Outages outages, Progress progress)
       throws IOException, InterruptedException {
-    AccountBackup accounts = new AccountBackup(client, options.contains(Backup.Option.ACCOUNTS));
+    AccountBackup accounts = new AccountBackup(client, settings.requiresAccounts());
     // Named after the time of the snapshot, so that the latest backup has the latest data.
     Instant time = settings.clock().instant();
-    String name = Catalog.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
+    String name = BackupFiles.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
     try (BackupSource source = new BackupSource(client, path, outages, warnings::add)) {
       tree.setInventory(Inventory.read(client, path, source.directory()));
       source.capture(name, settings.large(), accounts.directories());
@@ -75,7 +101,7 @@ final class BackupRun {
     }
   }
 
-  private Backup.Report write(
+  private Result write(
       String name,
       RepositoryLock lock,
       BackupSource source,
@@ -103,9 +129,8 @@ final class BackupRun {
             BackupFiles.PAGES,
             Math.min(settings.packBytes(), PAGE_FILE_BYTES),
             this::putPages);
-    boolean verify = options.contains(Backup.Option.VERIFY);
     DataCopy data =
-        new DataCopy(source, suspects, reusable, packs, verify, settings.parallel(), progress);
+        new DataCopy(source, suspects, reusable, packs, settings.verify(), settings.parallel(), progress);
     TreePath top = new TreePath(tree.getSource());
     Entry root = new TreeBackup(source, suspects, data, pages, settings.parallel()).run(top, base);
     if (base != null && suspects.corruptPageFiles().isEmpty()) {
@@ -134,8 +159,8 @@ final class BackupRun {
     for (String file : suspects.corruptPageFiles()) {
       warnings.add(file + ": is corrupt, so this backup stored all pages again");
     }
-    return new Backup.Report(
-        new Backup.Done(name, root.below().files(), data.newBytes(), root.below().bytes()),
+    return new Result(
+        name, root.below(), data.newBytes(),
         tree.getAccounts().getAccountsCount(),
         data.incomplete(),
         List.copyOf(warnings));
@@ -167,7 +192,7 @@ final class BackupRun {
     try (UsedRanges used = new UsedRanges(place, settings.parallel())) {
       used.add(new Manifest(Catalog.fileOf(name), tree.build()));
       for (BackupFile file : tree.getFilesList()) {
-        if (used.uses(file.getName()) && claimed.contains(Catalog.nameOf(file.getName()))) {
+        if (used.uses(file.getName()) && claimed.contains(BackupFiles.nameOf(file.getName()))) {
           throw revoked();
         }
       }
@@ -191,8 +216,7 @@ final class BackupRun {
    */
   private boolean keepsSnapshot(Entry root) {
     boolean byDefault = !settings.large() && root.below().names() > SMALL_TREE_ENTRIES;
-    return !options.contains(Backup.Option.RELEASE_SNAPSHOT)
-        && (byDefault || options.contains(Backup.Option.KEEP_SNAPSHOT));
+    return !settings.releaseSnapshot() && (byDefault || settings.keepSnapshot());
   }
 
   private PackWriter writer(RepositoryLock lock, String folder, int bytes, PackWriter.Sink sink) {
@@ -246,9 +270,9 @@ final class BackupRun {
     reusable.addPacks(
         packs,
         previous == null ? latestFiles(catalog) : describedFiles(previous.tree()),
-        pack -> settings.anew() || marked.contains(Catalog.nameOf(pack)),
+        pack -> settings.anew() || marked.contains(BackupFiles.nameOf(pack)),
         settings.parallel());
-    if (previous == null || settings.anew() || options.contains(Backup.Option.VERIFY)) {
+    if (previous == null || settings.anew() || settings.verify()) {
       return null;
     }
     List<BackupFile> files = soundFiles(previous, packs, marked).orElse(null);
@@ -327,7 +351,7 @@ final class BackupRun {
       String name = file.getName();
       String copy = isPageFile(file) ? BackupFiles.spareOf(name) : name;
       if (!file.getSuspect()
-          && (marked.contains(Catalog.nameOf(name))
+          && (marked.contains(BackupFiles.nameOf(name))
               || sizes.getOrDefault(name, -1L) != file.getSize()
               || sizes.getOrDefault(copy, -1L) != file.getSize())) {
         return Optional.empty();

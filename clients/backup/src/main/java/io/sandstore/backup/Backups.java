@@ -134,7 +134,9 @@ public final class Backups {
    */
   public static Verification verify(BackupPlace place, Progress progress) throws IOException {
     try (RepositoryCheck check = new RepositoryCheck(place)) {
-      return check.run(progress);
+      RepositoryCheck.Result found = check.run(progress);
+      return new Verification(
+          found.backups(), found.restorable(), found.packs(), found.bytes(), found.problems());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("the check was interrupted");

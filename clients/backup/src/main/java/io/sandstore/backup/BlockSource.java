@@ -173,7 +173,7 @@ final class BlockSource {
       int offset = stored.start() - start;
       if (ranges.size() < MANY_RANGES
           || length / ranges.size() > SMALL_RANGE_BYTES
-          || !Manifest.fits(offset, stored.length(), length)) {
+          || !Bounds.fits(offset, stored.length(), length)) {
         return Attempts.get(
             () -> tree.checksum(block.sample(), stored.start(), stored.length()), Errno.EIO);
       }

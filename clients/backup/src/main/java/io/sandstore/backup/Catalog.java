@@ -42,15 +42,11 @@ final class Catalog {
     // The reverse of the order of writing, so that a concurrent backup does not look incomplete.
     this.spares = BackupFiles.list(place, BackupFiles.SPARE_TREES);
     this.trees = BackupFiles.list(place, BackupFiles.TREES);
-    spares.keySet().forEach(file -> names.add(nameOf(file)));
-    trees.keySet().forEach(file -> names.add(nameOf(file)));
+    spares.keySet().forEach(file -> names.add(BackupFiles.nameOf(file)));
+    trees.keySet().forEach(file -> names.add(BackupFiles.nameOf(file)));
     if (names.isEmpty()) {
       EncryptedPlace.requireNoKeyNeeded(place);
     }
-  }
-
-  static String nameOf(String file) {
-    return file.substring(file.indexOf('/') + 1);
   }
 
   static String fileOf(String name) {

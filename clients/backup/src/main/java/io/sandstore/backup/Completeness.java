@@ -28,7 +28,7 @@ final class Completeness {
   }
 
   private boolean isMarked(String file) {
-    return marked.contains(Catalog.nameOf(file));
+    return marked.contains(BackupFiles.nameOf(file));
   }
 
   private final class Search implements Manifest.Visitor<Boolean> {

@@ -36,12 +36,12 @@ final class DirectoryBatches {
   private final SandstoreClient client;
   private final EntryWriter writer;
   private final RestoreLog log;
-  private final TreeRestore.Listener listener;
+  private final RestoreListener listener;
   private final StepBatch batch;
   private final List<Pending> pending = new ArrayList<>();
 
   DirectoryBatches(
-      SandstoreClient client, EntryWriter writer, RestoreLog log, TreeRestore.Listener listener) {
+      SandstoreClient client, EntryWriter writer, RestoreLog log, RestoreListener listener) {
     this.client = client;
     this.writer = writer;
     this.log = log;

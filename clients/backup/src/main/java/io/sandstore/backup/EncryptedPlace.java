@@ -159,7 +159,7 @@ public final class EncryptedPlace implements BackupPlace {
     if (size < 0) {
       throw new DamagedBackupException(name, "is missing");
     }
-    if (!Manifest.fits(offset, length, FileCipher.plainSize(size))) {
+    if (!Bounds.fits(offset, length, FileCipher.plainSize(size))) {
       throw new DamagedBackupException(name, "is truncated");
     }
     if (length == 0) {

@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Adapts the entries of a backup to the cluster and path that they go to. Not thread-safe. */
-final class EntryRules {
+final class EntryRules implements Manifest.Adapter {
   private final @Nullable OwnerMap owners;
   private final boolean elsewhere;
   private final boolean privateTop;
@@ -24,7 +24,8 @@ final class EntryRules {
     this.privateTop = privateTop;
   }
 
-  Entry apply(Entry entry, boolean top) {
+  @Override
+  public Entry apply(Entry entry, boolean top) {
     DirectoryEntry.Builder metadata = entry.metadata().toBuilder();
     if (owners != null) {
       owners.translate(metadata.getAttributesBuilder());

@@ -55,8 +55,8 @@ final class InventoryRestore {
   }
 
   /** Extends a listener so that it records where the inventory's directories are restored. */
-  TreeRestore.Listener after(TreeRestore.Listener first) {
-    return new TreeRestore.Listener() {
+  RestoreListener after(RestoreListener first) {
+    return new RestoreListener() {
       @Override
       public void found(Entry entry) {
         first.found(entry);

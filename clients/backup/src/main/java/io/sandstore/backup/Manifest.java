@@ -19,19 +19,6 @@ import org.jspecify.annotations.Nullable;
 /** The validated manifest of one backup, of either format, and the walk of its tree. Immutable. */
 final class Manifest {
 
-  /** The largest block that a cluster stores. */
-  static final int BLOCK_BYTES_MAX = 4 << 20;
-
-  /** The entries of a directory in name order. */
-  interface Listing {
-    /**
-     * Returns the next entry, or null at the end.
-     *
-     * @throws DamagedBackupException for a corrupt page; the next call continues after it
-     */
-    @Nullable Entry next() throws IOException;
-  }
-
   /**
    * Receives the entries of a tree depth first.
    *
@@ -50,6 +37,14 @@ final class Manifest {
     void damaged(D directory, DamagedBackupException error) throws IOException;
   }
 
+  /** Changes the entries that a walk passes on. */
+  interface Adapter {
+    /**
+     * @param top true for the topmost entry of the view
+     */
+    Entry apply(Entry entry, boolean top);
+  }
+
   private record Open<D>(D state, Entry entry, Listing listing) {}
 
   private final BackupTree tree;
@@ -63,7 +58,7 @@ final class Manifest {
 
   private final Set<Long> aboveSelected;
 
-  private final @Nullable EntryRules rules;
+  private final @Nullable Adapter rules;
 
   /** The directory of which a backup was made. */
   record Source(String cluster, List<String> path) {}
@@ -72,7 +67,7 @@ final class Manifest {
       Manifest whole,
       @Nullable Entry selected,
       Set<Long> aboveSelected,
-      @Nullable EntryRules rules) {
+      @Nullable Adapter rules) {
     this.tree = whole.tree;
     this.rules = rules;
     this.root = rules == null || selected != null ? whole.root : rules.apply(whole.root, true);
@@ -99,20 +94,20 @@ final class Manifest {
     } else if (tree.getTop().getItemsCount() == 1) {
       root = Pages.entry(file, tree.getTop(), tree.getTop().getItems(0));
     } else {
-      throw invalid(file);
+      throw Bounds.invalid(file);
     }
   }
 
   private void indexFormat1(String file) throws DamagedBackupException {
     if (!tree.getEntriesList().stream().allMatch(e -> BackupFiles.isPlain(e.getEntry().getName()))
         || !tree.getPacksList().stream().allMatch(p -> BackupFiles.isIn(BackupFiles.PACKS, p))) {
-      throw unsafe(file);
+      throw Bounds.unsafe(file);
     }
     Map<Long, StoredRange> blocks = new HashMap<>();
     for (BackupBlock block : tree.getBlocksList()) {
-      if (!fits(block.getPack(), 1, tree.getPacksCount())
-          || !fits(0, block.getLength(), BLOCK_BYTES_MAX)) {
-        throw invalid(file);
+      if (!Bounds.fits(block.getPack(), 1, tree.getPacksCount())
+          || !Bounds.fits(0, block.getLength(), Bounds.BLOCK_BYTES_MAX)) {
+        throw Bounds.invalid(file);
       }
       blocks.put(block.getBlock(), StoredRange.of(tree.getPacks(block.getPack()), block));
     }
@@ -122,9 +117,9 @@ final class Manifest {
       for (Extent extent : stored.getEntry().getExtentsList()) {
         StoredRange range = blocks.get(extent.getBlock());
         int available = range == null ? Integer.MAX_VALUE : range.length();
-        if (!fits(extent.getOffset(), extent.getLength(), Long.MAX_VALUE)
-            || !fits(extent.getBlockOffset(), extent.getLength(), available)) {
-          throw invalid(file);
+        if (!Bounds.fits(extent.getOffset(), extent.getLength(), Long.MAX_VALUE)
+            || !Bounds.fits(extent.getBlockOffset(), extent.getLength(), available)) {
+          throw Bounds.invalid(file);
         }
         pieces.add(
             new Entry.Piece(
@@ -134,22 +129,10 @@ final class Manifest {
       List<Entry> siblings = directories.get(stored.getDirectory());
       if (siblings == null
           || (entry.isDirectory() && directories.put(entry.inode(), new ArrayList<>()) != null)) {
-        throw invalid(file);
+        throw Bounds.invalid(file);
       }
       siblings.add(entry);
     }
-  }
-
-  static boolean fits(long offset, int length, long size) {
-    return offset >= 0 && length >= 0 && length <= size && offset <= size - length;
-  }
-
-  static DamagedBackupException unsafe(String file) {
-    return new DamagedBackupException(file, "contains unsafe path names");
-  }
-
-  static DamagedBackupException invalid(String file) {
-    return new DamagedBackupException(file, "has an invalid block location or directory");
   }
 
   BackupTree tree() {
@@ -194,7 +177,7 @@ final class Manifest {
   }
 
   /** Returns a view whose root and walks have adapted entries. */
-  Manifest adapted(EntryRules adaptation) {
+  Manifest adapted(Adapter adaptation) {
     return new Manifest(this, selected, aboveSelected, adaptation);
   }
 
@@ -262,7 +245,7 @@ final class Manifest {
       } else if (!entry.isDirectory()) {
         visitor.file(at.state, entry);
       } else if (entry.contents() != null && ancestors.contains(entry.contents())) {
-        visitor.damaged(at.state, invalid(entry.contents().pack())); // It contains itself.
+        visitor.damaged(at.state, Bounds.invalid(entry.contents().pack())); // It contains itself.
       } else {
         D state = visitor.enter(at.state, entry);
         if (state != null) {

@@ -118,19 +118,6 @@ final class OwnerMap {
     }
   }
 
-  /** Returns the users and groups of a cluster, or empty unless the caller may list them. */
-  static Optional<List<Account>> accountsOf(SandstoreClient client) throws IOException {
-    List<Account> all = new ArrayList<>();
-    AccountBook book = new AccountBook(client);
-    Attempts.Task list =
-        () -> {
-          all.addAll(book.list(KindCase.USER));
-          all.addAll(book.list(KindCase.GROUP));
-        };
-    boolean allowed = Attempts.run(() -> Attempts.run(list, Errno.EPROTO), Errno.EACCES);
-    return allowed ? Optional.of(all) : Optional.empty();
-  }
-
   private static void index(
       Account account, String suffix, Map<String, Integer> uids, Map<String, Integer> gids) {
     String label = AccountRestore.label(account) + suffix;

@@ -46,7 +46,7 @@ final class PageChunks {
       return Optional.empty();
     }
     byte[] chunk = chunk(new Key(page.pack(), start), (int) (end - start));
-    return Manifest.fits(at, page.length(), chunk.length)
+    return Bounds.fits(at, page.length(), chunk.length)
             && BackupFiles.crc(chunk, at, page.length()) == page.crc()
         ? Optional.of(Arrays.copyOfRange(chunk, at, at + page.length()))
         : Optional.empty();

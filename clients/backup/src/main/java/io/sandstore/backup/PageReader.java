@@ -10,7 +10,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the entries of one directory from its pages, a few pages at a time. */
-final class PageReader implements Manifest.Listing {
+final class PageReader implements Listing {
 
   /** Enough for more than 10^12 entries. */
   private static final int DEPTH_MAX = 5;
@@ -104,7 +104,7 @@ final class PageReader implements Manifest.Listing {
       throw new DamagedBackupException(file, "has a page that cannot be parsed");
     }
     if (next.depth > DEPTH_MAX) {
-      throw Manifest.invalid(file);
+      throw Bounds.invalid(file);
     }
     List<StoredRange> children = Pages.children(file, page);
     entries.addAll(Pages.entries(file, page));

@@ -68,7 +68,7 @@ final class Pages {
     List<Entry> entries = new ArrayList<>();
     for (BackupItem item : page.getItemsList()) {
       if (!BackupFiles.isPlain(item.getEntry().getName())) {
-        throw Manifest.unsafe(file);
+        throw Bounds.unsafe(file);
       }
       entries.add(entry(file, page, item));
     }
@@ -81,14 +81,14 @@ final class Pages {
     for (BackupExtent extent : item.getExtentsList()) {
       StoredRange range =
           extent.hasRange()
-              ? decode(file, page, extent.getRange(), BackupFiles.PACKS, Manifest.BLOCK_BYTES_MAX)
+              ? decode(file, page, extent.getRange(), BackupFiles.PACKS, Bounds.BLOCK_BYTES_MAX)
               : null;
-      int available = range == null ? Manifest.BLOCK_BYTES_MAX : range.length();
+      int available = range == null ? Bounds.BLOCK_BYTES_MAX : range.length();
       if (extent.getOffset() < end
-          || !Manifest.fits(
+          || !Bounds.fits(
               extent.getOffset(), extent.getLength(), item.getEntry().getAttributes().getSize())
-          || !Manifest.fits(extent.getRangeOffset(), extent.getLength(), available)) {
-        throw Manifest.invalid(file);
+          || !Bounds.fits(extent.getRangeOffset(), extent.getLength(), available)) {
+        throw Bounds.invalid(file);
       }
       end = extent.getOffset() + extent.getLength();
       pieces.add(
@@ -114,13 +114,13 @@ final class Pages {
   private static StoredRange decode(
       String file, BackupPage page, BackupBlock record, String folder, int bytesMax)
       throws DamagedBackupException {
-    if (!Manifest.fits(record.getPack(), 1, page.getFilesCount())
-        || !Manifest.fits(record.getSourceOffset(), record.getLength(), bytesMax)) {
-      throw Manifest.invalid(file);
+    if (!Bounds.fits(record.getPack(), 1, page.getFilesCount())
+        || !Bounds.fits(record.getSourceOffset(), record.getLength(), bytesMax)) {
+      throw Bounds.invalid(file);
     }
     String name = page.getFiles(record.getPack());
     if (!BackupFiles.isIn(folder, name)) {
-      throw Manifest.unsafe(file);
+      throw Bounds.unsafe(file);
     }
     return StoredRange.of(name, record);
   }

@@ -96,7 +96,7 @@ public final class Prune {
       List<Decision> decisions = decide(catalog, new Completeness(place), policy, forget, warnings);
       try (UsedRanges used = new UsedRanges(place, parallel)) {
         markKept(catalog, decisions, used);
-        Sweep sweep = new Sweep(place, used, lock, options, random, parallel, warnings::add);
+        Sweep sweep = new Sweep(place, used, lock, dryRun, assumeIdle, random, parallel, warnings::add);
         if (!dryRun) {
           Parallel.untilFailure(
               parallel, names(decisions, false), name -> Catalog.remove(place, name));

@@ -233,7 +233,7 @@ final class PrunedPlace implements BackupPlace {
   }
 
   private byte[] readCopy(Copy copy, long offset, int length) throws IOException {
-    if (!Manifest.fits(offset, length, copy.originalSize)) {
+    if (!Bounds.fits(offset, length, copy.originalSize)) {
       throw new DamagedBackupException(copy.name, "is truncated");
     }
     Layout layout = layout(copy);

@@ -30,6 +30,13 @@ final class RepositoryCheck implements AutoCloseable {
   private static final long INTACT = 1;
   private static final long CORRUPT = 2;
 
+  /**
+   * The result of a verification.
+   *
+   * @param bytes the total size of the packs
+   */
+  record Result(int backups, int restorable, int packs, long bytes, List<String> problems) {}
+
   private final PrunedPlace place;
   private final SuspectPacks suspects;
   private final Set<String> problems = new LinkedHashSet<>();
@@ -51,7 +58,7 @@ final class RepositoryCheck implements AutoCloseable {
     this.suspects = new SuspectPacks(this.place);
   }
 
-  Backups.Verification run(Progress progress) throws IOException, InterruptedException {
+  Result run(Progress progress) throws IOException, InterruptedException {
     // A concurrent backup writes its manifest last, so list the manifests first.
     Catalog catalog = new Catalog(place);
     catalog.requireBackups();
@@ -77,7 +84,7 @@ final class RepositoryCheck implements AutoCloseable {
     }
     problems.addAll(place.damage());
     suspects.markFound(problems::add);
-    return new Backups.Verification(
+    return new Result(
         catalog.names().size(), restorable, packs.size(), total(packs), List.copyOf(problems));
   }
 
@@ -97,7 +104,7 @@ final class RepositoryCheck implements AutoCloseable {
     List<StoredRange> ranges =
         index.stream()
             .map(block -> StoredRange.of(file, block))
-            .filter(range -> Manifest.fits(range.offset(), range.length(), size))
+            .filter(range -> Bounds.fits(range.offset(), range.length(), size))
             .toList();
     int failed = index.size() - ranges.size();
     for (List<StoredRange> span : SuspectPacks.spans(ranges)) {
@@ -163,7 +170,7 @@ final class RepositoryCheck implements AutoCloseable {
       String spare = BackupFiles.spareOf(first);
       if (BackupFiles.isIn(BackupFiles.PAGES, first)
           && files.containsKey(first) != files.containsKey(spare)
-          && !claimed.contains(Catalog.nameOf(first))) {
+          && !claimed.contains(BackupFiles.nameOf(first))) {
         report(files.containsKey(first) ? spare : first, "is missing");
       }
     }

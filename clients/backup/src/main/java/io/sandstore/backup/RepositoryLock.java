@@ -51,7 +51,7 @@ final class RepositoryLock implements AutoCloseable {
 
   static RepositoryLock ofPrune(BackupPlace place, Instant now, RandomGenerator random) {
     return new RepositoryLock(
-        place, PRUNE + Catalog.nameOf(BackupFiles.name(BackupFiles.LOCKS, now, random)));
+        place, PRUNE + BackupFiles.nameOf(BackupFiles.name(BackupFiles.LOCKS, now, random)));
   }
 
   /** Takes the lock, unless the repository could never release it. */
@@ -98,7 +98,7 @@ final class RepositoryLock implements AutoCloseable {
 
   /** Returns true if the name of a pack or page file has a {@link #suffix}. */
   static boolean wasLocked(String file) {
-    String name = Catalog.nameOf(file);
+    String name = BackupFiles.nameOf(file);
     return name.indexOf('-') != name.lastIndexOf('-');
   }
 

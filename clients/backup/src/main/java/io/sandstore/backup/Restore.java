@@ -239,7 +239,7 @@ public final class Restore {
       return null;
     }
     Optional<List<Account>> known =
-        accounts == null ? OwnerMap.accountsOf(client) : Optional.of(accounts.outcome());
+        accounts == null ? AccountBackup.accountsOf(client) : Optional.of(accounts.outcome());
     return known.isEmpty() && client.effectiveIdentity().uid() != 0
         ? null
         : new OwnerMap(manifest.tree(), client.clusterId(), known);
@@ -323,14 +323,16 @@ public final class Restore {
       }
       inventory.finish(top.path().toString());
       job.rules.report(log);
+      List<Failure> failures =
+          log.failures().stream().map(each -> new Failure(each.what(), each.error())).toList();
       return new Report(
-          job.name, tree.files(), tree.bytes(), restoredAccounts, log.failures(), log.warnings());
+          job.name, tree.files(), tree.bytes(), restoredAccounts, failures, log.warnings());
     }
   }
 
   /** Connects quotas and grants to the restored directories. */
   private record Bindings(QuotaRestore quotas, @Nullable AccountRestore accounts)
-      implements TreeRestore.Listener {
+      implements RestoreListener {
     @Override
     public void found(Entry entry) {
       if (accounts != null) {

@@ -33,7 +33,10 @@ final class RestoreLog {
   private static final int ACCESS_WARNINGS_MAX = 100;
   private static final int MESSAGES_MAX = 10_000;
 
-  private final List<Restore.Failure> failures = new ArrayList<>();
+  /** An entry or account that was not restored completely. */
+  record Failure(String what, IOException error) {}
+
+  private final List<Failure> failures = new ArrayList<>();
   private final List<String> warnings = new ArrayList<>();
   private Set<String> earlierWarnings = Set.of();
   private long accessWarnings;
@@ -58,7 +61,7 @@ final class RestoreLog {
 
   synchronized void fail(String what, IOException error) {
     if (failures.size() < MESSAGES_MAX) {
-      failures.add(new Restore.Failure(what, error));
+      failures.add(new Failure(what, error));
     } else if (unlistedFailures++ == 0 || error instanceof DamagedBackupException) {
       unlistedError = error;
     }
@@ -92,11 +95,11 @@ final class RestoreLog {
     }
   }
 
-  synchronized List<Restore.Failure> failures() {
-    List<Restore.Failure> all = new ArrayList<>(failures);
-    all.sort(Comparator.comparing(Restore.Failure::what));
+  synchronized List<Failure> failures() {
+    List<Failure> all = new ArrayList<>(failures);
+    all.sort(Comparator.comparing(Failure::what));
     if (unlistedError != null) {
-      all.add(new Restore.Failure(unlistedFailures + " more entries", unlistedError));
+      all.add(new Failure(unlistedFailures + " more entries", unlistedError));
     }
     return List.copyOf(all);
   }

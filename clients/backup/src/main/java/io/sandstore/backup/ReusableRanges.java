@@ -114,7 +114,7 @@ final class ReusableRanges implements AutoCloseable {
     List<BackupBlock> own = reusable ? index.getBlocksList() : List.of();
     credit -= (long) BYTES_PER_INDEXED_RANGE * own.size();
     for (BackupBlock block : own) {
-      if (Manifest.fits(block.getSourceOffset(), block.getLength(), Manifest.BLOCK_BYTES_MAX)) {
+      if (Bounds.fits(block.getSourceOffset(), block.getLength(), Bounds.BLOCK_BYTES_MAX)) {
         add(StoredRange.of(pack, block));
       }
     }

@@ -224,7 +224,7 @@ final class SharedRanges implements Closeable {
     }
     long span = usedSpan(range);
     int skipped = piece.rangeOffset() - high(span);
-    return Manifest.fits(skipped, piece.length(), (int) span - high(span))
+    return Bounds.fits(skipped, piece.length(), (int) span - high(span))
         ? shared.get(row, STAGED) - 1 + skipped
         : -1;
   }

@@ -45,7 +45,7 @@ final class SuspectPacks {
   Set<String> marked() throws IOException {
     Set<String> packs = new HashSet<>();
     for (String marker : BackupFiles.list(place, BackupFiles.SUSPECT_PACKS).keySet()) {
-      packs.add(Catalog.nameOf(marker));
+      packs.add(BackupFiles.nameOf(marker));
     }
     return packs;
   }
@@ -145,8 +145,8 @@ final class SuspectPacks {
     try {
       Set<String> marked = marked();
       for (String pack : found.stream().sorted().toList()) {
-        if (marked.add(Catalog.nameOf(pack))) {
-          place.put(BackupFiles.SUSPECT_PACKS + "/" + Catalog.nameOf(pack), MARKER, MARKER.length);
+        if (marked.add(BackupFiles.nameOf(pack))) {
+          place.put(BackupFiles.SUSPECT_PACKS + "/" + BackupFiles.nameOf(pack), MARKER, MARKER.length);
         }
       }
     } catch (IOException e) {

@@ -70,7 +70,8 @@ final class Sweep {
       PrunedPlace place,
       UsedRanges used,
       RepositoryLock lock,
-      Set<Prune.Option> options,
+      boolean dryRun,
+      boolean assumeIdle,
       RandomGenerator random,
       int parallel,
       Consumer<String> warnings)
@@ -78,8 +79,8 @@ final class Sweep {
     this.place = place;
     this.used = used;
     this.lock = lock;
-    this.dryRun = options.contains(Prune.Option.DRY_RUN);
-    this.assumeIdle = options.contains(Prune.Option.ASSUME_IDLE);
+    this.dryRun = dryRun;
+    this.assumeIdle = assumeIdle;
     this.random = random;
     this.parallel = parallel;
     this.warnings = warnings;
@@ -87,7 +88,7 @@ final class Sweep {
       for (Map.Entry<String, List<Copy>> file : place.copies(folder).entrySet()) {
         if (BackupFiles.timeOf(file.getKey()).isPresent()) {
           files
-              .computeIfAbsent(Catalog.nameOf(file.getKey()), _ -> new ArrayList<>())
+              .computeIfAbsent(BackupFiles.nameOf(file.getKey()), _ -> new ArrayList<>())
               .add(new Stored(file.getKey(), file.getValue()));
         }
       }
@@ -181,7 +182,7 @@ final class Sweep {
       withheldBytes.addAndGet(gain);
     } else if (dryRun) {
       freedBytes.addAndGet(gain);
-    } else if (!apply(Catalog.nameOf(first.file), changes)) {
+    } else if (!apply(BackupFiles.nameOf(first.file), changes)) {
       revoked = true;
     }
   }
@@ -256,11 +257,11 @@ final class Sweep {
   private void deleteMarkersOfMissingFiles() throws IOException {
     Map<String, String> markers = new TreeMap<>(RepositoryLock.claims(place));
     for (String marker : BackupFiles.list(place, BackupFiles.SUSPECT_PACKS).keySet()) {
-      markers.put(marker, Catalog.nameOf(marker));
+      markers.put(marker, BackupFiles.nameOf(marker));
     }
     Set<String> present = new HashSet<>();
     for (String folder : BackupFiles.INDEXED) {
-      place.list(folder).keySet().forEach(file -> present.add(Catalog.nameOf(file)));
+      place.list(folder).keySet().forEach(file -> present.add(BackupFiles.nameOf(file)));
     }
     for (Map.Entry<String, String> marker : markers.entrySet()) {
       if (!present.contains(marker.getValue())) {

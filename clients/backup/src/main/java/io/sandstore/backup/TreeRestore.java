@@ -26,15 +26,6 @@ final class TreeRestore implements Closeable {
   private static final int WINDOW_ENTRIES = 8192;
   private static final int WINDOW_WEIGHT = 4 << 20;
 
-  /** Learns of the restored entries. */
-  interface Listener {
-    /** Receives each entry of the backup, before anything is restored. */
-    void found(Entry entry);
-
-    /** Receives a directory before its files are restored. */
-    void created(Entry directory, long inode, TreePath path) throws IOException;
-  }
-
   private record Finished(Directory directory, Entry entry) {}
 
   /** A file in a directory, or the directory itself when the walk leaves it. */
@@ -139,7 +130,7 @@ final class TreeRestore implements Closeable {
     this.batches = new SmallFiles(client, data, parallel);
   }
 
-  void run(Manifest manifest, Listener listener) throws IOException, InterruptedException {
+  void run(Manifest manifest, RestoreListener listener) throws IOException, InterruptedException {
     try (Background background = new Background(parallel)) {
       Survey survey = new Survey(listener);
       manifest.walk(repository, top, survey);
@@ -167,11 +158,11 @@ final class TreeRestore implements Closeable {
   }
 
   private final class Survey implements Manifest.Visitor<Directory> {
-    private final Listener listener;
+    private final RestoreListener listener;
     long totalFiles;
     long totalBytes;
 
-    Survey(Listener listener) {
+    Survey(RestoreListener listener) {
       this.listener = listener;
     }
 
@@ -211,7 +202,7 @@ final class TreeRestore implements Closeable {
     private final List<Visited> visited = new ArrayList<>();
     private long weight;
 
-    Creation(Listener listener, Background background) {
+    Creation(RestoreListener listener, Background background) {
       this.directories = new DirectoryBatches(client, writer, log, listener);
       this.background = background;
     }

@@ -110,7 +110,7 @@ final class UsedRanges implements AutoCloseable {
 
   private static String primary(String file) {
     return BackupFiles.isIn(BackupFiles.SPARE_PAGES, file)
-        ? BackupFiles.PAGES + "/" + Catalog.nameOf(file)
+        ? BackupFiles.PAGES + "/" + BackupFiles.nameOf(file)
         : file;
   }
 

@@ -104,7 +104,7 @@ class SlowRepositoryTest {
       BackupTree.Builder tree = BackupTree.newBuilder().setTop(Pages.ofEntries(List.of(top)));
       tree.setTimeMs(i).setSnapshot(TreeRecord.getDefaultInstance());
       String name = BackupFiles.name("trees", Instant.ofEpochMilli(i), random);
-      Catalog.add(store, Catalog.nameOf(name), tree.build());
+      Catalog.add(store, BackupFiles.nameOf(name), tree.build());
     }
   }
 
