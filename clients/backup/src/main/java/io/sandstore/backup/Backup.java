@@ -1,5 +1,7 @@
 package io.sandstore.backup;
 
+import io.sandstore.backup.internal.write.BackupRun;
+import io.sandstore.backup.internal.write.BackupSource;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.rpc.PosixException;

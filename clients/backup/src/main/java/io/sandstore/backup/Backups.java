@@ -1,5 +1,12 @@
 package io.sandstore.backup;
 
+import io.sandstore.backup.internal.format.Catalog;
+import io.sandstore.backup.internal.format.Entry;
+import io.sandstore.backup.internal.format.Manifest;
+import io.sandstore.backup.internal.format.PrunedPlace;
+import io.sandstore.backup.internal.format.SuspectPacks;
+import io.sandstore.backup.internal.format.TreePath;
+import io.sandstore.backup.internal.prune.RepositoryCheck;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.BackupTree;

@@ -1,6 +1,8 @@
 package io.sandstore.backup;
 
-import io.sandstore.backup.internal.FileCipher;
+import io.sandstore.backup.internal.format.BackupFiles;
+import io.sandstore.backup.internal.format.Bounds;
+import io.sandstore.backup.internal.format.FileCipher;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -93,7 +95,7 @@ public final class EncryptedPlace implements BackupPlace {
   }
 
   /** Throws EACCES if a repository that was opened without a key is encrypted. */
-  static void requireNoKeyNeeded(BackupPlace place) throws IOException {
+  public static void requireNoKeyNeeded(BackupPlace place) throws IOException {
     if (!(place instanceof EncryptedPlace) && hasEncryptedFiles(place)) {
       throw new PosixException(
           Errno.EACCES, "the backup repository is encrypted: pass its key with --key-file");

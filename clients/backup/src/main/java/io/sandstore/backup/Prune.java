@@ -1,5 +1,13 @@
 package io.sandstore.backup;
 
+import io.sandstore.backup.internal.Parallel;
+import io.sandstore.backup.internal.format.Catalog;
+import io.sandstore.backup.internal.format.Manifest;
+import io.sandstore.backup.internal.format.PrunedPlace;
+import io.sandstore.backup.internal.format.RepositoryLock;
+import io.sandstore.backup.internal.format.UsedRanges;
+import io.sandstore.backup.internal.prune.Completeness;
+import io.sandstore.backup.internal.prune.Sweep;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -96,7 +104,8 @@ public final class Prune {
       List<Decision> decisions = decide(catalog, new Completeness(place), policy, forget, warnings);
       try (UsedRanges used = new UsedRanges(place, parallel)) {
         markKept(catalog, decisions, used);
-        Sweep sweep = new Sweep(place, used, lock, dryRun, assumeIdle, random, parallel, warnings::add);
+        Sweep sweep =
+            new Sweep(place, used, lock, dryRun, assumeIdle, random, parallel, warnings::add);
         if (!dryRun) {
           Parallel.untilFailure(
               parallel, names(decisions, false), name -> Catalog.remove(place, name));

@@ -1,6 +1,24 @@
 package io.sandstore.backup;
 
-import io.sandstore.backup.EntryWriter.Keep;
+import io.sandstore.backup.internal.format.Catalog;
+import io.sandstore.backup.internal.format.Entry;
+import io.sandstore.backup.internal.format.Manifest;
+import io.sandstore.backup.internal.format.PrunedPlace;
+import io.sandstore.backup.internal.format.SuspectPacks;
+import io.sandstore.backup.internal.format.TreePath;
+import io.sandstore.backup.internal.restore.AccountRestore;
+import io.sandstore.backup.internal.restore.EntryRules;
+import io.sandstore.backup.internal.restore.EntryWriter;
+import io.sandstore.backup.internal.restore.EntryWriter.Keep;
+import io.sandstore.backup.internal.restore.InventoryRestore;
+import io.sandstore.backup.internal.restore.OwnerMap;
+import io.sandstore.backup.internal.restore.QuotaRestore;
+import io.sandstore.backup.internal.restore.RepeatedProgress;
+import io.sandstore.backup.internal.restore.RestoreListener;
+import io.sandstore.backup.internal.restore.RestoreLog;
+import io.sandstore.backup.internal.restore.RestoreMarker;
+import io.sandstore.backup.internal.restore.TreeRestore;
+import io.sandstore.backup.internal.write.AccountBackup;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;

@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.backup.internal.format.BackupFiles;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.host.Clock;
 import java.io.IOException;

@@ -5,9 +5,9 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 
 /** A repository in memory. */
-final class MemoryPlace implements BackupPlace {
-  final NavigableMap<String, byte[]> files = new TreeMap<>();
-  int reads;
+public final class MemoryPlace implements BackupPlace {
+  public final NavigableMap<String, byte[]> files = new TreeMap<>();
+  public int reads;
 
   @Override
   public NavigableMap<String, Long> list(String folder) {

@@ -1,7 +1,7 @@
 package io.sandstore.s3;
 
-import io.sandstore.backup.Parallel;
 import io.sandstore.backup.Progress;
+import io.sandstore.backup.internal.Parallel;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.origin.OriginBucket;

@@ -29,7 +29,9 @@ class PackagesTest {
    */
   @ParameterizedTest
   @CsvSource({
-    "clients/client, client, disk transport cache session commit writeback metadata io shard tree merge check",
+    "clients/client, client, disk transport cache session commit writeback metadata io shard tree merge",
+    "clients/trees, trees, write copy history check",
+    "clients/backup, backup, format write restore prune",
     "server/namespace, namespace, fault table state auth effect snapshot query command checkpoint check",
     "server/node, node, peer auth admission lease maintenance extent eviction membership request",
     "clients/s3, s3, protocol auth store bucket object multipart lifecycle origin extension event server",
@@ -56,9 +58,9 @@ class PackagesTest {
     assertThat(upward).isEmpty();
   }
 
-  /** Returns the name of a class's package below {@code internal}, or an empty string. */
+  /** Returns the name of a class's package below {@code internal} or {@code trees}, or "". */
   private static String layer(String type) {
-    return type.replaceFirst(".*\\.internal\\.(\\w+)\\..+|.*", "$1");
+    return type.replaceFirst(".*\\.(?:internal|trees)\\.(\\w+)\\..+|.*", "$1");
   }
 
   /** Returns the direct dependencies between the top-level classes in and below a package. */

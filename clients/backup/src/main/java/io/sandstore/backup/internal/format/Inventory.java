@@ -1,0 +1,96 @@
+package io.sandstore.backup.internal.format;
+
+import static io.sandstore.client.internal.metadata.MetadataClient.location;
+
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Schedules;
+import io.sandstore.client.internal.metadata.ClientParts;
+import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.trees.SubtreeCopies;
+import io.sandstore.wire.BackupInventory;
+import io.sandstore.wire.BackupOmission;
+import io.sandstore.wire.ListedCopy;
+import io.sandstore.wire.ScheduleRecord;
+import io.sandstore.wire.SnapshotPurpose;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * Records the schedules of a tree, and lists the snapshots and clones that its backup omits. Both
+ * need a feature level at which a backup has the live inode numbers.
+ */
+public final class Inventory {
+  public static final int VERSION = 1;
+
+  private static final int DIRECTORIES_MAX = 1000;
+  private static final int NAMES_MAX = 10;
+
+  private final BackupInventory.Builder inventory = BackupInventory.newBuilder();
+  private final Map<Long, BackupOmission.Builder> omissions = new LinkedHashMap<>();
+
+  private Inventory() {}
+
+  public static BackupInventory read(SandstoreClient client, String path, long top)
+      throws IOException {
+    Inventory reader = new Inventory();
+    reader.readSchedules(new Schedules(client), path, top);
+    reader.readCopies(client.parts(), top);
+    return reader.inventory.setVersion(VERSION).build();
+  }
+
+  private void readSchedules(Schedules schedules, String path, long top) throws IOException {
+    for (Schedules.Schedule schedule : schedules.list()) {
+      inventory.addSchedules(stored(schedule).setDirectory(schedule.directory()));
+    }
+    if (inventory.getSchedulesCount() > 0) {
+      for (Schedules.Schedule schedule : schedules.covering(path)) {
+        if (schedule.directory() != top) {
+          inventory.addOuterSchedules(stored(schedule).setPath(schedule.path()));
+        }
+      }
+    }
+  }
+
+  private static ScheduleRecord.Builder stored(Schedules.Schedule schedule) {
+    return ScheduleRecord.newBuilder()
+        .setCreator(schedule.creator())
+        .setEveryMs(schedule.every().toMillis())
+        .setKeepMs(schedule.keep().toMillis());
+  }
+
+  private void readCopies(ClientParts parts, long top) throws IOException {
+    if (!parts.level().includes(ClusterLevel.RELEASE_0_5)) {
+      inventory.setCopiesUnknown(parts.level().includes(ClusterLevel.RELEASE_0_3));
+      return;
+    }
+    SubtreeCopies.forEach(parts.metadata(), location(top), this::add);
+    omissions.values().forEach(omission -> inventory.addOmissions(omission));
+  }
+
+  private void add(ListedCopy copy) {
+    SnapshotPurpose purpose = copy.getPurpose();
+    if (purpose == SnapshotPurpose.BACKUP
+        || purpose == SnapshotPurpose.BACKUP_BASE
+        || purpose == SnapshotPurpose.UNDO_PROMOTION) {
+      return;
+    }
+    boolean isClone = copy.getName().isEmpty();
+    long directory = isClone ? copy.getRoot() : copy.getSource();
+    if (omissions.size() == DIRECTORIES_MAX && !omissions.containsKey(directory)) {
+      inventory.setUnlistedCopies(inventory.getUnlistedCopies() + 1);
+      return;
+    }
+    BackupOmission.Builder omission =
+        omissions.computeIfAbsent(directory, id -> BackupOmission.newBuilder().setDirectory(id));
+    if (isClone) {
+      omission.setPath(copy.getClonePath());
+      omission.setSource(copy.getSource()).setSourcePath(copy.getSourcePath());
+    } else {
+      omission.setPath(copy.getSourcePath()).setSnapshots(omission.getSnapshots() + 1);
+      if (purpose == SnapshotPurpose.NAMED && omission.getNamesCount() < NAMES_MAX) {
+        omission.addNames(copy.getName());
+      }
+    }
+  }
+}

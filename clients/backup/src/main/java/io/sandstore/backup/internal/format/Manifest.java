@@ -1,0 +1,269 @@
+package io.sandstore.backup.internal.format;
+
+import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.wire.BackupBlock;
+import io.sandstore.wire.BackupEntry;
+import io.sandstore.wire.BackupTree;
+import io.sandstore.wire.Extent;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The validated manifest of one backup, of either format, and the walk of its tree. Immutable. */
+public final class Manifest {
+
+  /**
+   * Receives the entries of a tree depth first.
+   *
+   * @param <D> the visitor's state for a directory
+   */
+  public interface Visitor<D> {
+    /** Returns null to skip the directory's contents. */
+    @Nullable D enter(D parent, Entry directory) throws IOException;
+
+    void file(D parent, Entry file) throws IOException, InterruptedException;
+
+    /** Follows the contents of each directory that was entered, and of the top one. */
+    void leave(D directory, Entry entry) throws IOException, InterruptedException;
+
+    /** Reports that some entries of a directory are lost. */
+    void damaged(D directory, DamagedBackupException error) throws IOException;
+  }
+
+  /** Changes the entries that a walk passes on. */
+  public interface Adapter {
+    /**
+     * @param top true for the topmost entry of the view
+     */
+    Entry apply(Entry entry, boolean top);
+  }
+
+  private record Open<D>(D state, Entry entry, Listing listing) {}
+
+  private final BackupTree tree;
+  private final Entry root;
+
+  /** In format 1, the entries of each directory by its inode. */
+  private final Map<Long, List<Entry>> directories;
+
+  /** The only entry of the top directory, after {@link #select}. */
+  private final @Nullable Entry selected;
+
+  private final Set<Long> aboveSelected;
+
+  private final @Nullable Adapter rules;
+
+  /** The directory of which a backup was made. */
+  public record Source(String cluster, List<String> path) {}
+
+  private Manifest(
+      Manifest whole, @Nullable Entry selected, Set<Long> aboveSelected, @Nullable Adapter rules) {
+    this.tree = whole.tree;
+    this.rules = rules;
+    this.root = rules == null || selected != null ? whole.root : rules.apply(whole.root, true);
+    this.directories = whole.directories;
+    this.selected = selected;
+    this.aboveSelected = aboveSelected;
+  }
+
+  /**
+   * Validates a manifest. Anyone who can write to the repository can compute checksums, so names
+   * must not lead out of the target or the repository.
+   *
+   * @param file its name in the repository, for errors
+   */
+  public Manifest(String file, BackupTree tree) throws DamagedBackupException {
+    this.tree = tree;
+    this.directories = new HashMap<>();
+    this.rules = null;
+    this.selected = null;
+    this.aboveSelected = Set.of();
+    if (!tree.hasTop()) {
+      root = new Entry(tree.getRoot(), List.of());
+      indexFormat1(file);
+    } else if (tree.getTop().getItemsCount() == 1) {
+      root = Pages.entry(file, tree.getTop(), tree.getTop().getItems(0));
+    } else {
+      throw Bounds.invalid(file);
+    }
+  }
+
+  private void indexFormat1(String file) throws DamagedBackupException {
+    if (!tree.getEntriesList().stream().allMatch(e -> BackupFiles.isPlain(e.getEntry().getName()))
+        || !tree.getPacksList().stream().allMatch(p -> BackupFiles.isIn(BackupFiles.PACKS, p))) {
+      throw Bounds.unsafe(file);
+    }
+    Map<Long, StoredRange> blocks = new HashMap<>();
+    for (BackupBlock block : tree.getBlocksList()) {
+      if (!Bounds.fits(block.getPack(), 1, tree.getPacksCount())
+          || !Bounds.fits(0, block.getLength(), Bounds.BLOCK_BYTES_MAX)) {
+        throw Bounds.invalid(file);
+      }
+      blocks.put(block.getBlock(), StoredRange.of(tree.getPacks(block.getPack()), block));
+    }
+    directories.put(root.inode(), new ArrayList<>());
+    for (BackupEntry stored : tree.getEntriesList()) {
+      List<Entry.Piece> pieces = new ArrayList<>(stored.getEntry().getExtentsCount());
+      for (Extent extent : stored.getEntry().getExtentsList()) {
+        StoredRange range = blocks.get(extent.getBlock());
+        int available = range == null ? Integer.MAX_VALUE : range.length();
+        if (!Bounds.fits(extent.getOffset(), extent.getLength(), Long.MAX_VALUE)
+            || !Bounds.fits(extent.getBlockOffset(), extent.getLength(), available)) {
+          throw Bounds.invalid(file);
+        }
+        pieces.add(
+            new Entry.Piece(
+                extent.getOffset(), extent.getLength(), range, extent.getBlockOffset()));
+      }
+      Entry entry = new Entry(stored.getEntry(), pieces);
+      List<Entry> siblings = directories.get(stored.getDirectory());
+      if (siblings == null
+          || (entry.isDirectory() && directories.put(entry.inode(), new ArrayList<>()) != null)) {
+        throw Bounds.invalid(file);
+      }
+      siblings.add(entry);
+    }
+  }
+
+  public BackupTree tree() {
+    return tree;
+  }
+
+  /** Returns the top directory. */
+  public Entry root() {
+    return root;
+  }
+
+  /** Returns the number of entries below the top directory. */
+  public long names() {
+    return tree.hasTop() ? root.below().names() : tree.getEntriesCount();
+  }
+
+  public Source source() {
+    return new Source(tree.getClusterId(), TreePath.names(tree.getSource()));
+  }
+
+  /**
+   * Returns a view whose top directory contains only the entry at a path, or this manifest for an
+   * empty path. Symbolic links are not followed.
+   */
+  public Manifest select(SuspectPacks repository, List<String> path) throws IOException {
+    repository.expectPages(tree.getFilesList());
+    PageBudget budget = new PageBudget();
+    Entry at = root;
+    Set<Long> above = new HashSet<>();
+    for (String name : path) {
+      above.add(at.inode());
+      Entry child = at.isDirectory() ? find(list(repository, at, budget, _ -> true), name) : null;
+      if (child == null) {
+        throw new NoSuchFileException(
+            String.join("/", path),
+            null,
+            "not in this backup; paths are relative to its source, " + tree.getSource());
+      }
+      at = child;
+    }
+    return path.isEmpty() ? this : new Manifest(this, at, above, null);
+  }
+
+  /** Returns a view whose root and walks have adapted entries. */
+  public Manifest adapted(Adapter adaptation) {
+    return new Manifest(this, selected, aboveSelected, adaptation);
+  }
+
+  /** A corrupt page is an error only if no other page has the name. */
+  private static @Nullable Entry find(Listing listing, String name) throws IOException {
+    DamagedBackupException damage = null;
+    Entry entry = null;
+    boolean searching = true;
+    while (searching) {
+      try {
+        entry = listing.next();
+        searching = entry != null && !entry.name().equals(name);
+      } catch (DamagedBackupException e) {
+        damage = e;
+      }
+    }
+    if (entry == null && damage != null) {
+      throw damage;
+    }
+    return entry;
+  }
+
+  /** Returns true for a view of one path. Its walk does not visit the top directory. */
+  public boolean isPartial() {
+    return selected != null;
+  }
+
+  /** Returns true if this is a view of one path below that directory. */
+  public boolean isBelow(long directory) {
+    return aboveSelected.contains(directory);
+  }
+
+  /** Walks the tree, with one page in memory for each directory on the current path. */
+  public <D> void walk(SuspectPacks repository, D top, Visitor<D> visitor)
+      throws IOException, InterruptedException {
+    walk(repository, top, visitor, _ -> true);
+  }
+
+  public <D> void walk(SuspectPacks repository, D top, Visitor<D> visitor, PageReader.Filter filter)
+      throws IOException, InterruptedException {
+    repository.expectPages(tree.getFilesList());
+    PageBudget budget = new PageBudget();
+    ArrayDeque<Open<D>> path = new ArrayDeque<>();
+    Set<StoredRange> ancestors = new HashSet<>();
+    Listing first =
+        selected == null ? list(repository, root, budget, filter) : listingOf(List.of(selected));
+    path.push(new Open<>(top, root, first));
+    while (!path.isEmpty()) {
+      Open<D> at = path.getFirst();
+      Entry entry;
+      try {
+        entry = at.listing.next();
+      } catch (DamagedBackupException e) {
+        visitor.damaged(at.state, e);
+        continue;
+      }
+      if (entry != null && rules != null) {
+        entry = rules.apply(entry, isPartial() && path.size() == 1);
+      }
+      if (entry == null) {
+        ancestors.remove(path.pop().entry.contents());
+        if (!path.isEmpty() || !isPartial()) {
+          visitor.leave(at.state, at.entry);
+        }
+      } else if (!entry.isDirectory()) {
+        visitor.file(at.state, entry);
+      } else if (entry.contents() != null && ancestors.contains(entry.contents())) {
+        visitor.damaged(at.state, Bounds.invalid(entry.contents().pack())); // It contains itself.
+      } else {
+        D state = visitor.enter(at.state, entry);
+        if (state != null) {
+          ancestors.add(entry.contents());
+          path.push(new Open<>(state, entry, list(repository, entry, budget, filter)));
+        }
+      }
+    }
+  }
+
+  private Listing list(
+      SuspectPacks repository, Entry directory, PageBudget budget, PageReader.Filter filter) {
+    if (tree.hasTop()) {
+      return new PageReader(repository, directory.contents(), budget, filter);
+    }
+    return listingOf(directories.getOrDefault(directory.inode(), List.of()));
+  }
+
+  private static Listing listingOf(List<Entry> all) {
+    Iterator<Entry> entries = all.iterator();
+    return () -> entries.hasNext() ? entries.next() : null;
+  }
+}

@@ -1,0 +1,41 @@
+package io.sandstore.backup.internal.restore;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.client.internal.Attempts;
+import io.sandstore.wire.Errno;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The extended attribute of a target whose restore is not complete.
+ *
+ * @param startMs when the restore first started, by the cluster's clock
+ * @param finished the restore ran to its end, but some entries failed
+ */
+public record RestoreMarker(String backup, long startMs, boolean finished) {
+
+  public static final String XATTR = "user.sandstore.restore";
+
+  private static final Pattern VALUE = Pattern.compile("(.+) (\\d{1,18})( incomplete)?");
+
+  public static Optional<RestoreMarker> read(ExtendedAttributes target) throws IOException {
+    if (!Attempts.get(target::list, Errno.ENOENT).orElse(List.of()).contains(XATTR)) {
+      return Optional.empty();
+    }
+    Matcher value = VALUE.matcher(new String(target.get(XATTR), UTF_8));
+    return value.matches()
+        ? Optional.of(
+            new RestoreMarker(
+                value.group(1), Long.parseLong(value.group(2)), value.group(3) != null))
+        : Optional.empty();
+  }
+
+  public void write(ExtendedAttributes target) throws IOException {
+    target.set(XATTR, (backup + " " + startMs + (finished ? " incomplete" : "")).getBytes(UTF_8));
+  }
+}

@@ -1,0 +1,154 @@
+package io.sandstore.backup.internal.restore;
+
+import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.backup.internal.Parallel;
+import io.sandstore.backup.internal.format.Entry;
+import io.sandstore.backup.internal.format.StoredRange;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.trees.write.FileBatches;
+import io.sandstore.wire.Compound;
+import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.FileType;
+import io.sandstore.wire.Publish;
+import io.sandstore.wire.Xattr;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes the small files of a restore to {@link FileBatches}. A batch requests their attributes
+ * too, and its result shows which files still need some.
+ */
+final class SmallFiles {
+
+  private static final int FILE_BYTES_MAX = 256 << 10;
+
+  /** Each takes up to 12 MiB of memory. */
+  private static final int BATCHES_IN_FLIGHT = 4;
+
+  /** The cluster's limit for a new file. */
+  private static final int XATTRS_MAX = 16;
+
+  private static final int XATTR_BYTES_MAX = 8 << 10;
+  private static final int SET_GROUP_ID = 02000;
+
+  /** A file whose name does not exist. Its methods are called from several threads. */
+  interface Item {
+    Entry entry();
+
+    EntryWriter.Location location();
+
+    /**
+     * Reports that a batch has created the file. It is not called for a file that cannot be read or
+     * that was rejected.
+     *
+     * @param missing the attributes that remain to be set, or null
+     */
+    void created(long inode, @Nullable DirectoryEntry missing);
+  }
+
+  private final SandstoreClient client;
+  private final FileData data;
+  private final int parallel;
+
+  SmallFiles(SandstoreClient client, FileData data, int parallel) {
+    this.client = client;
+    this.data = data;
+    this.parallel = parallel;
+  }
+
+  boolean accepts(Entry entry) {
+    return entry.metadata().getAttributes().getType() == FileType.REGULAR
+        && data.isSmall(entry, FILE_BYTES_MAX);
+  }
+
+  /** Creates files that it {@link #accepts}. */
+  void create(List<? extends Item> files) throws IOException, InterruptedException {
+    List<List<Item>> groups = new ArrayList<>();
+    FileBatches<Item> batches = new FileBatches<>(groups::add);
+    for (Item file : files) {
+      batches.add(file, file.entry().size());
+    }
+    batches.flush();
+    Parallel.untilFailure(Math.min(parallel, BATCHES_IN_FLIGHT), groups, this::createGroup);
+  }
+
+  private void createGroup(List<Item> group) throws IOException {
+    Map<StoredRange, byte[]> readAhead = readAhead(group);
+    List<Item> added = new ArrayList<>();
+    List<Compound.Step> steps = new ArrayList<>();
+    for (Item item : group) {
+      try {
+        steps.add(step(item, data.read(item.entry(), readAhead)));
+        added.add(item);
+      } catch (DamagedBackupException e) {
+        // The error recurs and is reported when the file is restored on its own.
+      }
+    }
+    List<Optional<FileStat>> results = FileBatches.publish(client.parts(), steps);
+    for (int i = 0; i < added.size(); i++) {
+      Item item = added.get(i);
+      results
+          .get(i)
+          .ifPresent(file -> item.created(file.inode(), missing(file, item.entry().metadata())));
+    }
+  }
+
+  private Map<StoredRange, byte[]> readAhead(List<Item> group) throws IOException {
+    try {
+      return data.readAhead(
+          group.stream().map(Item::entry).toList(), Math.ceilDiv(parallel, BATCHES_IN_FLIGHT));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("the restore was interrupted");
+    }
+  }
+
+  private static Compound.Step step(Item item, byte[] bytes) {
+    EntryWriter.Location at = item.location();
+    DirectoryEntry entry = item.entry().metadata();
+    Publish.Builder file =
+        FileBatches.newFile(
+            MetadataClient.location(at.directory().inode(), at.name()),
+            bytes,
+            EntryWriter.UNFINISHED_FILE);
+    if (!fitsXattrs(entry)) {
+      // Without its times, a resumed restore sees it as incomplete.
+      return Compound.Step.newBuilder().setPublish(file).build();
+    }
+    FileStat wanted = FromWire.stat(entry.getAttributes());
+    FileStat directory = at.parent().before();
+    // Set-ID bits, and access for a group that the directory imposes, wait for the right owner.
+    boolean otherGroup = (directory.mode() & SET_GROUP_ID) != 0 && directory.gid() != wanted.gid();
+    file.addAllXattrs(entry.getXattrsList())
+        .setMode(otherGroup ? EntryWriter.UNFINISHED_FILE : wanted.mode() & 0777);
+    return FileBatches.step(file, wanted, true);
+  }
+
+  private static boolean fitsXattrs(DirectoryEntry entry) {
+    long bytes = 0;
+    for (Xattr xattr : entry.getXattrsList()) {
+      if (!xattr.getName().startsWith("user.") || xattr.getName().equals(RestoreMarker.XATTR)) {
+        return false;
+      }
+      bytes += xattr.getSerializedSize();
+    }
+    return entry.getXattrsCount() <= XATTRS_MAX && bytes <= XATTR_BYTES_MAX;
+  }
+
+  private static @Nullable DirectoryEntry missing(FileStat created, DirectoryEntry entry) {
+    if (!fitsXattrs(entry)) {
+      return entry;
+    }
+    return EntryWriter.hasAttributes(created, FromWire.stat(entry.getAttributes()))
+        ? null
+        : entry.toBuilder().clearXattrs().build();
+  }
+}

@@ -1,0 +1,376 @@
+package io.sandstore.backup.internal.restore;
+
+import io.sandstore.backup.BackupPlace;
+import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.backup.Progress;
+import io.sandstore.backup.internal.Background;
+import io.sandstore.backup.internal.Parallel;
+import io.sandstore.backup.internal.ScratchTable;
+import io.sandstore.backup.internal.format.Entry;
+import io.sandstore.backup.internal.format.Manifest;
+import io.sandstore.backup.internal.format.PrunedPlace;
+import io.sandstore.backup.internal.format.SuspectPacks;
+import io.sandstore.backup.internal.restore.DirectoryBatches.Planned;
+import io.sandstore.backup.internal.restore.EntryWriter.Directory;
+import io.sandstore.backup.internal.restore.EntryWriter.Location;
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.wire.DirectoryEntry;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Restores the entries of a backup in two walks. The first finds the totals and the shared ranges.
+ * The second creates the directories, and collects the files in a bounded window that is restored
+ * while the next one fills. A directory gets its attributes after its contents.
+ */
+public final class TreeRestore implements Closeable {
+
+  private static final int WINDOW_ENTRIES = 8192;
+  private static final int WINDOW_WEIGHT = 4 << 20;
+
+  private record Finished(Directory directory, Entry entry) {}
+
+  /** A file in a directory, or the directory itself when the walk leaves it. */
+  private record Visited(Planned at, Entry entry, boolean leaves) {}
+
+  /** The names that one file has in the window. */
+  private final class File implements SharedRanges.Candidate, SmallFiles.Item {
+    final Entry entry;
+    final List<Location> names = new ArrayList<>(1);
+
+    /** The restored file, or 0. */
+    long inode;
+
+    boolean allowsBatch;
+
+    /** A batch has created it under its first name, which is not counted yet. */
+    boolean batched;
+
+    @Nullable DirectoryEntry missingAttributes;
+
+    File(Entry entry) {
+      this.entry = entry;
+    }
+
+    @Override
+    public Entry entry() {
+      return entry;
+    }
+
+    @Override
+    public @Nullable FileStat findRestored() throws IOException {
+      return writer.findRestored(names.getFirst(), entry.metadata());
+    }
+
+    @Override
+    public Location location() {
+      return names.getFirst();
+    }
+
+    @Override
+    public void created(long created, @Nullable DirectoryEntry missing) {
+      inode = created;
+      batched = true;
+      missingAttributes = missing;
+    }
+
+    boolean needsRequests() {
+      return !batched || missingAttributes != null || names.size() > 1;
+    }
+  }
+
+  /** Entries that are restored together. */
+  private static final class Window {
+    final List<File> files = new ArrayList<>();
+    final Map<Long, File> linked = new HashMap<>();
+    final List<Finished> finished = new ArrayList<>();
+
+    void add(Directory parent, File file) {
+      File known = file.entry.isLinked() ? linked.putIfAbsent(file.entry.inode(), file) : null;
+      if (known == null) {
+        files.add(file);
+      }
+      (known == null ? file : known).names.add(new Location(parent, file.entry.name()));
+    }
+  }
+
+  private final SandstoreClient client;
+  private final SuspectPacks repository;
+  private final Directory top;
+  private final EntryWriter writer;
+  private final RestoreLog log;
+  private final int parallel;
+  private final Progress progress;
+  private final SharedRanges shared;
+  private final FileData data;
+  private final SmallFiles batches;
+
+  /** For each file with hard links, its restored inode or 0. */
+  private final ScratchTable linked = new ScratchTable(1);
+
+  private final AtomicLong files = new AtomicLong();
+  private final AtomicLong bytes = new AtomicLong();
+
+  public TreeRestore(
+      SandstoreClient client,
+      BackupPlace place,
+      Directory top,
+      EntryWriter writer,
+      RestoreLog log,
+      int parallel,
+      Progress progress)
+      throws IOException {
+    this.client = client;
+    this.repository = new SuspectPacks(new PrunedPlace(place));
+    this.top = top;
+    this.writer = writer;
+    this.log = log;
+    this.parallel = parallel;
+    this.progress = progress;
+    this.shared = new SharedRanges(client, repository, top.handle());
+    this.data = new FileData(repository, shared, progress);
+    this.batches = new SmallFiles(client, data, parallel);
+  }
+
+  public void run(Manifest manifest, RestoreListener listener)
+      throws IOException, InterruptedException {
+    try (Background background = new Background(parallel)) {
+      Survey survey = new Survey(listener);
+      manifest.walk(repository, top, survey);
+      progress.begins(survey.totalBytes, survey.totalFiles);
+      if (!manifest.isPartial()) {
+        listener.created(manifest.root(), top.handle().inode(), top.path());
+      }
+      Creation creation = new Creation(listener, background);
+      manifest.walk(repository, new Planned(top), creation);
+      creation.finish();
+    } finally {
+      repository.markFound(log::warn);
+    }
+    for (String file : repository.corruptPageFiles()) {
+      log.warn(file + ": is corrupt or missing; read its spare copy instead");
+    }
+  }
+
+  public long files() {
+    return files.get();
+  }
+
+  public long bytes() {
+    return bytes.get();
+  }
+
+  private final class Survey implements Manifest.Visitor<Directory> {
+    private final RestoreListener listener;
+    long totalFiles;
+    long totalBytes;
+
+    Survey(RestoreListener listener) {
+      this.listener = listener;
+    }
+
+    @Override
+    public Directory enter(Directory parent, Entry directory) {
+      return parent;
+    }
+
+    @Override
+    public void file(Directory parent, Entry file) throws IOException {
+      listener.found(file);
+      totalFiles++;
+      if (file.isLinked()) {
+        if (linked.find(file.inode(), 0) != ScratchTable.NONE) {
+          return;
+        }
+        linked.add(file.inode(), 0);
+      }
+      totalBytes += file.bytes();
+      shared.count(file);
+    }
+
+    @Override
+    public void leave(Directory directory, Entry entry) {
+      listener.found(entry);
+    }
+
+    @Override
+    public void damaged(Directory directory, DamagedBackupException error) {
+      // The second walk reports it.
+    }
+  }
+
+  private final class Creation implements Manifest.Visitor<Planned> {
+    private final DirectoryBatches directories;
+    private final Background background;
+    private final List<Visited> visited = new ArrayList<>();
+    private long weight;
+
+    Creation(RestoreListener listener, Background background) {
+      this.directories = new DirectoryBatches(client, writer, log, listener);
+      this.background = background;
+    }
+
+    @Override
+    public @Nullable Planned enter(Planned parent, Entry entry) throws IOException {
+      return directories.add(parent, entry);
+    }
+
+    @Override
+    public void file(Planned parent, Entry entry) throws IOException, InterruptedException {
+      add(new Visited(parent, entry, false));
+    }
+
+    @Override
+    public void leave(Planned directory, Entry entry) throws IOException, InterruptedException {
+      add(new Visited(directory, entry, true));
+    }
+
+    @Override
+    public void damaged(Planned directory, DamagedBackupException error) throws IOException {
+      log.failOrThrow("some entries of " + directory.path, error);
+    }
+
+    private void add(Visited next) throws IOException, InterruptedException {
+      visited.add(next);
+      weight += next.entry.weight();
+      if (visited.size() >= WINDOW_ENTRIES || weight >= WINDOW_WEIGHT) {
+        Window full = takeWindow();
+        background.start(() -> restore(full));
+      }
+    }
+
+    /** Omits the entries of directories that could not be created, which the log has. */
+    private Window takeWindow() throws IOException {
+      directories.flush();
+      Window window = new Window();
+      for (Visited next : visited) {
+        Directory directory = next.at.directory;
+        if (directory != null && next.leaves) {
+          window.finished.add(new Finished(directory, next.entry));
+        } else if (directory != null) {
+          window.add(directory, new File(next.entry));
+        }
+      }
+      visited.clear();
+      weight = 0;
+      return window;
+    }
+
+    void finish() throws IOException, InterruptedException {
+      Window last = takeWindow();
+      background.await();
+      restore(last);
+    }
+  }
+
+  private void restore(Window window) throws IOException, InterruptedException {
+    for (File file : window.linked.values()) {
+      file.inode = linked.get(linked.findOrAdd(file.entry.inode(), 0), 0);
+    }
+    List<File> missing = window.files.stream().filter(file -> file.inode == 0).toList();
+    shared.stage(missing, parallel);
+    if (client.supportsBatches()) {
+      createInBatches(missing.stream().filter(file -> batches.accepts(file.entry)).toList());
+    }
+    List<File> remaining = new ArrayList<>();
+    for (File file : window.files) {
+      if (file.needsRequests()) {
+        remaining.add(file);
+      } else {
+        restore(file);
+      }
+    }
+    Parallel.untilFailure(parallel, remaining, this::restore);
+    for (File file : window.linked.values()) {
+      linked.set(linked.find(file.entry.inode(), 0), 0, file.inode);
+    }
+    Parallel.untilFailure(parallel, window.finished, this::setAttributes);
+  }
+
+  private void createInBatches(List<File> small) throws IOException, InterruptedException {
+    boolean needsLookups = small.stream().anyMatch(file -> !file.location().parent().wasEmpty());
+    Parallel.untilFailure(needsLookups ? parallel : 1, small, this::checkName);
+    batches.create(small.stream().filter(file -> file.allowsBatch).toList());
+  }
+
+  private void checkName(File file) throws IOException {
+    try {
+      file.allowsBatch = writer.allowsBatch(file.location());
+    } catch (IOException e) {
+      // An error of one entry recurs in restore, which reports it for each name.
+      if (!RestoreLog.affectsOneEntry(e)) {
+        throw e;
+      }
+    }
+  }
+
+  /** Creates a file under the first name that works, and links the others to it. */
+  private void restore(File file) throws IOException {
+    DamagedBackupException damage = null;
+    for (Location name : file.names) {
+      try {
+        if (damage != null) {
+          throw damage;
+        }
+        if (file.batched) {
+          completeBatched(file);
+        } else if (file.inode != 0) {
+          writer.link(file.inode, name, file.entry);
+        } else {
+          create(file, name);
+        }
+        files.incrementAndGet();
+        progress.file();
+      } catch (DamagedBackupException e) {
+        damage = e;
+        log.failOrThrow(name.path().toString(), e);
+      } catch (IOException e) {
+        log.failOrThrow(name.path().toString(), e);
+      }
+    }
+  }
+
+  private void completeBatched(File file) throws IOException {
+    file.batched = false;
+    progress.bytes(file.entry.size());
+    if (file.missingAttributes != null) {
+      writer.setAttributes(file.inode, file.missingAttributes);
+    }
+    bytes.addAndGet(file.entry.size());
+  }
+
+  private void create(File file, Location name) throws IOException {
+    Entry entry = file.entry;
+    FileStat present = writer.findRestored(name, entry.metadata());
+    if (present == null) {
+      DirectoryEntry attributes = writer.admit(name, entry);
+      file.inode = writer.create(name, entry, data).inode();
+      writer.setAttributes(file.inode, attributes);
+    } else {
+      file.inode = present.inode();
+      progress.bytes(entry.bytes());
+    }
+    bytes.addAndGet(entry.bytes());
+  }
+
+  private void setAttributes(Finished done) throws IOException {
+    try {
+      writer.finish(done.directory, done.entry.metadata());
+    } catch (IOException e) {
+      log.failOrThrow(done.directory.path().toString(), e);
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    linked.close();
+    shared.close();
+  }
+}
