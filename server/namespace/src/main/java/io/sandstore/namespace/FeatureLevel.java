@@ -71,6 +71,12 @@ public enum FeatureLevel {
   /** All new commands, and all changes to how a command applies, of release 0.6.0. */
   RELEASE_0_6("0.6");
 
+  /**
+   * The level of the previous release, and the lowest at which nodes serve. Below it they only
+   * replay and replicate the log. Each release raises it.
+   */
+  public static final FeatureLevel FLOOR = RELEASE_0_5;
+
   private final String since;
 
   FeatureLevel(String since) {

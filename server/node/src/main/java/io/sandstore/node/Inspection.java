@@ -63,6 +63,7 @@ public final class Inspection {
   public boolean ready() {
     CommandLog.Standing s = standing();
     return s.notReady().isEmpty()
+        && parts.floor().whyNotServing().isEmpty()
         && s.members().getMembersList().stream().noneMatch(Configurations::isCatchingUp)
         && blocks().health().complete()
         && !namespace().isFrozen();

@@ -21,6 +21,7 @@ import io.sandstore.node.internal.extent.ExtentView;
 import io.sandstore.node.internal.lease.Leases;
 import io.sandstore.node.internal.maintenance.BlockHolds;
 import io.sandstore.node.internal.maintenance.DeferredLimits;
+import io.sandstore.node.internal.maintenance.FloorRaise;
 import io.sandstore.node.internal.maintenance.FullMembers;
 import io.sandstore.node.internal.maintenance.HeapMemberPoll;
 import io.sandstore.node.internal.maintenance.Housekeeping;
@@ -71,7 +72,9 @@ import io.sandstore.wire.NodeStatus;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
@@ -186,8 +189,7 @@ public final class Node implements Closeable {
     Identity identity =
         IdentityFile.loadOrCreate(disk, config.name(), profile, VERSION, host.random());
     this.founding =
-        new Founding(
-            host, disk, discovery, views, peers, profile, identity, build.known(), description());
+        new Founding(host, disk, discovery, views, peers, profile, identity, build, description());
     Doors doors = new Doors(host.clock());
     this.status =
         new StatusReport(this, host, config, build, peers, founding, doors, state, blockDisk);
@@ -231,10 +233,11 @@ public final class Node implements Closeable {
         .setTargetProfile(founding.identity().getTargetProfile())
         .setMemberId(founding.identity().getMemberId())
         .setAddress(founding.description().getAddress())
+        .setKnownLevel(build.known().number())
         .build();
   }
 
-  /** Gets into a cluster and serves; returns when requests are answered. */
+  /** Joins a cluster and starts the log. The node serves from the floor of the feature level. */
   public void start() throws IOException, InterruptedException {
     if (profile.isResizable()
         && founding.belongs()
@@ -249,6 +252,9 @@ public final class Node implements Closeable {
     deferLimitsWithTheCluster();
     Planes planes = wire();
     founding.logBegun();
+    if (!planes.namespace().level().includes(build.floor())) {
+      founding.awaitUpgradedPeers();
+    }
     serve(planes.log(), planes.namespace(), planes.blocks());
     log.info("{} is listening on {}", config.name(), config.listen());
   }
@@ -348,13 +354,33 @@ public final class Node implements Closeable {
     Optional<MetadataScrub> scrub =
         metadata.map(store -> new MetadataScrub(clock(), store, blocks.scrubPeriod(), background));
     DeferredLimits limits = new DeferredLimits(clock(), blockDisk, all);
-    jobs =
-        Stream.concat(Stream.of(heapPoll, full, limits, rewriter, evictor, chores), scrub.stream())
-            .toList();
+    Map<String, PeriodicJob> threads = new LinkedHashMap<>();
+    if (namespace.isOnDisk()) {
+      threads.put("heap members", heapPoll);
+    }
+    if (profile.survivesRestart()) {
+      threads.put("full members", full);
+    }
+    if (blockDisk.defers()) {
+      threads.put("deferred limits", limits);
+    }
+    scrub.ifPresent(job -> threads.put("scrub metadata", job));
+    threads.put("chores", chores);
+    threads.put("evict", evictor);
+    threads.put("merge", rewriter);
+    Runnable startJobs =
+        () -> {
+          blocks.start();
+          threads.forEach((name, job) -> host.threads().start(name, job::run));
+        };
+    FloorRaise floor =
+        new FloorRaise(
+            host, router, commands, namespace, build, profile.survivesRestart(), startJobs);
+    jobs = Stream.concat(Stream.of(floor), threads.values().stream()).toList();
     state.publish(
         new Parts(
-            commands, namespace, blocks, router, files, members, level, evictor, chores, rewriter,
-            budget));
+            commands, namespace, blocks, router, files, members, level, floor, evictor, chores,
+            rewriter, budget));
     commands.refersTo(() -> blocks.health().complete());
     commands.waitsFor(silent -> haveLastReplicas(silent, namespace, blocks));
     if (profile.isResizable()) {
@@ -366,24 +392,19 @@ public final class Node implements Closeable {
       membership =
           Optional.of(
               new MembershipLoop(
-                  host, founding, peers, commands, namespace, members, reconciler, this::retire));
+                  host,
+                  founding,
+                  peers,
+                  commands,
+                  namespace,
+                  members,
+                  reconciler,
+                  state::isServing,
+                  this::retire));
       membership.get().start();
     }
     commands.start();
-    blocks.start();
-    if (namespace.isOnDisk()) {
-      host.threads().start("heap members", heapPoll::run);
-    }
-    if (profile.survivesRestart()) {
-      host.threads().start("full members", full::run);
-    }
-    if (blockDisk.defers()) {
-      host.threads().start("deferred limits", limits::run);
-    }
-    scrub.ifPresent(job -> host.threads().start("scrub metadata", job::run));
-    host.threads().start("chores", chores::run);
-    host.threads().start("evict", evictor::run);
-    host.threads().start("merge", rewriter::run);
+    floor.start();
     host.threads().start("watch the others", () -> peers.watch(config.name()));
   }
 
@@ -478,7 +499,7 @@ public final class Node implements Closeable {
    */
   public Caller userOf(Token token) throws PosixException {
     Login login = login(new Caller.Guest(token.text(), true));
-    return login.asKnownHere(token, state.serving().namespace()::ask).caller();
+    return login.asKnownHere(token, state.joined().namespace()::ask).caller();
   }
 
   /** A look inside for tests and tools; empty while the node is in no cluster. */

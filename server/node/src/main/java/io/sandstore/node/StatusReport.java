@@ -131,8 +131,7 @@ public final class StatusReport {
       return status.setRole("REMOVED").addNotReady(MembershipLoop.REMOVED).build();
     }
     if (state.parts().isEmpty()) {
-      String why = identity.getClusterId().isEmpty() ? founding.waiting() : "reading the log";
-      return status.addNotReady("not in a cluster yet: " + why).build();
+      return status.addNotReady("not in a cluster yet: " + founding.waiting()).build();
     }
     Parts parts = state.parts().get();
     BlockPlane.Capacity capacity = parts.blocks().capacity();
@@ -228,6 +227,7 @@ public final class StatusReport {
       reasons.add("stopping");
     }
     reasons.addAll(parts.log().standing().notReady());
+    parts.floor().whyNotServing().ifPresent(reasons::add);
     if (!node.trouble().isEmpty()) {
       reasons.add(node.trouble());
     }
@@ -265,7 +265,7 @@ public final class StatusReport {
           Optional.ofNullable(statuses.get(name)).ifPresent(entry::setStatus);
         });
     if (state.isResizable() && !node.isRetired()) {
-      Namespace namespace = state.serving().namespace();
+      Namespace namespace = state.joined().namespace();
       all.setUnavailableBlocks(
           new DrainCheck(responses(all.build()), namespace.census())
               .unavailableBlocks(namespace.configuration()));

@@ -12,15 +12,15 @@ import java.util.List;
 import java.util.Random;
 
 /**
- * Updates of a cluster, from a build that lacks a command to this one, one member after the other,
- * and back again before all are done or after. Once the level has risen the older build must refuse
- * to go on, whereupon the newer one is brought back.
+ * Updates of a cluster, from a build that knows only the floor to this one, one member after the
+ * other, and back again before all are done or after. Once the level has risen the older build must
+ * refuse to go on, whereupon the newer one is brought back.
  */
 final class Rolls {
 
   private static final Duration GRACE = Duration.ofSeconds(1);
   static final Build NEWER = new Build(FeatureLevel.newest(), GRACE);
-  static final Build OLDER = new Build(FeatureLevel.BASE, GRACE);
+  static final Build OLDER = new Build(FeatureLevel.FLOOR, GRACE);
   private static final long MILLI = 1_000_000;
 
   private final Simulation simulation;

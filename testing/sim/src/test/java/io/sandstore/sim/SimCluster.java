@@ -223,7 +223,8 @@ public final class SimCluster {
    * @param from as which node to greet; empty: as a client
    */
   public RpcClient link(String name, String from) {
-    return link(name, Hello.newBuilder().setFrom(from).build());
+    String profile = from.isEmpty() ? "" : Profile.named(profiles.apply(name)).id();
+    return link(name, Hello.newBuilder().setFrom(from).setProfile(profile).build());
   }
 
   public RpcClient link(String name, Hello hello) {

@@ -8,6 +8,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.node.Inspection;
+import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.sim.CalmCluster;
@@ -46,7 +47,7 @@ class CallersTest {
   private static final long BLOCK = 1L << 40;
 
   private static Hello node(String name) {
-    return Hello.newBuilder().setFrom(name).build();
+    return Hello.newBuilder().setFrom(name).setProfile(Profile.named("raft").id()).build();
   }
 
   private static RpcClient to(Host host, String name, Hello hello) {

@@ -14,6 +14,7 @@ import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
+import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.sim.CalmCluster;
@@ -449,7 +450,13 @@ class OwnersTest {
           for (String from : List.of("", "sandstore-1")) {
             RpcClient peer =
                 new RpcClient(
-                    host, "sandstore-0:9070", () -> Hello.newBuilder().setFrom(from).build());
+                    host,
+                    "sandstore-0:9070",
+                    () ->
+                        Hello.newBuilder()
+                            .setFrom(from)
+                            .setProfile(Profile.named("raft").id())
+                            .build());
             Mutate.Builder inside =
                 Mutate.newBuilder().setCommand(mkdir("/shared/x").setCredentials(anne));
             assertThatThrownBy(() -> ask(host, peer, inside))

@@ -12,6 +12,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
+import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.sim.CalmCluster;
@@ -35,7 +36,8 @@ import org.junit.jupiter.api.Test;
 class ChecksumPassesTest {
 
   private static final int BLOCK = 4 << 20;
-  private static final Hello NODE = Hello.newBuilder().setFrom("sandstore-1").build();
+  private static final Hello NODE =
+      Hello.newBuilder().setFrom("sandstore-1").setProfile(Profile.named("raft").id()).build();
   private static final Set<OpenFlag> CREATE = Set.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT);
   private static final Set<OpenFlag> READ = Set.of(OpenFlag.O_RDONLY);
 

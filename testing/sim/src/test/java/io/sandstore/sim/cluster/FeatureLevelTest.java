@@ -11,8 +11,14 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.RpcClient;
 import io.sandstore.sim.CalmCluster;
+import io.sandstore.wire.Command;
+import io.sandstore.wire.DeleteTree;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.Header;
+import io.sandstore.wire.Hello;
+import io.sandstore.wire.Mutate;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -24,12 +30,14 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Updates from a build that lacks a command to this one, and back. */
+/** Updates from a build that knows only the floor to this one, and back. */
 class FeatureLevelTest {
 
-  private static final Build OLDER = new Build(FeatureLevel.BASE, Duration.ofHours(1));
+  private static final Build OLDER = new Build(FeatureLevel.FLOOR, Duration.ofHours(1));
   private static final String TOO_OLD =
-      "knows feature levels up to 1, the cluster is at "
+      "knows feature levels up to "
+          + FeatureLevel.FLOOR.number()
+          + ", the cluster is at "
           + FeatureLevel.newest().number()
           + ": it needs release ";
 
@@ -75,19 +83,17 @@ class FeatureLevelTest {
   }
 
   @Test
-  void theLevelRisesAnHourAfterTheLastMemberWasUpdatedAndNothingIsMergedBefore() throws Exception {
+  void theLevelRisesAnHourAfterTheLastMemberWasUpdated() throws Exception {
     CalmCluster cluster = new CalmCluster(Map.of(), OLDER);
     cluster.run(
         host -> {
           cluster.awaitAll(host);
           roll(cluster, host, Build.THIS);
-          appendInSmallPieces(host, "/log");
           host.clock().sleep(Duration.ofMinutes(55));
-          assertThat(levels(cluster)).containsExactly(FeatureLevel.BASE);
-          assertThat(merged(cluster)).isZero();
+          assertThat(levels(cluster)).containsExactly(FeatureLevel.FLOOR);
+
           host.clock().sleep(Duration.ofMinutes(10));
           assertThat(levels(cluster)).containsExactly(FeatureLevel.newest());
-          assertThat(merged(cluster)).isPositive();
         });
   }
 
@@ -103,11 +109,11 @@ class FeatureLevelTest {
           host.clock().sleep(Duration.ofMinutes(55));
           roll(cluster, host, OLDER);
           host.clock().sleep(Duration.ofMinutes(65));
-          assertThat(levels(cluster)).containsExactly(FeatureLevel.BASE);
+          assertThat(levels(cluster)).containsExactly(FeatureLevel.FLOOR);
           // The grace begins anew.
           roll(cluster, host, Build.THIS);
           host.clock().sleep(Duration.ofMinutes(55));
-          assertThat(levels(cluster)).containsExactly(FeatureLevel.BASE);
+          assertThat(levels(cluster)).containsExactly(FeatureLevel.FLOOR);
         });
   }
 
@@ -144,7 +150,7 @@ class FeatureLevelTest {
             cluster.start(name, OLDER);
             cluster.awaitAll(host);
             host.clock().sleep(Duration.ofMinutes(65));
-            assertThat(levels(cluster)).containsExactly(FeatureLevel.BASE);
+            assertThat(levels(cluster)).containsExactly(FeatureLevel.FLOOR);
             cluster.kill(name);
             cluster.start(name, Build.THIS);
             cluster.awaitAll(host);
@@ -163,11 +169,24 @@ class FeatureLevelTest {
           roll(cluster, host, Build.THIS);
           cluster.kill(cluster.names().getLast());
           host.clock().sleep(Duration.ofMinutes(65));
-          assertThat(levels(cluster)).containsExactly(FeatureLevel.BASE);
+          assertThat(levels(cluster)).containsExactly(FeatureLevel.FLOOR);
           cluster.start(cluster.names().getLast());
           host.clock().sleep(Duration.ofMinutes(65));
           assertThat(levels(cluster)).containsExactly(FeatureLevel.newest());
         });
+  }
+
+  /** Proposes a command of the newest level, without the checks of a client. */
+  private static void useNewestLevel(CalmCluster cluster, Host host) throws Exception {
+    DeleteTree.Builder purge = DeleteTree.newBuilder().setPurge(true);
+    purge.getLocationBuilder().setPath("/none");
+    Mutate.Builder mutate =
+        Mutate.newBuilder().setCommand(Command.newBuilder().setDeleteTree(purge));
+    try (RpcClient node =
+        new RpcClient(host, cluster.primary(host) + ":9070", Hello::getDefaultInstance)) {
+      node.call(Header.newBuilder().setMutate(mutate), host.clock().deadline(Duration.ofSeconds(5)))
+          .close();
+    }
   }
 
   private static void assertFails(ThrowingCallable call, Errno errno, String... parts) {
@@ -187,13 +206,12 @@ class FeatureLevelTest {
           int newest = FeatureLevel.newest().number();
           String[] forecast = {"rises to " + newest + " in about 58 min", "sandstore finalize"};
           try (SandstoreClient client = CalmCluster.client(host)) {
-            assertFails(() -> client.freeze("/", false), Errno.EPROTO, forecast);
-            assertFails(() -> client.xattrs("/").list(), Errno.EPROTO, forecast);
+            assertFails(() -> useNewestLevel(cluster, host), Errno.EPROTO, forecast);
             NodeStatus primary = cluster.node(cluster.primary(host)).status().ofThis();
             assertThat(primary.getUpgrade()).contains(forecast);
 
             assertThat(client.finalizeUpgrade()).isEqualTo(newest);
-            client.freeze("/", false).close();
+            useNewestLevel(cluster, host);
             assertThat(client.finalizeUpgrade()).isEqualTo(newest);
             assertThat(client.status().getNodesList())
                 .allMatch(node -> node.getStatus().getUpgrade().isEmpty());
@@ -214,7 +232,7 @@ class FeatureLevelTest {
               host.clock().sleep(Duration.ofSeconds(10));
               String down = name + " does not respond";
               assertFails(client::finalizeUpgrade, Errno.EAGAIN, down);
-              assertFails(() -> client.freeze("/", false), Errno.EPROTO, down);
+              assertFails(() -> useNewestLevel(cluster, host), Errno.EPROTO, down);
               cluster.start(name, OLDER);
               cluster.awaitAll(host);
               host.clock().sleep(Duration.ofSeconds(5));
@@ -224,7 +242,7 @@ class FeatureLevelTest {
               cluster.awaitAll(host);
             }
           }
-          assertThat(levels(cluster)).containsExactly(FeatureLevel.BASE);
+          assertThat(levels(cluster)).containsExactly(FeatureLevel.FLOOR);
         });
   }
 

@@ -441,6 +441,7 @@ class MembershipTest {
           Hello hello =
               Hello.newBuilder()
                   .setFrom("n-3")
+                  .setProfile(Profile.named("raft").id())
                   .setClusterId(old.getClusterId())
                   .setMemberId(old.getMemberId())
                   .setAddress("old-machine:9070")

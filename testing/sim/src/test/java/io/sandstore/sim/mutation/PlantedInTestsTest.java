@@ -270,9 +270,9 @@ class PlantedInTestsTest {
     THE_LEVEL_RISES_OVER_AN_OLDER_MEMBER(
         "sim.cluster.FeatureLevelTest",
         edit(
-            "node/internal/maintenance/LevelRaise",
-            "int common = Collections.min(levels.values());",
-            "int common = Collections.max(levels.values());")),
+            "node/internal/maintenance/LevelSurvey",
+            "return Collections.min(known.values());",
+            "return Collections.max(known.values());")),
     A_STREAM_OF_A_SNAPSHOT_BEFORE_THE_LAST_ONE_ENDED(
         "raft.SnapshotStreamTest",
         edit("raft/Replication", "if (streams.add(id)) {", "if (streams.add(id) || true) {"),

@@ -7,6 +7,7 @@ import io.sandstore.host.LogLimit;
 import io.sandstore.host.NoRoomException;
 import io.sandstore.host.internal.Digests;
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.Build;
 import io.sandstore.node.Discovery;
 import io.sandstore.node.internal.peer.Peers;
 import io.sandstore.replication.Configurations;
@@ -35,6 +36,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,6 +68,7 @@ public final class Founding {
   private final Peers peers;
   private final Profile profile;
   private final FeatureLevel known;
+  private final FeatureLevel floor;
   private final Member description;
 
   /** Held while the identity changes, on the disk first. */
@@ -75,6 +78,9 @@ public final class Founding {
   private final LogLimit notTakenIn;
   private final LogLimit wrongNames;
   private volatile String waiting = "starting";
+
+  /** Why a node that belongs to a cluster does not take part yet; empty: no older node responds. */
+  private volatile Optional<String> olderNodes = Optional.empty();
 
   /** What is to be added to it while not all nodes answer. */
   private String lastWord = "";
@@ -96,7 +102,7 @@ public final class Founding {
       Peers peers,
       Profile profile,
       Identity identity,
-      FeatureLevel known,
+      Build build,
       Member description) {
     this.description = description;
     this.host = host;
@@ -107,7 +113,8 @@ public final class Founding {
     this.peers = peers;
     this.profile = profile;
     this.identity = identity;
-    this.known = known;
+    this.known = build.known();
+    this.floor = build.floor();
     byte[] random = new byte[8];
     host.random().nextBytes(random);
     this.attempt = HexFormat.of().formatHex(random);
@@ -138,9 +145,9 @@ public final class Founding {
     return identity;
   }
 
-  /** What a node without a cluster waits for. */
+  /** Returns what a node waits for until its log starts. */
   public String waiting() {
-    return waiting;
+    return belongs() ? olderNodes.orElse("reading the log") : waiting;
   }
 
   public boolean belongs() {
@@ -317,6 +324,33 @@ public final class Founding {
 
   // --- Asking others ---
 
+  /** Returns once no responding node runs a release from below the floor. */
+  public void awaitUpgradedPeers() throws InterruptedException {
+    LogLimit waitLog = new LogLimit(SAY_EVERY, clock::nanos);
+    while (true) {
+      olderNodes = describeOlder(probeAll());
+      if (olderNodes.isEmpty()) {
+        return;
+      }
+      waitLog.say(_ -> log.warn("waiting: {}", waiting()));
+      clock.sleep(PAUSE);
+    }
+  }
+
+  private Optional<String> describeOlder(List<ProbeReply> replies) {
+    String older =
+        replies.stream()
+            .filter(reply -> reply.getKnownLevel() < floor.number())
+            .map(reply -> "%s (up to level %d)".formatted(reply.getName(), reply.getKnownLevel()))
+            .collect(Collectors.joining(", "));
+    return older.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            ("this release runs only with nodes that know feature level %d, but an older release"
+                    + " runs on %s: stop all older nodes, then start them with this release")
+                .formatted(floor.number(), older));
+  }
+
   /** Returns once this node belongs to a cluster. */
   public void await() throws IOException, InterruptedException {
     long sayAt = clock.nanos();
@@ -328,6 +362,12 @@ public final class Founding {
       boolean removed = replies.stream().anyMatch(ProbeReply::getRemoved);
       ProbeReply settled =
           replies.stream().filter(r -> !r.getClusterId().isEmpty()).findFirst().orElse(null);
+      // An older node outside a running cluster is never admitted, so it does no harm.
+      Optional<String> older =
+          describeOlder(
+              replies.stream()
+                  .filter(r -> settled == null || !r.getClusterId().isEmpty())
+                  .toList());
       replies.removeIf(reply -> !listed.contains(reply.getName()));
       // With etcd, more nodes than the founders may have registered.
       boolean all = profile.isResizable() ? replies.size() >= others : replies.size() == others;
@@ -336,6 +376,8 @@ public final class Founding {
       waiting = answers;
       if (removed) {
         startOver();
+      } else if (older.isPresent()) {
+        waiting = older.get();
       } else if (settled != null) {
         join(settled);
       } else if (!founder) {

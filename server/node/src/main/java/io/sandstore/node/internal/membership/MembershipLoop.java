@@ -15,6 +15,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,6 +40,7 @@ public final class MembershipLoop extends PeriodicJob {
   private final Catalog catalog;
   private final MemberChanges changes;
   private final MemberReconciler reconciler;
+  private final BooleanSupplier serving;
   private final Closeable retirement;
   private Configuration logged = Configuration.getDefaultInstance();
   private volatile boolean removed;
@@ -47,7 +49,10 @@ public final class MembershipLoop extends PeriodicJob {
   /** The applied index when this process first saw a target profile. */
   private long targetSeenAt;
 
-  /** Closes {@code retirement} when this member has been removed. */
+  /**
+   * Closes {@code retirement} when this member has been removed. Does nothing else until the node
+   * is {@code serving}.
+   */
   public MembershipLoop(
       Host host,
       Founding founding,
@@ -56,6 +61,7 @@ public final class MembershipLoop extends PeriodicJob {
       Catalog catalog,
       MemberChanges changes,
       MemberReconciler reconciler,
+      BooleanSupplier serving,
       Closeable retirement) {
     super("membership", host.clock(), INTERVAL);
     this.host = host;
@@ -65,6 +71,7 @@ public final class MembershipLoop extends PeriodicJob {
     this.catalog = catalog;
     this.changes = changes;
     this.reconciler = reconciler;
+    this.serving = serving;
     this.retirement = retirement;
   }
 
@@ -74,8 +81,8 @@ public final class MembershipLoop extends PeriodicJob {
         .orElseThrow()
         .whenRemoved(
             () -> {
-              removed = changes.isResizable();
-              return removed;
+              removed = true;
+              return true;
             });
     host.threads().start("membership", this::run);
   }
@@ -86,14 +93,15 @@ public final class MembershipLoop extends PeriodicJob {
 
   @Override
   protected void step() throws IOException, InterruptedException {
-    if (!changes.isResizable()) {
-      return;
-    }
+
     Identity self = founding.identity();
     boolean hasPrimary = !(commands.commands() instanceof Route.Nobody);
     hadPrimary |= hasPrimary;
     if (removed || (!hasPrimary && new RemovalProbe(host, peers).anyConfirms(self))) {
       retire();
+      return;
+    }
+    if (!serving.getAsBoolean()) {
       return;
     }
     logChanges();

@@ -85,6 +85,13 @@ public record Handshake(
   }
 
   private void checkNode(String name, Hello hello) throws PosixException {
+    if (hello.getProfile().isEmpty()) {
+      // That release checks no feature level, and would apply newer commands wrongly.
+      throw new PosixException(
+          Errno.MISMATCH,
+          "%s names no profile, as nodes of release 0.1.0 do: start it with the release of %s"
+              .formatted(name, config.name()));
+    }
     if (name.equals(config.name())) {
       throw new PosixException(Errno.MISMATCH, "two nodes share the name: " + name);
     }
@@ -109,13 +116,15 @@ public record Handshake(
           "'"
               + name
               + "' is not a configured node of this cluster"
-              + (addressed ? "; new nodes need a running cluster at feature level 10" : ""));
+              + (addressed ? "; new nodes need a running cluster" : ""));
     }
   }
 
   /** Adds the feature level, and each node's known client addresses and its peer address. */
   private HelloReply.Builder withNodes(HelloReply.Builder reply) {
-    node.parts().ifPresent(parts -> reply.setFeatureLevel(parts.namespace().level().number()));
+    if (node.isServing()) { // Until then it may be replaying entries of a lower level.
+      reply.setFeatureLevel(node.parts().orElseThrow().namespace().level().number());
+    }
     peers
         .addresses()
         .forEach(

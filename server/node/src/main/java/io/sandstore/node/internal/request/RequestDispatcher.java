@@ -45,14 +45,25 @@ public record RequestDispatcher(
     node.parts().ifPresent(parts -> parts.log().receiveInline(from, message, handOff));
   }
 
-  /** Executes a request that {@code Permissions} has allowed for this principal. */
+  /**
+   * Executes a request that {@code Permissions} has allowed for this principal. Below the floor of
+   * the feature level, a node only replicates, reports its status and lets the level rise.
+   */
   Reply dispatch(Principal principal, Header request, ByteBuffer payload, Deadline deadline)
       throws IOException, InterruptedException {
     return switch (request.getBodyCase()) {
-      case MUTATE -> files().mutate(principal, request.getMutate(), deadline);
+      case MUTATE -> {
+        boolean raises = request.getMutate().getCommand().hasRaiseLevel();
+        yield (raises ? node.joined().files() : files())
+            .mutate(principal, request.getMutate(), deadline);
+      }
       case ASK -> files().query(principal, request.getAsk(), deadline);
       case WRITE_BLOCK -> files().writeBlock(principal, request, payload, deadline);
-      case READ_BLOCK -> files().readBlock(principal, request.getReadBlock(), deadline);
+      case READ_BLOCK -> {
+        boolean replicates = request.getReadBlock().getLocal();
+        yield (replicates ? node.joined().files() : files())
+            .readBlock(principal, request.getReadBlock(), deadline);
+      }
       case READ_RANGES -> files().readRanges(principal, request.getReadRanges(), deadline);
       case CHECK_NODE ->
           Reply.of(
@@ -63,13 +74,13 @@ public record RequestDispatcher(
           Reply.of(
               Header.newBuilder()
                   .setBlockCall(
-                      node.serving()
+                      node.joined()
                           .blocks()
                           .handle(request.getBlockCall(), payload, Payloads.sums(request))));
       case LOG_CALL ->
           Reply.of(
               Header.newBuilder()
-                  .setLogCall(node.serving().log().handle(request.getLogCall(), payload)));
+                  .setLogCall(node.joined().log().handle(request.getLogCall(), payload)));
       case PROBE -> probe(request.getProbe().getMemberId());
       case ADOPT -> {
         founding.adopt(request.getAdopt());
@@ -81,7 +92,7 @@ public record RequestDispatcher(
         yield done();
       }
       case STEP_ASIDE -> {
-        node.serving().members().transferPrimary(request.getStepAside().getTo(), deadline);
+        node.joined().members().transferPrimary(request.getStepAside().getTo(), deadline);
         yield done();
       }
       case BEGIN_ANEW -> {
@@ -89,7 +100,7 @@ public record RequestDispatcher(
         yield done();
       }
       case FINALIZE_UPGRADE -> {
-        int level = node.serving().level().raiseNow(deadline);
+        int level = node.joined().level().raiseNow(deadline);
         yield Reply.of(Header.newBuilder().setOutcome(Outcome.newBuilder().setValue(level)));
       }
       case CHANGE_MEMBERS -> {

@@ -4,6 +4,7 @@ import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.admission.Budget;
 import io.sandstore.node.internal.eviction.Evictor;
 import io.sandstore.node.internal.extent.ExtentRewriter;
+import io.sandstore.node.internal.maintenance.FloorRaise;
 import io.sandstore.node.internal.maintenance.Housekeeping;
 import io.sandstore.node.internal.maintenance.LevelRaise;
 import io.sandstore.node.internal.membership.MemberChanges;
@@ -25,6 +26,7 @@ public final class ServingState {
       FileRequests files,
       MemberChanges members,
       LevelRaise level,
+      FloorRaise floor,
       Evictor evictor,
       Housekeeping housekeeping,
       ExtentRewriter rewriter,
@@ -41,13 +43,28 @@ public final class ServingState {
     return parts;
   }
 
-  public Parts serving() throws PosixException {
+  /** Returns the parts at any feature level, or throws EAGAIN while this node has none. */
+  public Parts joined() throws PosixException {
     return parts.orElseThrow(
         () -> new PosixException(Errno.EAGAIN, "this node is not in a cluster yet"));
   }
 
+  /** As {@link #joined}, but also throws EAGAIN while the feature level is below the floor. */
+  public Parts serving() throws PosixException {
+    Parts joined = joined();
+    Optional<String> why = joined.floor().whyNotServing();
+    if (why.isPresent()) {
+      throw new PosixException(Errno.EAGAIN, why.get());
+    }
+    return joined;
+  }
+
+  public boolean isServing() {
+    return parts.filter(p -> p.floor().whyNotServing().isEmpty()).isPresent();
+  }
+
   public boolean isResizable() {
-    return parts.filter(p -> p.members().isResizable()).isPresent();
+    return isServing() && parts.orElseThrow().members().isResizable();
   }
 
   /** Returns the newest members in this node's log, committed or not. */
