@@ -11,11 +11,14 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
@@ -43,7 +46,7 @@ public final class Surface {
           "/minio/health/cluster",
           "/minio/health/cluster/read");
 
-  private static final Pattern DOCUMENTED_TARGET = Pattern.compile("(?m)^([a-z][a-z0-9-]*) ");
+  private static final Pattern MAKE_COMMAND = Pattern.compile("(?m)(?:^|`)make ([a-z0-9 -]+)");
   private static final Pattern TARGET =
       Pattern.compile("(?m)(?<!# Not a target:\n)^([a-z][a-z0-9-]*):(?!=)");
 
@@ -133,15 +136,24 @@ public final class Surface {
     }
   }
 
+  /** Records the targets that the user docs show. The others are for developers. */
   private void addMakeTargets(Path root) throws IOException, InterruptedException {
-    DOCUMENTED_TARGET
-        .matcher(make(root, "-s"))
-        .results()
-        .forEach(target -> documented.add("make " + target.group(1)));
+    Set<String> shown = new HashSet<>();
+    try (Stream<Path> files = Files.walk(root.resolve("docs"))) {
+      for (Path page : files.filter(file -> file.toString().endsWith(".md")).toList()) {
+        if (!page.startsWith(root.resolve("docs/internals"))) {
+          MAKE_COMMAND
+              .matcher(Files.readString(page))
+              .results()
+              .forEach(command -> shown.addAll(List.of(command.group(1).split(" "))));
+        }
+      }
+    }
     TARGET
         .matcher(make(root, "-npr"))
         .results()
-        .forEach(target -> hidden.add("make " + target.group(1)));
+        .map(target -> target.group(1))
+        .forEach(target -> (shown.contains(target) ? documented : hidden).add("make " + target));
   }
 
   private static String make(Path root, String flags) throws IOException, InterruptedException {

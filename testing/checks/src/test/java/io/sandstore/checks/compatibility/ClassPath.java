@@ -13,11 +13,10 @@ final class ClassPath {
   private static final Pattern OURS =
       Pattern.compile("/target/(test-)?classes$|/sandstore-[^/]+\\.jar$");
 
-  /** Modules on the class path that no release has offered as a library. */
-  private static final Pattern NOT_SHIPPED =
+  /** The modules that have documented types, or types that those extend. */
+  private static final Pattern LIBRARY_MODULE =
       Pattern.compile(
-          "[/-](checks|generators|sim|chaos|experiment|integration)"
-              + "(/target/(test-)?classes|-[^/]+\\.jar)$");
+          "[/-](wire|base|replication|client|backup|sim)(/target/classes|-[^/]+\\.jar)$");
 
   private ClassPath() {}
 
@@ -26,10 +25,10 @@ final class ClassPath {
     return entries().filter(OURS.asPredicate().negate()).map(Path::of).toList();
   }
 
-  /** Returns the jars or class directories of the modules that releases offer. */
+  /** Returns the jars or class directories of the modules that programs use as libraries. */
   static List<Path> shipped() {
     return entries()
-        .filter(OURS.asPredicate().and(NOT_SHIPPED.asPredicate().negate()))
+        .filter(OURS.asPredicate().and(LIBRARY_MODULE.asPredicate()))
         .map(Path::of)
         .toList();
   }

@@ -1,5 +1,6 @@
 package io.sandstore.checks.compatibility;
 
+import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
@@ -9,19 +10,31 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.FieldSource;
 
-/** Compares the public classes that ship with those of the earlier releases. */
+/** Compares the documented types of the previous release with today's. */
 class JavaApiTest {
+
+  private static final Path DOCUMENTED =
+      Path.of("src/test/resources/compatibility/documented-types.txt");
+
+  private static final Set<String> NAMED_IN_SAMPLE =
+      Set.of(
+          "io.sandstore.Api",
+          "io.sandstore.Api$Port",
+          "io.sandstore.Api$Point",
+          "io.sandstore.Api$Shape");
 
   private static final String SAMPLE =
       """
+      package io.sandstore;
       public class Api {
         public void read() {}
+        public Result result() { return null; }
+        @Deprecated public void old() {}
+        public record Result(int size) {}
+        public static class Undocumented {}
         void internal() {}
         public interface Port { void start(); }
         public record Point(int x) {}
@@ -31,36 +44,19 @@ class JavaApiTest {
 
   @TempDir Path work;
 
-  /** That release passed this test for those before it. */
   @Test
-  void everyPublicElementOfTheLatestReleaseIsStillThere() throws Exception {
-    everyPublicElementOfAReleaseIsStillThere(Release.ALL.getLast());
-  }
-
-  @Tag("long")
-  @Tag("upgrade")
-  @ParameterizedTest
-  @FieldSource("io.sandstore.checks.compatibility.Release#ALL")
-  void everyPublicElementOfAReleaseIsStillThere(Release release) throws Exception {
+  void everyDocumentedElementOfThePreviousReleaseIsStillThere() throws Exception {
     List<Path> today = new ArrayList<>();
     for (Path module : ClassPath.shipped()) {
       today.add(Files.isDirectory(module) ? Javac.jar(module, work) : module);
     }
-    Set<String> breaks = ApiDiff.breaks(List.of(release.jar()), today);
-    List<String> conflicts = conflicts(release);
-    assertThat(breaks.stream().filter(change -> !conflicts.contains(change)))
-        .as("changes that break programs written for %s; keep a @Deprecated alias", release)
+    Set<String> named =
+        Files.readAllLines(DOCUMENTED).stream()
+            .filter(line -> !line.startsWith("#"))
+            .collect(toSet());
+    assertThat(ApiDiff.breaks(named, Release.PREVIOUS.jar(named), today))
+        .as("changes that break programs which follow the docs of %s", Release.PREVIOUS)
         .isEmpty();
-    assertThat(conflicts.stream().filter(change -> !breaks.contains(change)))
-        .as("listed conflicts with %s that no longer exist", release)
-        .isEmpty();
-  }
-
-  private static List<String> conflicts(Release release) throws IOException {
-    Path file = Path.of("src/test/resources/compatibility/conflicts-" + release + ".txt");
-    return Files.exists(file)
-        ? Files.readAllLines(file).stream().filter(l -> !l.isBlank() && !l.startsWith("#")).toList()
-        : List.of();
   }
 
   @Test
@@ -104,32 +100,44 @@ class JavaApiTest {
   }
 
   @Test
-  void classesOfInternalPackagesAreNotApi() throws Exception {
-    String internal = "package a.internal.b; public class Api { %s }";
+  void aTypeInADocumentedSignatureKeepsItsMembersButMayGrow() throws Exception {
+    assertThat(breaksOfReplacing("(int size) {}", "(int length) {}"))
+        .containsExactly("Api$Result#size() METHOD_REMOVED");
     assertThat(
-            ApiDiff.breaks(
-                compile(internal.formatted("public int x;")), compile(internal.formatted(""))))
+            breaksOfReplacing(
+                "(int size) {}",
+                "(int size, int age) { public Result(int size) { this(size, 0); } }"))
         .isEmpty();
+  }
+
+  @Test
+  void undocumentedTypesAndDeprecatedMembersAreNotApi() throws Exception {
+    assertThat(breaksOfReplacing("Undocumented", "Renamed")).isEmpty();
+    assertThat(breaksOfReplacing("@Deprecated public void old() {}", "")).isEmpty();
   }
 
   @Test
   void aTreeWithoutTheHistoryIsReportedWithTheRemedy() throws Exception {
     assertThatIOException()
-        .isThrownBy(() -> Release.V0_2_0.export(work, work))
+        .isThrownBy(() -> Release.PREVIOUS.export(work, work))
         .withMessageContaining("has no .git");
     assertThat(new ProcessBuilder("git", "init", "-q", work.toString()).start().waitFor()).isZero();
     assertThatIOException()
-        .isThrownBy(() -> Release.V0_2_0.export(work, work))
+        .isThrownBy(() -> Release.PREVIOUS.export(work, work))
         .withMessageContaining("git fetch --unshallow");
   }
 
-  private Set<String> breaksOfReplacing(String text, String replacement) throws Exception {
+  private List<String> breaksOfReplacing(String text, String replacement) throws Exception {
     assertThat(SAMPLE).contains(text);
-    return ApiDiff.breaks(compile(SAMPLE), compile(SAMPLE.replace(text, replacement)));
+    return ApiDiff.breaks(
+            NAMED_IN_SAMPLE, compile(SAMPLE), List.of(compile(SAMPLE.replace(text, replacement))))
+        .stream()
+        .map(line -> line.replace("io.sandstore.", ""))
+        .toList();
   }
 
-  private List<Path> compile(String source) throws IOException {
+  private Path compile(String source) throws IOException {
     Path file = Files.writeString(work.resolve("Api.java"), source);
-    return List.of(Javac.compile(List.of(file), List.of(work), work));
+    return Javac.compile(List.of(file), List.of(work), work);
   }
 }

@@ -14,7 +14,9 @@ final class Javac {
 
   private Javac() {}
 
-  /** Compiles sources into a new jar in {@code work} and returns the jar. */
+  /**
+   * Compiles sources, and those on the class path that they need, into a new jar in {@code work}.
+   */
   static Path compile(List<Path> sources, List<Path> classPath, Path work) throws IOException {
     Path classes = Files.createTempDirectory(work, "classes");
     List<String> arguments = new ArrayList<>(List.of("-proc:none", "-nowarn", "-g:none"));

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.tools.JavaCompiler;
 import javax.tools.StandardJavaFileManager;
@@ -21,9 +22,14 @@ import javax.tools.ToolProvider;
 /** Reduces sources to their declarations, which have the same API and compile much faster. */
 final class MethodBodies {
 
+  private static final Pattern IMPORT = Pattern.compile("(?m)^import [\\w. ]+\\.(\\w+);$");
+
   private MethodBodies() {}
 
-  /** Replaces the body of each method, but not of constructors, in the files themselves. */
+  /**
+   * Replaces the body of each method, but not of constructors, in the files themselves. Removes the
+   * imports that only the bodies needed, so that their libraries may be absent.
+   */
   static void remove(List<Path> sources) throws IOException {
     JavaCompiler javac = ToolProvider.getSystemJavaCompiler();
     try (StandardJavaFileManager files = javac.getStandardFileManager(null, null, UTF_8)) {
@@ -39,9 +45,14 @@ final class MethodBodies {
           int start = (int) positions.getStartPosition(unit, body);
           text.replace(start, (int) positions.getEndPosition(unit, body), "{ throw null; }");
         }
-        Files.writeString(file, text);
+        Files.writeString(file, withoutUnusedImports(text.toString()));
       }
     }
+  }
+
+  private static String withoutUnusedImports(String source) {
+    String rest = IMPORT.matcher(source).replaceAll("");
+    return IMPORT.matcher(source).replaceAll(line -> rest.contains(line.group(1)) ? "$0" : "");
   }
 
   private static Stream<Tree> bodies(List<? extends Tree> members) {

@@ -27,9 +27,7 @@ class SurfaceTest {
 
   @Test
   void everyRecordedEntryIsStillOffered() throws IOException {
-    assertThat(today.missing(record()))
-        .as("entries of %s that are gone; keep them as deprecated aliases", Surface.RECORD)
-        .isEmpty();
+    assertThat(today.missing(record())).as("entries of %s that are gone", Surface.RECORD).isEmpty();
   }
 
   @Test
