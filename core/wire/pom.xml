@@ -19,31 +19,6 @@
         <executions><execution><goals><goal>generate</goal></goals></execution></executions>
       </plugin>
       <plugin>
-        <!-- Protobuf has no aliases for fields. This adds those in DeprecatedFields.java at protoc's insertion points. -->
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-antrun-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>deprecated-fields</id>
-            <phase>process-sources</phase>
-            <goals><goal>run</goal></goals>
-            <configuration>
-              <target>
-                <fileset id="renamed" dir="${project.build.directory}/generated-sources/protobuf/io/sandstore/wire"
-                         includes="NodeStatus*.java Header*.java WriteBlockReply*.java NewExtent*.java BlockRecord*.java"/>
-                <property name="message" value="sandstore\.v1\.(NodeStatus|Header|WriteBlockReply|NewExtent|BlockRecord)"/>
-                <replaceregexp match="// @@protoc_insertion_point\(interface_extends:${message}\)" replace="DeprecatedFields.Of\1," encoding="UTF-8">
-                  <fileset refid="renamed"/>
-                </replaceregexp>
-                <replaceregexp match="// @@protoc_insertion_point\(builder_implements:${message}\)" replace="DeprecatedFields.Of\1Builder," encoding="UTF-8">
-                  <fileset refid="renamed"/>
-                </replaceregexp>
-              </target>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>

@@ -1,4 +1,4 @@
-"""Compares the package's public API with that of each release in the git history."""
+"""Compares the package's public API with that of the previous release."""
 
 import importlib
 import inspect
@@ -13,7 +13,9 @@ import pytest
 
 from cluster import ROOT
 
-RELEASES = {"0.3.0": "f833d8a3", "0.4.0": "21895bde", "0.5.0": "11a09837"}
+# Other tests read what these releases have pickled and saved.
+RELEASES = {"0.3.0": "f833d8a3", "0.4.0": "21895bde", "0.5.0": "6e3fe511"}
+PREVIOUS = RELEASES["0.5.0"]
 PACKAGE = "clients/python/src/sandstore"
 LIBRARIES = ["torch", "torch.distributed", "torch.distributed.checkpoint", "fsspec"]
 LIBRARIES += ["torch.utils", "torch.utils.data", "transformers", "transformers.trainer_utils"]
@@ -94,9 +96,8 @@ def breaks(old, new):
     ]
 
 
-@pytest.mark.parametrize("version", RELEASES)
-def test_every_call_that_a_release_accepted_is_still_accepted(version, tmp_path):
-    assert breaks(api_of(export(RELEASES[version], tmp_path)), api_of(ROOT / PACKAGE)) == []
+def test_every_call_that_the_previous_release_accepted_is_still_accepted( tmp_path):
+    assert breaks(api_of(export(PREVIOUS, tmp_path)), api_of(ROOT / PACKAGE)) == []
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ from sandstore import (
     Unavailable,
 )
 from sandstore._transport import Request
-from shards import items_of, record_requests, reject_as_release_0_3, tar
+from shards import items_of, record_requests, tar
 
 MEMBERS = [
     ("__meta__/0.json", b"skipped"),
@@ -42,13 +42,6 @@ SAMPLES = [
 ]
 
 
-@pytest.fixture(params=["current gateway", "0.3.0 gateway"])
-def any_client(request, client, monkeypatch):
-    if request.param.startswith("0.3.0"):
-        reject_as_release_0_3(client, monkeypatch)
-    return client
-
-
 def numbered(client, bucket, shards=2, samples=10, padding=0):
     """Returns a dataset whose samples have their index as the field `i`."""
     for shard in range(shards):
@@ -63,9 +56,9 @@ def numbers(batch):
 
 
 @pytest.mark.parametrize("format", [tarfile.GNU_FORMAT, tarfile.PAX_FORMAT])
-def test_samples_are_consecutive_members_in_archive_order(any_client, bucket, format):
-    any_client.put_batch(bucket, {"a.tar": tar(MEMBERS, format), "empty.tar": tar([])})
-    dataset = BatchDataset.from_shards(any_client, bucket, ["a.tar", "empty.tar", "a.tar"])
+def test_samples_are_consecutive_members_in_archive_order(client, bucket, format):
+    client.put_batch(bucket, {"a.tar": tar(MEMBERS, format), "empty.tar": tar([])})
+    dataset = BatchDataset.from_shards(client, bucket, ["a.tar", "empty.tar", "a.tar"])
     assert list(dataset) == dataset.__getitems__(range(10)) == SAMPLES * 2
     assert dataset.__getitems__([7, -1, 7, 0]) == [SAMPLES[2], SAMPLES[4], SAMPLES[2], SAMPLES[0]]
     described = list(dataset.samples)
@@ -75,16 +68,16 @@ def test_samples_are_consecutive_members_in_archive_order(any_client, bucket, fo
     assert dataset.samples == described == [sample for sample, _ in dataset.fetch(range(10))]
 
 
-def test_descriptions_of_repeated_names_lead_to_their_own_data(any_client, bucket):
-    any_client.put(bucket, "a.tar", tar([("0.x", b"cat"), ("1.x", b""), ("0.x", b"dog")]))
-    samples = BatchDataset.from_shards(any_client, bucket, ["a.tar"]).samples
+def test_descriptions_of_repeated_names_lead_to_their_own_data(client, bucket):
+    client.put(bucket, "a.tar", tar([("0.x", b"cat"), ("1.x", b""), ("0.x", b"dog")]))
+    samples = BatchDataset.from_shards(client, bucket, ["a.tar"]).samples
     copied = pickle.loads(pickle.dumps(samples[::-1]))
-    assert BatchDataset(any_client, bucket, copied).__getitems__(range(3)) == [
+    assert BatchDataset(client, bucket, copied).__getitems__(range(3)) == [
         {"x": b"dog"},
         {"x": b""},
         {"x": b"cat"},
     ]
-    assert any_client.get_batch(bucket, [samples[0]["x"]._replace(start=1)]) == [b"at"]
+    assert client.get_batch(bucket, [samples[0]["x"]._replace(start=1)]) == [b"at"]
 
 
 @pytest.mark.parametrize(
@@ -99,31 +92,31 @@ def test_descriptions_of_repeated_names_lead_to_their_own_data(any_client, bucke
     ],
     ids=["repeated", "repeated in Unicode", "reserved", "truncated", "compressed", "global path"],
 )
-def test_invalid_shard_is_named_in_an_error(any_client, bucket, shard, message):
-    any_client.put(bucket, "bad.tar", shard)
+def test_invalid_shard_is_named_in_an_error(client, bucket, shard, message):
+    client.put(bucket, "bad.tar", shard)
     with pytest.raises(SandstoreError, match=f"InvalidArgument: cannot read bad.tar: .*{message}"):
-        list(BatchDataset.from_shards(any_client, bucket, ["bad.tar"]))
+        list(BatchDataset.from_shards(client, bucket, ["bad.tar"]))
 
 
 @pytest.mark.parametrize("samples", [1, 10])
-def test_replaced_shard_is_an_error(any_client, bucket, samples):
-    dataset = numbered(any_client, bucket)
+def test_replaced_shard_is_an_error(client, bucket, samples):
+    dataset = numbered(client, bucket)
     described = dataset.samples[19:]
     assert numbers([dataset[19]]) == [19]
     members = [(f"{i}.{field}", b"99") for i in range(10, 10 + samples) for field in ("i", "bin")]
-    any_client.put(bucket, "1.tar", tar(members))
+    client.put(bucket, "1.tar", tar(members))
     for read in (
         lambda: dataset[10],
         lambda: dataset[19],
         lambda: list(dataset.samples),
-        lambda: BatchDataset(any_client, bucket, described)[0],
+        lambda: BatchDataset(client, bucket, described)[0],
     ):
         with pytest.raises(PreconditionFailed, match=r"1\.tar has changed"):
             read()
-    any_client.delete(bucket, "1.tar")
+    client.delete(bucket, "1.tar")
     with pytest.raises(NotFound):
         dataset[10]
-    numbered(any_client, bucket)
+    numbered(client, bucket)
     assert numbers([dataset[19]]) == [19]
 
 
@@ -149,10 +142,10 @@ def test_ambiguous_shard_gets_a_warning_and_repeated_keys_do_not(client, bucket,
     assert "in 1 shards, such as 'unsorted', files with one key" in str(warning.message)
 
 
-def test_unsorted_shard_with_unique_names_gives_whole_samples_by_name(any_client, bucket, recwarn):
+def test_unsorted_shard_with_unique_names_gives_whole_samples_by_name(client, bucket, recwarn):
     names = {"sorted": ["5.jpg", "5.txt"], "unsorted": ["1.txt", "0.jpg", "1.jpg", "0.txt"]}
-    any_client.put_batch(bucket, {key: tar((n, n.encode()) for n in each) for key, each in names.items()})
-    dataset = pickle.loads(pickle.dumps(BatchDataset.from_shards(any_client, bucket, names)))
+    client.put_batch(bucket, {key: tar((n, n.encode()) for n in each) for key, each in names.items()})
+    dataset = pickle.loads(pickle.dumps(BatchDataset.from_shards(client, bucket, names)))
     expected = [{"jpg": b"%d.jpg" % i, "txt": b"%d.txt" % i} for i in (5, 0, 1)]
     assert dataset.__getitems__(range(len(dataset))) == expected
     assert not recwarn

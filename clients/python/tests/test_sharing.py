@@ -68,7 +68,7 @@ def test_user_sends_and_stores_only_changes_and_can_delete_the_source(cluster, a
     assert client.get("agents", second) == data
 
 
-@pytest.mark.parametrize("fault", ["deleted", "replaced", "damaged digests", "older gateway"])
+@pytest.mark.parametrize("fault", ["deleted", "replaced", "damaged digests", "rejected range"])
 def test_source_that_cannot_be_shared_only_costs_the_upload(client, bucket, fault):
     size = len(write(client, bucket, "first", None, layers(1, 3)))
     if fault == "damaged digests":
@@ -81,7 +81,7 @@ def test_source_that_cannot_be_shared_only_costs_the_upload(client, bucket, faul
             client.delete(bucket, "first")
         elif fault == "replaced":
             client.put(bucket, "first", bytes(size))
-        else:  # It knows no range but bytes=FIRST-LAST.
+        else:
             return dataclasses.replace(request, headers={**request.headers, "x-amz-copy-source-range": "x"})
         return request
 

@@ -6,8 +6,8 @@ from http.client import HTTPException
 from typing import Any, NamedTuple
 
 from . import _tar
-from ._errors import PreconditionFailed, SandstoreError, error_for
-from ._transport import Backoff, Request, Transient, Transport, bucket_path, object_path
+from ._errors import SandstoreError, error_for
+from ._transport import Backoff, Request, Transient, Transport, bucket_path
 
 # The gateway's limits for one request.
 ITEMS_MAX = 10_000
@@ -111,19 +111,6 @@ def _stream(transport: Transport, bucket: str, reads: Sequence[Read], route: str
                 response.read()
         except Transient as failure:
             backoff.wait(failure)
-        except SandstoreError as e:
-            if "the field 'etag' is not supported" not in str(e):
-                raise
-            if any(
-                not read.pinned and ',"etag":' in read.json for read in reads
-            ):  # Of a pin without a snapshot.
-                raise
-            for read in reads[done:]:  # A gateway of release 0.3.0.
-                if read.pinned:
-                    yield _get(transport, bucket, read.pinned)
-                else:
-                    yield from _stream(transport, bucket, [read], route)
-            return
 
 
 def _result(tar: _tar.Reader, pinned: PinnedRange | None) -> Any:
@@ -141,23 +128,6 @@ def _result(tar: _tar.Reader, pinned: PinnedRange | None) -> Any:
     if entry[2] != pinned.length:
         raise HTTPException(f"the response has {entry[2]} bytes for a range of {pinned.length}")
     return pinned.parse(tar.read) if pinned.parse else tar.read(pinned.length)
-
-
-def _get(transport: Transport, bucket: str, pinned: PinnedRange) -> Any:
-    headers = {
-        "if-match": f'"{pinned.etag}"',
-        "range": f"bytes={pinned.start}-{pinned.start + pinned.length - 1}",
-    }
-    request = Request("GET", object_path(pinned.bucket or bucket, pinned.key), headers=headers)
-    try:
-        if pinned.parse is None:
-            return transport.call(request)[0]
-        parse = pinned.parse
-        return transport.consume(request, lambda response: parse(response.read))
-    except PreconditionFailed:
-        return replaced(pinned.key)
-    except (FileNotFoundError, PermissionError) as e:
-        return e
 
 
 def replaced(key: str) -> SandstoreError:

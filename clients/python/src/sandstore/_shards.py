@@ -337,12 +337,7 @@ def _open_stored(client: Client, bucket: str, keys: list[str]) -> list[_Shard]:
 
 
 def _open(client: Client, bucket: str, key: str) -> _Shard:
-    try:
-        table, etag = client._transport.call(Request("GET", "/v1/ml/samples" + object_path(bucket, key)))
-    except SandstoreError as e:
-        if e.code != "NotImplemented":  # A gateway of release 0.3.0.
-            raise
-        return _scan(client, bucket, key)[0]
+    table, etag = client._transport.call(Request("GET", "/v1/ml/samples" + object_path(bucket, key)))
     return _checked(key, etag.strip('"'), table)
 
 
@@ -358,7 +353,7 @@ def _list(client: Client, bucket: str, shard: _Shard) -> list[Sample]:
     try:
         table, etag = client._transport.call(request)
     except SandstoreError as e:
-        if e.code not in ("NotImplemented", "InvalidArgument"):  # An old gateway, or too many names.
+        if e.code != "InvalidArgument":  # Too many names.
             raise
         scanned, samples = _scan(client, bucket, shard.key)
         etag = scanned.etag

@@ -35,21 +35,6 @@ public record AttributeChange(
           OptionalInt.empty(),
           false);
 
-  /**
-   * Creates a change whose times are whole milliseconds.
-   *
-   * @deprecated Use {@link #NONE} and the {@code with} methods.
-   */
-  @Deprecated(since = "0.2.0")
-  public AttributeChange(
-      OptionalInt mode,
-      OptionalInt uid,
-      OptionalInt gid,
-      OptionalLong atimeMs,
-      OptionalLong mtimeMs) {
-    this(mode, uid, gid, atimeMs, mtimeMs, OptionalInt.empty(), OptionalInt.empty(), false);
-  }
-
   public AttributeChange withMode(int value) {
     return new AttributeChange(
         OptionalInt.of(value), uid, gid, atimeMs, mtimeMs, atimeNs, mtimeNs, timesNow);

@@ -48,17 +48,6 @@ public record ClientConfig(
     }
   }
 
-  /**
-   * Creates a configuration that asks only the seeds and has the default write buffer.
-   *
-   * @deprecated Use {@link #of} and the {@code with} methods.
-   */
-  @Deprecated(since = "0.2.0")
-  public ClientConfig(
-      List<String> seeds, Duration timeout, int blockBytes, int blocksInFlight, int inlineBytes) {
-    this(seeds, true, timeout, blockBytes, blocksInFlight, inlineBytes, budget());
-  }
-
   public static ClientConfig of(String seeds) {
     List<String> list = Addresses.split(seeds);
     if (!list.isEmpty() && list.stream().noneMatch(Addresses::isWellFormed)) {

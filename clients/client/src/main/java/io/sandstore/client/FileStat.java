@@ -38,26 +38,6 @@ public record FileStat(
     BLOCK_DEVICE
   }
 
-  /**
-   * Creates attributes whose times are whole milliseconds, without a device number.
-   *
-   * @deprecated Use the canonical constructor.
-   */
-  @Deprecated(since = "0.2.0")
-  public FileStat(
-      long inode,
-      Type type,
-      int mode,
-      int uid,
-      int gid,
-      long size,
-      int links,
-      long atimeMs,
-      long mtimeMs,
-      long ctimeMs) {
-    this(inode, type, mode, uid, gid, size, links, atimeMs, mtimeMs, ctimeMs, 0, 0, 0, 0);
-  }
-
   public boolean isDirectory() {
     return type == Type.DIRECTORY;
   }

@@ -106,20 +106,6 @@ public final class ImplicitDirectories {
         : remove(path);
   }
 
-  /**
-   * Removes any empty directory, but from feature level 12 on not one with a grant or a quota.
-   *
-   * @return false if it stays for that reason
-   * @throws PosixException as {@link SandstoreClient#rmdir}
-   * @deprecated It loses a private mode. Use {@link #removeIfPlain}.
-   */
-  @Deprecated
-  public boolean removeUnlessBound(String path) throws IOException {
-    boolean checked = client.level.includes(ClusterLevel.RELEASE_0_5);
-    return Attempts.run(
-        () -> rmdir(path, Rmdir.newBuilder().setUnlessBound(checked)), Errno.EEXIST);
-  }
-
   private void rmdir(String path, Rmdir.Builder op) throws IOException {
     op.setLocation(MetadataClient.location(path));
     client.metadata().mutate(Command.newBuilder().setRmdir(op));

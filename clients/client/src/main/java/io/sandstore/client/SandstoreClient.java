@@ -631,18 +631,6 @@ public final class SandstoreClient implements Closeable {
   }
 
   /**
-   * Like {@link #askToStepAside}, but does nothing if this client does not know the address.
-   *
-   * @deprecated Use {@link #askToStepAside}.
-   */
-  @Deprecated(since = "0.2.0")
-  public void transferLeadership(String address, String toName) throws IOException {
-    if (admin.isKnownAddress(address)) {
-      admin.stepAside(address, toName);
-    }
-  }
-
-  /**
    * Makes a node that waits for unresponsive members bootstrap a new cluster without them. All data
    * of the previous in-memory cluster is lost.
    *

@@ -78,14 +78,6 @@ public interface Link extends Closeable {
   /** Tells the link that its other end is a node: its payloads are accounted for apart. */
   void markNode();
 
-  /**
-   * @deprecated Renamed to {@link #markNode}.
-   */
-  @Deprecated(since = "0.2.0")
-  default void markPeer() {
-    markNode();
-  }
-
   @Override
   void close();
 }

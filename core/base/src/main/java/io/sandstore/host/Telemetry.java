@@ -12,12 +12,6 @@ public interface Telemetry {
   /** What clients experience at this process, over the last seconds. */
   record Rates(double operationsPerSecond, double p50Millis, double p99Millis) {}
 
-  /**
-   * @deprecated Renamed to {@link Rates}.
-   */
-  @Deprecated(since = "0.2.0")
-  record Load(double operationsPerSecond, double p50Millis, double p99Millis) {}
-
   /** The bytes that this process has transferred over all connections since it started. */
   record NetworkBytes(long sentBytes, long receivedBytes) {}
 
@@ -82,18 +76,7 @@ public interface Telemetry {
   }
 
   default Rates rates() {
-    Load load = load();
-    return new Rates(load.operationsPerSecond(), load.p50Millis(), load.p99Millis());
-  }
-
-  /**
-   * Returns zeros unless it is overridden.
-   *
-   * @deprecated Call and override {@link #rates}.
-   */
-  @Deprecated(since = "0.2.0")
-  default Load load() {
-    return new Load(0, 0, 0);
+    return new Rates(0, 0, 0);
   }
 
   /** The latest changes of state, oldest first. */

@@ -98,7 +98,7 @@ final class HttpEndpoint implements Closeable {
         "/metrics",
         exchange -> {
           ByteArrayOutputStream out = new ByteArrayOutputStream();
-          writer.write(out, DeprecatedMetrics.addTo(registry.scrape()));
+          writer.write(out, registry.scrape());
           answer(exchange, 200, writer.getContentType(), out.toByteArray());
         });
     serve("/ui", dashboard::page);

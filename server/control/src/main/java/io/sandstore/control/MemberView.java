@@ -1,6 +1,5 @@
 package io.sandstore.control;
 
-import io.sandstore.health.internal.Code;
 import io.sandstore.health.internal.Health;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Member;
@@ -9,18 +8,13 @@ import io.sandstore.wire.NodeStatus;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * The membership in a cluster's status, as the primary or else the most current node reports it.
  */
 public final class MemberView {
-
-  private static final Set<Code> OF_MISSING_MEMBERS =
-      Set.of(Code.DATA_UNAVAILABLE, Code.NODE_DOWN, Code.MEMBER_OUT);
 
   private final ClusterStatus all;
   private final NodeStatus source;
@@ -97,22 +91,5 @@ public final class MemberView {
     return node.getDiskTotalBytes() == 0
         ? 0
         : 1 - (double) node.getDiskFreeBytes() / node.getDiskTotalBytes();
-  }
-
-  /**
-   * Returns lines that tell an operator how to recover from missing members of a grown cluster.
-   *
-   * @deprecated the health conditions of {@code status} contain this advice
-   */
-  @Deprecated
-  public List<String> advice() {
-    if (members().size() <= 3 || source.getVotersWanted() == 0) {
-      return List.of();
-    }
-    return Health.of(all).conditions().stream()
-        .filter(condition -> OF_MISSING_MEMBERS.contains(condition.code()))
-        .flatMap(condition -> Stream.of(condition.summary(), condition.help()))
-        .distinct()
-        .toList();
   }
 }

@@ -289,13 +289,6 @@ public final class Metrics implements Telemetry {
   }
 
   @Override
-  @Deprecated(since = "0.2.0")
-  public Load load() {
-    Rates now = rates();
-    return new Load(now.operationsPerSecond(), now.p50Millis(), now.p99Millis());
-  }
-
-  @Override
   public List<Event> events() {
     synchronized (events) {
       return List.copyOf(events);

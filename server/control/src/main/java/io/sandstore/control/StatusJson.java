@@ -90,7 +90,6 @@ public final class StatusJson {
         node.put(field.getName(), s.getField(field));
       }
     }
-    node.put("leader", s.getPrimary()); // Deprecated: the name of "primary" in 0.1.0.
     node.put("fill", MemberView.fill(s));
     node.put("not_ready", List.copyOf(s.getNotReadyList()));
     node.put("members", s.getMembersList().stream().map(Member::getName).toList());

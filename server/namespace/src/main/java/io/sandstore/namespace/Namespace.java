@@ -1,7 +1,6 @@
 package io.sandstore.namespace;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.lock.internal.FileLocks.Delegation;
 import io.sandstore.namespace.internal.AdmissionView;
 import io.sandstore.namespace.internal.CacheSpace;
 import io.sandstore.namespace.internal.ExpiryView;
@@ -40,25 +39,19 @@ import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Batch;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Configuration;
-import io.sandstore.wire.Credentials;
 import io.sandstore.wire.DeleteSnapshot;
-import io.sandstore.wire.Fault;
-import io.sandstore.wire.Mutate;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ScheduleRecord;
-import io.sandstore.wire.WriteBackTerms;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -615,27 +608,6 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
         });
   }
 
-  /**
-   * An extent that uses only a part of its block.
-   *
-   * @deprecated use {@link BlockUse}
-   */
-  @Deprecated
-  public record PartialUse(Piece piece, int blockLength, int references) {}
-
-  /**
-   * Returns those of the extents that use only a part of a block that is still referenced.
-   *
-   * @deprecated use {@link #blockUses}
-   */
-  @Deprecated
-  public List<PartialUse> partialUses(List<Piece> pieces) {
-    return blockUses(pieces).stream()
-        .filter(use -> use.piece().length() < use.blockLength())
-        .map(use -> new PartialUse(use.piece(), use.blockLength(), use.references()))
-        .toList();
-  }
-
   /** Returns a number that changes whenever the use of a part of a block may have changed here. */
   public long blockUseChanges() {
     return reading(n -> n.blocks.useChanges);
@@ -747,169 +719,6 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
     } finally {
       lock.readLock().unlock();
     }
-  }
-
-  // --- Kept for programs written for earlier releases ---
-
-  /**
-   * @deprecated internal to a node, which uses {@link AdmissionView}
-   */
-  @Deprecated
-  public Optional<Fault> tooEarly(Command command) {
-    return admission.tooEarly(command);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link AdmissionView}
-   */
-  @Deprecated
-  public Optional<Fault> treeDenial(Command command) {
-    return admission.treeDenial(command);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link AdmissionView}
-   */
-  @Deprecated
-  public Cost cost(Command command) {
-    return admission.cost(command);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link AdmissionView}
-   */
-  @Deprecated
-  public long affectedBytes(Command command) {
-    return admission.affectedBytes(command);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link AdmissionView}
-   */
-  @Deprecated
-  public long sessionBytes() {
-    return admission.sessionBytes();
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public Touched touched(Command command) {
-    return leases.touched(command);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public Set<Long> consulted(Ask ask) {
-    return leases.consulted(ask);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public Set<Long> consulted(Command command) {
-    return leases.consulted(command);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public Set<Long> consultedTrees(Ask ask) {
-    return leases.consultedTrees(ask);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public Set<Long> consultedTrees(Command command) {
-    return leases.consultedTrees(command);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public boolean allowsWriteBack(long directory, int uid) {
-    return leases.allowsWriteBack(directory, uid);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public Optional<WriteBackTerms> writeBackTerms(long directory, int uid) {
-    return leases.writeBackTerms(directory, uid);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public Set<Long> reservationsInTheWay(Mutate request) {
-    return leases.reservationsInTheWay(request);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public boolean isUnderQuota(long inode) {
-    return leases.isUnderQuota(inode);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public Optional<Credentials> identity(Credentials credentials) {
-    return leases.identity(credentials);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public CacheStates cacheStates(
-      Optional<Credentials> caller, Collection<Long> inodes, Collection<Touched.Name> names) {
-    return leases.cacheStates(caller, inodes, names);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public List<Long> scopes(long inode, int limit) {
-    return leases.scopes(inode, limit);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public List<Delegation> delegations(long inode) {
-    return leases.delegations(inode);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link LeaseView}
-   */
-  @Deprecated
-  public CompletableFuture<Boolean> delegationEnds(long inode, Delegation delegation) {
-    return leases.delegationEnds(inode, delegation);
-  }
-
-  /**
-   * @deprecated internal to a node, which uses {@link AdmissionView}
-   */
-  @Deprecated
-  public boolean hasAnswered(Command command) {
-    return admission.hasAnswered(command);
   }
 
   private <T> T reading(Function<NamespaceState, T> read) {

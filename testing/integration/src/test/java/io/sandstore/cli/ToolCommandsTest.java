@@ -15,9 +15,7 @@ import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
 import io.sandstore.trees.copy.PartialFiles;
 import java.io.BufferedReader;
-import java.io.ByteArrayOutputStream;
 import java.io.InputStreamReader;
-import java.io.PrintStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -791,21 +789,6 @@ class ToolCommandsTest {
   void theWaitOfAFollowerIsAtLeastAMillisecond() throws Exception {
     write("/w", "x");
     refused(ExitCode.USAGE, "interval", "tail", "-f", "--interval", "0", "/w");
-  }
-
-  @Test
-  void syncWarnsOfADoubledSlashAndUsesThePath() throws Exception {
-    Files.writeString(local.resolve("f"), "x");
-    ByteArrayOutputStream warnings = new ByteArrayOutputStream();
-    PrintStream original = System.err;
-    System.setErr(new PrintStream(warnings, true, StandardCharsets.UTF_8));
-    try {
-      done("sync", local.toString(), "sand://a%20b");
-    } finally {
-      System.setErr(original);
-    }
-    assertThat(warnings.toString(StandardCharsets.UTF_8)).contains("the path /a%20b");
-    assertThat(read("/a%20b/f")).isEqualTo("x");
   }
 
   @Test

@@ -5,10 +5,8 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.UnmatchedArgumentException;
@@ -24,9 +22,6 @@ final class GlobalOptions {
 
   private static final List<String> WITH_VALUE =
       List.of("--context", "-t", "--target", "--certs", "--timeout", "--as");
-
-  /** Release 0.3.0 accepts these as the value of any option, and so must its successors. */
-  private static final List<String> NEW_OPTIONS = List.of(DEBUG, "--context");
 
   private static final List<String> HELP_OR_VERSION =
       List.of("-h", "--help", "-V", "--version", "-hV", "-Vh");
@@ -96,28 +91,11 @@ final class GlobalOptions {
         afterName = i + 1;
       }
     }
-    if (hasNewOptionAsValue(command, rest.subList(afterName, rest.size()))) {
-      command.parser().allowOptionsAsOptionParameters(true);
-    }
     // In these two cases only help or a usage error follows, which the options would obscure.
     if (!needsSubcommand(command) && !rest.getFirst().equals("help")) {
       rest.addAll(afterName, words.subList(0, count));
     }
     return rest;
-  }
-
-  /** Detects a line such as {@code find -name --debug}, whose value the parser would reject. */
-  private static boolean hasNewOptionAsValue(CommandSpec command, List<String> arguments) {
-    List<String> words = arguments.stream().flatMap(word -> Stream.of(word.split("=", 3))).toList();
-    for (int i = 1; i < words.size(); i++) {
-      if (NEW_OPTIONS.contains(words.get(i))) {
-        OptionSpec option = command.optionsMap().get(words.get(i - 1));
-        if (option != null && option.arity().min() > 0) {
-          return true;
-        }
-      }
-    }
-    return false;
   }
 
   /** Returns true for a command such as {@code snapshot}, which cannot run by itself. */

@@ -52,21 +52,6 @@ class GlobalOptionsTest {
     assertThat(parse("--context a ls").matchedOptionValue("--context", "")).isEqualTo("a");
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "find / -name --debug, -name, --debug",
-    "find / -name=--debug, -name, --debug",
-    "find -name --context /, -name, --context",
-    "-t 127.0.0.1:1 find / -name --context=a, -name, --context=a",
-    "snapshot list /a --certs --debug, --certs, --debug"
-  })
-  void optionThatRelease030LackedIsStillAValue(String line, String option, String value) {
-    ParseResult result = parse(line);
-    assertThat(result.matchedOption(option).stringValues()).containsExactly(value);
-    assertThat(GlobalOptions.hasDebug(result)).isFalse();
-    assertThat(result.hasMatchedOption("--context")).isFalse();
-  }
-
   @Test
   void methodCommandKeepsItsArgumentsWithDebug(@TempDir Path directory) {
     CommandRun run = CommandRun.of("--debug", "cluster", "--dir", directory.toString(), "down");

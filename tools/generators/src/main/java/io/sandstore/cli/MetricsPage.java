@@ -13,24 +13,17 @@ final class MetricsPage {
   private MetricsPage() {}
 
   static String render(SampleCluster cluster) throws IOException, InterruptedException {
-    List<Metric> ofNodes = Metric.ofNodes(cluster);
     Page page = new Page("Metrics");
     page.markdown("Nodes and S3 gateways export metrics in the Prometheus text format.");
     page.markdown("## Node");
     page.markdown(
         "A node serves these at `/metrics` on the address in `SANDSTORE_HTTP`, with the Prometheus"
             + " Java client's `jvm_*` and `process_*` metrics.");
-    table(page, ofNodes.stream().filter(metric -> !isDeprecated(metric)));
+    table(page, Metric.ofNodes(cluster).stream());
     page.markdown("## S3 gateway");
     page.markdown("A gateway serves these at `/-/metrics` on its S3 port.");
     table(page, Metric.ofGateway(cluster).stream());
-    page.markdown("## Deprecated names");
-    table(page, ofNodes.stream().filter(MetricsPage::isDeprecated));
     return page.toString();
-  }
-
-  private static boolean isDeprecated(Metric metric) {
-    return metric.help().startsWith("Deprecated");
   }
 
   private static void table(Page page, Stream<Metric> metrics) {

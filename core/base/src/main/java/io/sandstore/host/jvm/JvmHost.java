@@ -28,16 +28,6 @@ public final class JvmHost {
   }
 
   /**
-   * Creates a host like {@link #create(int)} that reports to {@code telemetry}.
-   *
-   * @deprecated Use {@link #create(int, Telemetry, Optional)}.
-   */
-  @Deprecated(since = "0.2.0")
-  public static Host create(int buffers, Telemetry telemetry) {
-    return create(buffers, telemetry, Certificates.ofEnvironment());
-  }
-
-  /**
    * The same, with somebody who keeps the figures.
    *
    * @param certificates with which all links are by TLS; empty: none is

@@ -124,16 +124,6 @@ public final class TcpNetwork implements Network {
   }
 
   /**
-   * Creates a network that uses TLS if the environment names certificates.
-   *
-   * @deprecated Use {@link #TcpNetwork(Threads, int, Telemetry, Optional)}.
-   */
-  @Deprecated(since = "0.2.0")
-  public TcpNetwork(Threads threads, int buffers, Telemetry telemetry) {
-    this(threads, buffers, telemetry, Certificates.ofEnvironment());
-  }
-
-  /**
    * Threads of their own, which end when there is nothing to do. On the virtual ones, which share a
    * few, all requests would wait while strangers have them compute one handshake after the other.
    */

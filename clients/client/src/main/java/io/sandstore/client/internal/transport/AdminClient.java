@@ -63,11 +63,6 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
     return unresponsive.build();
   }
 
-  /** Returns whether the client was given or has learned this node address. */
-  public boolean isKnownAddress(String address) {
-    return cluster.peers().stream().anyMatch(peer -> peer.address().equals(address));
-  }
-
   public void stepAside(String address, String toName) throws IOException {
     call(address, Header.newBuilder().setStepAside(StepAside.newBuilder().setTo(toName)));
   }

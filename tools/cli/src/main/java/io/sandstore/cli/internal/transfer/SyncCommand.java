@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
 import io.sandstore.cli.internal.connection.Location;
-import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.text.Escapes;
 import io.sandstore.trees.copy.Copier;
@@ -10,10 +9,6 @@ import io.sandstore.trees.copy.CopyPlan;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -28,11 +23,7 @@ import picocli.CommandLine.Parameters;
             + "is local. Files with the same size and modification time are skipped, or with "
             + "--checksum, files with the same content. Files that exist only in TO are kept "
             + "unless --delete is given.")
-public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operands {
-
-  /** The result of {@code sand:/$ABSOLUTE}, unless its first component may be an address. */
-  private static final Pattern DOUBLED_SLASH =
-      Pattern.compile("(?s)sand:/(/(?!(?i:localhost)(?:/|\\z))\\.?[^/:.]+(?:/.*)?)");
+public final class SyncCommand extends CopyCommands.Copy {
 
   @Parameters(
       index = "0",
@@ -70,23 +61,6 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
   boolean verbose;
 
   @Override
-  public List<String> selectingCluster() {
-    return Stream.of(from, to).filter(DOUBLED_SLASH.asMatchPredicate().negate()).toList();
-  }
-
-  private static String remotePath(String text) {
-    Matcher doubled = DOUBLED_SLASH.matcher(text);
-    if (!doubled.matches()) {
-      return Location.withScheme(text).path();
-    }
-    String path = absolute(doubled.group(1));
-    System.err.printf(
-        "sandstore: warning: %s has no HOST:PORT; using the path %s%n",
-        Escapes.value(text), Escapes.value(path));
-    return path;
-  }
-
-  @Override
   protected boolean isDestructive() {
     return delete && !dryRun;
   }
@@ -109,7 +83,7 @@ public final class SyncCommand extends CopyCommands.Copy implements Seeds.Operan
   @Override
   void transfer(SandstoreClient client, Copier copier) throws IOException {
     boolean up = Location.hasScheme(to);
-    String remote = remotePath(up ? to : from);
+    String remote = Location.withScheme(up ? to : from).path();
     Path local = Location.local(up ? from : to);
     if (!up && copier.findInCluster(remote).isEmpty()) {
       throw new NoSuchFileException(from);

@@ -60,10 +60,9 @@ class LocationTest {
   }
 
   @Test
-  void syncTakesAFirstComponentThatIsNoAddressAsADirectory() {
-    assertThat(seeds("sync -t h:1 d sand://data/100%")).isEqualTo("h:1");
-    assertThat(seeds("sync -t h:1 sand://.hidden d")).isEqualTo("h:1");
-    for (String host : List.of("localhost", "127.0.0.1", "[::1]", "node.example", "node:")) {
+  void syncRejectsAHostWithoutAPortAndNamesTheFormOfAPath() {
+    for (String host :
+        List.of("data", "localhost", "127.0.0.1", "[::1]", "node.example", "node:")) {
       assertThatThrownBy(() -> seeds("sync d sand://" + host + "/x"))
           .hasMessageContaining("or sand:/path");
     }
