@@ -194,19 +194,16 @@ test("plans and automatic snapshots", async (t) => {
     await agent.apply("snapshot", { action: "restore", path: "tight", name: kept[0].name });
     assert.equal(Number(await agent.text(path)), 296);
 
-    // The snapshot that undoes the restore holds one version, which counts toward no other snapshot.
-    for (const name of "efgi") await keepVersion(name);
+    for (const name of "efg") await keepVersion(name);
     await agent.create("tight/empty", "");
-    await agent.apply("delete", { path: "tight/empty" });
+    const { snapshot: undo } = await agent.apply("delete", { path: "tight/empty" });
     await overwrite();
-    // A named snapshot does not evict the one that undoes the last change.
-    const last = { action: "create", path: "tight", name: "h" };
-    await agent.fails(/EDQUOT/, "snapshot", last);
-    const undo = (await agent.entries("snapshots", { path: "tight" })).find((snapshot) => "expires" in snapshot);
-    await sandstore("snapshot", "delete", "/team/plans/tight", undo.name);
-    await keepVersion(last.name);
+    // Automatic snapshots do not count toward the allowance of named ones, so even a rejected one evicts none.
+    await keepVersion("h");
+    await agent.fails(/EDQUOT/, "snapshot", { action: "create", path: "tight", name: "i" });
+    assert.ok((await agent.entries("snapshots", { path: "tight" })).some(({ name }) => name === undo.name));
     await assert.rejects(write(301), /EDQUOT: nothing was changed/);
-    await agent.apply("snapshot", { action: "delete", path: "tight", name: "a" });
+    for (const name of "ab") await agent.apply("snapshot", { action: "delete", path: "tight", name });
     await write(302);
     assert.equal(Number(await agent.text(path)), 302);
   });

@@ -145,7 +145,7 @@ final class AutoSnapshots {
   }
 
   /** Creates a snapshot, deleting automatic ones other than {@code needed} until it fits. */
-  <T> T withSpace(String directory, String needed, Uninterrupted.Action<T> creation)
+  private <T> T withSpace(String directory, String needed, Uninterrupted.Action<T> creation)
       throws IOException {
     while (true) {
       try {
@@ -182,11 +182,6 @@ final class AutoSnapshots {
         ? Set.of()
         : new Quotas(cluster.client())
             .at(directory).stream().map(Quotas.Quota::directory).collect(Collectors.toSet());
-  }
-
-  /** Returns the name of the snapshot that undoes the last change, or "". */
-  String newest() {
-    return recent.isEmpty() ? "" : recent.getLast().name();
   }
 
   /** Keeps rejected changes from rotating useful snapshots out. */

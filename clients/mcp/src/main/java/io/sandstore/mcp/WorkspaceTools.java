@@ -112,17 +112,11 @@ final class WorkspaceTools {
       throw Arguments.invalid(
           "the prefix " + AutoSnapshots.PREFIX + " is reserved for automatic snapshots");
     }
-    snapshots.withSpace(
-        directory,
-        snapshots.newest(),
-        () -> {
-          if (ttlSeconds == 0) {
-            cluster.snapshots().create(directory, name);
-          } else {
-            cluster.snapshots().create(directory, name, Duration.ofSeconds(ttlSeconds));
-          }
-          return name;
-        });
+    if (ttlSeconds == 0) {
+      cluster.snapshots().create(directory, name);
+    } else {
+      cluster.snapshots().create(directory, name, Duration.ofSeconds(ttlSeconds));
+    }
   }
 
   private ObjectNode createClone(Arguments arguments) throws IOException {
