@@ -10,6 +10,7 @@
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-wire</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.conscrypt</groupId><artifactId>conscrypt-openjdk-uber</artifactId></dependency>
+    <dependency><groupId>commons-io</groupId><artifactId>commons-io</artifactId></dependency>
     <!-- Only for the public class Authority. -->
     <dependency><groupId>org.bouncycastle</groupId><artifactId>bcpkix-jdk18on</artifactId></dependency>
   </dependencies>

@@ -129,10 +129,11 @@ def test_line_endings_marks_and_blank_lines_do_not_change_the_records(client, bu
         (b'1\n{"a": }\n3', "line 2 at byte 2: invalid JSON in column 7"),
         (b'\n1\r\n\r\n{"a"\r\n3', "line 4 at byte 6: invalid JSON in column 5"),
         (b'1\n"\xe4"\n3', "line 2 at byte 2: invalid UTF-8 at byte 3"),
+        (b'1\n\xef\xbb\xbf"\xe4"\n3', "line 2 at byte 2: invalid UTF-8 at byte 6"),
         (b"1\n2 2\n3", "line 2 at byte 2: .*one complete value"),
         (b"1\n" + b"[" * 200_000 + b"\n3", "line 2 at byte 2: .*recursion"),
     ],
-    ids=["json", "blank lines", "utf-8", "two values", "nesting"],
+    ids=["json", "blank lines", "utf-8", "utf-8 after a mark", "two values", "nesting"],
 )
 def test_malformed_line_names_its_position_and_spares_the_others(client, bucket, data, message):
     dataset = jsonl(client, bucket, data)

@@ -1,6 +1,6 @@
 """Reads the context file of ``sandstore context``. The Java class ``Contexts`` defines its format."""
 
-import codecs
+import json
 import os
 import re
 import stat
@@ -12,13 +12,6 @@ _VERSIONS = ("1", "2")
 _PREAMBLE_KEYS = ("version", "current", "chosen")
 _KEYS = ("target", "certs", "s3_endpoint", "s3_access_key", "s3_secret_key", "s3_ca_bundle", "source")
 
-# The mark of UTF-32 starts with that of UTF-16, so it comes first.
-_ENCODINGS = (
-    (codecs.BOM_UTF32_LE, "utf-32"),
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
 _SPACES = re.compile("[\xa0\u1680\u180e\u2000-\u200a\u202f\u205f\u3000]")
 _UNUSABLE = re.compile("[\x00-\x08\x0a-\x1f\x7f-\x9f\ufffd]")
 _QUOTED = "(?:\"[^\"]*\"|'[^']*'|\u201c[^\u201d]*\u201d|\u2018[^\u2019]*\u2019)(?=\\s|$)"
@@ -98,8 +91,7 @@ def _read(path: Path) -> tuple[dict[str, str], dict[str, dict[str, str]]]:
         raise ValueError(f"cannot read the context file {path}: {e.strerror}") from e
     if len(data) > _BYTES_MAX:
         raise ValueError(f"{path}: the file exceeds the limit of {_BYTES_MAX} bytes")
-    encoding = next((name for mark, name in _ENCODINGS if data.startswith(mark)), "utf-8")
-    preamble, sections = _parse(str(path), data.decode(encoding, "replace"))
+    preamble, sections = _parse(str(path), data.decode(json.detect_encoding(data), "replace"))
     forbidden = stat.S_IWOTH
     if any(settings.get("s3_secret_key") for settings in sections.values()):
         forbidden |= stat.S_IRGRP | stat.S_IROTH

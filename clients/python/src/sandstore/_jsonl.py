@@ -103,7 +103,7 @@ class JsonlDataset(RangeDataset):
         reject_compressed(self.bucket, key, head)
         if head.startswith(b"PAR1"):
             raise invalid(self.bucket, key, "this is a Parquet file: use ParquetDataset")
-        if head.startswith((b"\xff\xfe", b"\xfe\xff")) or b"\0" in head[:2]:
+        if not json.detect_encoding(head).startswith("utf-8"):
             raise invalid(self.bucket, key, "the file is binary or in UTF-16: convert it to UTF-8")
 
     def _bounds(self, file: int, number: int) -> tuple[int, int]:
@@ -115,7 +115,7 @@ class JsonlDataset(RangeDataset):
 
     def _parse(self, file: int, number: int, data: bytes) -> Any:
         try:
-            return json.loads(data.decode().removeprefix("\ufeff"))  # Files may have been concatenated.
+            return json.loads(data.decode("utf-8-sig"))  # Concatenated files have a mark in any line.
         except (ValueError, RecursionError) as e:
             start, reason = self._bounds(file, number)[0], str(e)
             if isinstance(e, json.JSONDecodeError):
@@ -124,7 +124,7 @@ class JsonlDataset(RangeDataset):
                 if "\r" in e.doc.strip():
                     reason += ", and end with a line feed instead of a carriage return alone"
             elif isinstance(e, UnicodeDecodeError):
-                reason = f"invalid UTF-8 at byte {start + e.start}"
+                reason = f"invalid UTF-8 at byte {start + len(data) - len(e.object) + e.start}"
             position = f"line {self._line_of(file, number)} at byte {start}"
             raise invalid(self.bucket, self._files[file].key, reason, position) from e
 

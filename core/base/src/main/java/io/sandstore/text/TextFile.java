@@ -1,19 +1,14 @@
 package io.sandstore.text;
 
-import static java.nio.charset.StandardCharsets.UTF_16BE;
-import static java.nio.charset.StandardCharsets.UTF_16LE;
-import static java.nio.charset.StandardCharsets.UTF_32BE;
-import static java.nio.charset.StandardCharsets.UTF_32LE;
-import static java.nio.charset.StandardCharsets.UTF_8;
+import org.apache.commons.io.input.XmlStreamReader;
+import java.io.Reader;
 
 import io.sandstore.text.internal.ShellSyntax;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -88,18 +83,12 @@ public final class TextFile {
       throw new IllegalArgumentException(
           "%s: the file exceeds the limit of %d bytes".formatted(origin, maxBytes));
     }
-    String text = new String(bytes, charset(bytes));
-    return text.substring(text.startsWith(BYTE_ORDER_MARK) ? 1 : 0).lines().toList();
-  }
-
-  private static Charset charset(byte[] bytes) {
-    for (Charset charset : List.of(UTF_32LE, UTF_32BE, UTF_16LE, UTF_16BE)) {
-      byte[] mark = BYTE_ORDER_MARK.getBytes(charset);
-      if (Arrays.equals(Arrays.copyOf(bytes, Math.min(bytes.length, mark.length)), mark)) {
-        return charset;
-      }
+    // Despite its name, this reader decodes any text: by its byte order mark, or else as UTF-8.
+    try (Reader text = XmlStreamReader.builder().setByteArray(bytes).get()) {
+      return text.readAllLines();
+    } catch (IOException e) {
+      throw new IllegalArgumentException(origin + ": cannot decode the file: " + e.getMessage(), e);
     }
-    return UTF_8;
   }
 
   /** Returns the lines that contain more than white space and a comment. */

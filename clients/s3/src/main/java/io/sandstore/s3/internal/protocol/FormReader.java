@@ -1,12 +1,22 @@
 package io.sandstore.s3.internal.protocol;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import org.jspecify.annotations.Nullable;
+import org.eclipse.jetty.util.BufferUtil;
+import org.eclipse.jetty.io.Content;
+import org.eclipse.jetty.http.MultiPartCompliance;
+import org.eclipse.jetty.http.MultiPart;
+import org.eclipse.jetty.http.HttpHeader;
+import java.util.Queue;
+import java.util.ArrayDeque;
+import java.nio.ByteBuffer;
+import java.io.PushbackInputStream;
+import java.io.EOFException;
+import java.io.BufferedInputStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -24,17 +34,15 @@ public final class FormReader {
 
   private static final Pattern BOUNDARY =
       Pattern.compile("(?i);\\s*boundary=(?:\"([^\"]{1,70})\"|([^\\s;\"]{1,70}))");
-  private static final Pattern DISPOSITION = Pattern.compile("(?im)^content-disposition:(.*)$");
   private static final Pattern PARAMETER =
       Pattern.compile(";\\s*+([^\\s=;]++)=(?:\"([^\"]*+)\"|([^\\s;]*+))");
-  private static final byte[] EMPTY_LINE = "\r\n\r\n".getBytes(ISO_8859_1);
+  private static final int CHUNK_BYTES = 16 << 10;
 
-  private final InputStream in;
-  private final byte[] delimiter;
-  private final byte[] buffer = new byte[16 << 10];
+  private final PushbackInputStream in;
   private final Pace pace = new Pace();
-  private int start;
-  private int end;
+  private final Part part = new Part();
+  private final MultiPart.Parser parser;
+  private final byte[] chunk = new byte[CHUNK_BYTES];
   private int fieldBytes;
   private String filename = "";
 
@@ -43,28 +51,31 @@ public final class FormReader {
     if (!boundary.find()) {
       throw malformed("the Content-Type has no boundary");
     }
-    this.in = in;
-    this.delimiter = ("\r\n--" + quotedOrNot(boundary, 1)).getBytes(ISO_8859_1);
-    buffer[end++] = '\r'; // The first boundary need not follow a line break.
-    buffer[end++] = '\n';
+    this.in = new PushbackInputStream(new BufferedInputStream(in));
+    // Otherwise a bare line feed before the boundary would silently end the file.
+    this.parser =
+        new MultiPart.Parser(quotedOrNot(boundary, 1), MultiPartCompliance.RFC7578_STRICT, part);
+    parser.setMaxParts(-1); // FIELD_BYTES_MAX bounds them.
   }
 
   /** Reads the fields before the file and returns them by lower-case name. Call this first. */
   public Map<String, String> fields() throws IOException {
     Map<String, String> fields = new HashMap<>();
-    var _ = text(delimiter);
     while (true) {
-      if (!fill(2) || buffer[start] == '-') {
-        throw S3Error.INVALID_ARGUMENT.with("the form needs a field named file");
+      while (!part.inContent) {
+        parseLine();
       }
-      Map<String, String> disposition = disposition(text(EMPTY_LINE));
+      Map<String, String> disposition = parameters(part.disposition);
       String name = disposition.getOrDefault("name", "").toLowerCase(Locale.ROOT);
       if (name.equals("file")) {
         String path = disposition.getOrDefault("filename", "");
         filename = path.substring(Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\')) + 1);
         return fields;
       }
-      if (name.isEmpty() || fields.put(name, text(delimiter)) != null) {
+      while (part.inContent) {
+        parseLine();
+      }
+      if (name.isEmpty() || fields.put(name, part.takeText()) != null) {
         throw malformed("each field needs a unique name");
       }
     }
@@ -82,7 +93,7 @@ public final class FormReader {
 
       @Override
       public int read(byte[] into, int offset, int most) throws IOException {
-        int count = most == 0 ? 0 : readBefore(delimiter, into, offset, most);
+        int count = most == 0 ? 0 : readFile(into, offset, most);
         size += Math.max(0, count);
         if (size > bytesMax) {
           throw S3Error.ENTITY_TOO_LARGE.with(
@@ -103,10 +114,9 @@ public final class FormReader {
     };
   }
 
-  private static Map<String, String> disposition(String headers) {
+  private static Map<String, String> parameters(String header) {
     Map<String, String> parameters = new HashMap<>();
-    Matcher header = DISPOSITION.matcher(headers);
-    for (Matcher m = PARAMETER.matcher(header.find() ? header.group(1) : ""); m.find(); ) {
+    for (Matcher m = PARAMETER.matcher(header); m.find(); ) {
       parameters.put(m.group(1).toLowerCase(Locale.ROOT), quotedOrNot(m, 2));
     }
     return parameters;
@@ -116,59 +126,120 @@ public final class FormReader {
     return matcher.group(matcher.group(group) != null ? group : group + 1);
   }
 
-  /** Reads up to a terminator and skips it. */
-  private String text(byte[] terminator) throws IOException {
-    ByteArrayOutputStream text = new ByteArrayOutputStream();
-    byte[] chunk = new byte[512];
-    for (int count; (count = readBefore(terminator, chunk, 0, chunk.length)) >= 0; ) {
-      countFieldBytes(count);
-      text.write(chunk, 0, count);
-    }
-    countFieldBytes(terminator.length);
-    start += terminator.length;
-    return text.toString(UTF_8);
-  }
-
-  private void countFieldBytes(int count) throws S3Exception {
-    fieldBytes += count;
-    if (fieldBytes > FIELD_BYTES_MAX) {
-      throw malformed("the fields before the file exceed " + FIELD_BYTES_MAX + " bytes");
-    }
-  }
-
-  /** Reads at least one byte, or returns -1 if the terminator comes next. */
-  private int readBefore(byte[] terminator, byte[] into, int offset, int most) throws IOException {
-    if (!fill(terminator.length)) {
-      throw malformed("it ends before the closing boundary");
-    }
-    int limit = Math.min(most, end - start - terminator.length + 1);
-    int count = 0;
-    while (count < limit && !isAt(start + count, terminator)) {
-      count++;
-    }
-    System.arraycopy(buffer, start, into, offset, count);
-    start += count;
-    return count == 0 ? -1 : count;
-  }
-
-  private boolean isAt(int position, byte[] bytes) {
-    return buffer[position] == bytes[0]
-        && Arrays.equals(buffer, position, position + bytes.length, bytes, 0, bytes.length);
-  }
-
-  /** Buffers at least this many bytes. Returns false if the body ends first. */
-  private boolean fill(int needed) throws IOException {
-    while (end - start < needed) {
-      System.arraycopy(buffer, start, buffer, 0, end - start);
-      end -= start;
-      start = 0;
-      int count = pace.read(in, buffer, end, buffer.length - end);
-      if (count < 0) {
-        return false;
+  /**
+   * Parses one line before the file. Jetty prepends a line feed to a value that starts like the
+   * boundary if its input ends there, which a whole line or a full chunk never does.
+   */
+  private void parseLine() throws IOException {
+    ByteArrayOutputStream line = new ByteArrayOutputStream();
+    boolean last;
+    do {
+      last = pace.read(in, chunk, 0, 1) < 0;
+      if (!last) {
+        line.write(chunk[0]);
+        if (++fieldBytes > FIELD_BYTES_MAX) {
+          throw malformed("the fields before the file exceed " + FIELD_BYTES_MAX + " bytes");
+        }
       }
-      end += count;
+    } while (!last && chunk[0] != '\n');
+    parser.parse(Content.Chunk.from(ByteBuffer.wrap(line.toByteArray()), last));
+    checkFailure();
+    if (last) {
+      throw S3Error.INVALID_ARGUMENT.with("the form needs a field named file");
     }
-    return true;
+  }
+
+  /** Reads at least one byte, or returns -1 at the end of the file. */
+  private int readFile(byte[] into, int offset, int most) throws IOException {
+    while (part.content.isEmpty()) {
+      if (!part.inContent) {
+        return -1;
+      }
+      checkFailure();
+      parseChunk();
+    }
+    ByteBuffer next = part.content.element();
+    int count = Math.min(most, next.remaining());
+    next.get(into, offset, count);
+    if (!next.hasRemaining()) {
+      part.content.remove();
+    }
+    return count;
+  }
+
+  private void parseChunk() throws IOException {
+    int length = 0;
+    for (int count = 0; count >= 0 && length < chunk.length; length += Math.max(0, count)) {
+      count = pace.read(in, chunk, length, chunk.length - length);
+    }
+    boolean last = length < chunk.length;
+    if (!last && chunk[length - 1] == '\r') {
+      in.unread(chunk[--length]); // Jetty rejects a CRLF that is split before the boundary.
+    }
+    part.isFile = true;
+    parser.parse(Content.Chunk.from(ByteBuffer.wrap(chunk, 0, length), last));
+  }
+
+  private void checkFailure() throws S3Exception {
+    if (part.failure != null) {
+      throw malformed(
+          part.failure instanceof EOFException
+              ? "it ends before the closing boundary"
+              : String.valueOf(part.failure.getMessage()));
+    }
+  }
+
+  /** The part that the parser is in. It stays at the file. */
+  private static final class Part implements MultiPart.Parser.Listener {
+    /** Slices of the parser's input, none of them empty. */
+    final Queue<ByteBuffer> content = new ArrayDeque<>();
+
+    String disposition = "";
+    boolean inContent;
+    boolean isFile;
+    @Nullable Throwable failure;
+
+    @Override
+    public void onPartBegin() {
+      disposition = "";
+    }
+
+    @Override
+    public void onPartHeader(String name, String value) {
+      if (disposition.isEmpty() && HttpHeader.CONTENT_DISPOSITION.is(name)) {
+        disposition = value;
+      }
+    }
+
+    @Override
+    public void onPartHeaders() {
+      inContent = !isFile;
+    }
+
+    @Override
+    public void onPartContent(Content.Chunk slice) {
+      if (inContent && slice.hasRemaining()) {
+        content.add(slice.getByteBuffer());
+      }
+    }
+
+    @Override
+    public void onPartEnd() {
+      inContent = false;
+    }
+
+    @Override
+    public void onFailure(Throwable cause) {
+      failure = cause;
+    }
+
+    String takeText() {
+      ByteArrayOutputStream text = new ByteArrayOutputStream();
+      while (!content.isEmpty()) {
+        text.writeBytes(BufferUtil.toArray(content.remove()));
+      }
+      return text.toString(UTF_8);
+    }
   }
 
   private static S3Exception malformed(String reason) {

@@ -1,28 +1,30 @@
 package io.sandstore.s3.internal.protocol;
 
-import java.io.ByteArrayInputStream;
-import java.io.InputStreamReader;
-import java.nio.ByteBuffer;
+import org.xml.sax.ext.DefaultHandler2;
+import org.xml.sax.SAXException;
+import org.xml.sax.InputSource;
+import org.xml.sax.Attributes;
+import org.apache.commons.io.input.BOMInputStream;
+import org.apache.commons.io.ByteOrderMark;
+import javax.xml.parsers.SAXParserFactory;
+import javax.xml.parsers.SAXParser;
+import javax.xml.parsers.ParserConfigurationException;
+import javax.xml.XMLConstants;
+import java.io.UnsupportedEncodingException;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
-import java.util.MissingResourceException;
-import javax.xml.stream.XMLInputFactory;
-import javax.xml.stream.XMLStreamConstants;
-import javax.xml.stream.XMLStreamException;
-import javax.xml.stream.XMLStreamReader;
 
 /** XML as S3 speaks it: a text that grows, and small documents without any declarations. */
 public final class Xml {
 
   static final String NAMESPACE = "http://s3.amazonaws.com/doc/2006-03-01/";
   public static final String OWNER = "sandstore";
-  private static final byte[] ORDER_MARK = {(byte) 0xEF, (byte) 0xBB, (byte) 0xBF};
   private static final int DEPTH_MAX = 8;
 
   /** Of one child of a document; it takes more memory than its text. */
@@ -121,19 +123,6 @@ public final class Xml {
     return text.toString().getBytes(StandardCharsets.UTF_8);
   }
 
-  /** Of bytes that are no UTF-8 the parser would print a line each time, past the log. */
-  private static InputStreamReader characters(byte[] document) {
-    int first = document.length < 2 ? 0 : ByteBuffer.wrap(document).getChar();
-    if (first == 0xfeff || first == 0xfffe) { // The decoder consumes the byte order mark.
-      return new InputStreamReader(
-          new ByteArrayInputStream(document), StandardCharsets.UTF_16.newDecoder());
-    }
-    int mark = Arrays.mismatch(document, ORDER_MARK) == ORDER_MARK.length ? ORDER_MARK.length : 0;
-    return new InputStreamReader(
-        new ByteArrayInputStream(document, mark, document.length - mark),
-        StandardCharsets.UTF_8.newDecoder());
-  }
-
   /** Takes a child of a document, with what is in it. */
   public interface Reader {
     void read(Element child) throws S3Exception;
@@ -155,66 +144,103 @@ public final class Xml {
    */
   static void parse(byte[] document, String root, int elementsMax, Reader reader)
       throws S3Exception {
-    XMLInputFactory factory = XMLInputFactory.newFactory();
-    factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
-    factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
-    factory.setProperty(XMLInputFactory.IS_REPLACING_ENTITY_REFERENCES, false);
-    try {
-      XMLStreamReader xml = factory.createXMLStreamReader(characters(document));
-      boolean inRoot = false;
-      int elements = 0;
-      Deque<Element> path = new ArrayDeque<>(); // from a child of the root down
-      while (xml.hasNext()) {
-        switch (xml.next()) {
-          case XMLStreamConstants.START_ELEMENT -> {
-            if (!inRoot) {
-              if (!xml.getLocalName().equals(root)) {
-                throw S3Error.MALFORMED_XML.with("the XML root element must be " + root);
-              }
-              inRoot = true;
-              continue;
-            }
-            elements = path.isEmpty() ? 1 : elements + 1;
-            if (path.size() == DEPTH_MAX || elements > elementsMax) {
-              throw S3Error.MALFORMED_XML.with(
-                  "the XML exceeds the limit of "
-                      + DEPTH_MAX
-                      + " levels or "
-                      + elementsMax
-                      + " elements per entry");
-            }
-            Element element =
-                new Element(xml.getLocalName(), new StringBuilder(), new ArrayList<>());
-            if (!path.isEmpty()) {
-              path.element().children.add(element);
-            }
-            path.push(element);
-          }
-          case XMLStreamConstants.END_ELEMENT -> {
-            if (!path.isEmpty()) { // else it is that of the root
-              Element ended = path.pop();
-              if (path.isEmpty()) {
-                reader.read(ended);
-              }
-            }
-          }
-          case XMLStreamConstants.CHARACTERS, XMLStreamConstants.CDATA -> {
-            if (!path.isEmpty()) {
-              StringBuilder text = path.element().text;
-              if (text.length() + xml.getTextLength() > TEXT_MAX) {
-                throw S3Error.MALFORMED_XML.with(
-                    "an XML text exceeds the limit of " + TEXT_MAX + " characters");
-              }
-              text.append(xml.getText());
-            }
-          }
-          case XMLStreamConstants.DTD, XMLStreamConstants.ENTITY_REFERENCE ->
-              throw S3Error.MALFORMED_XML.with("XML document type declarations are not allowed");
-          default -> {}
+    try (BOMInputStream bytes =
+        BOMInputStream.builder()
+            .setByteArray(document)
+            .setByteOrderMarks(ByteOrderMark.UTF_8, ByteOrderMark.UTF_16LE, ByteOrderMark.UTF_16BE)
+            .get()) {
+      InputSource source = new InputSource(bytes);
+      // The mark overrides the declaration (RFC 7303), which editors leave as it was.
+      source.setEncoding(bytes.getBOMCharsetName());
+      // SAX, because the JDK's StAX parser prints every undecodable document to standard error.
+      SAXParser parser = SAXParserFactory.newDefaultNSInstance().newSAXParser();
+      Children children = new Children(root, elementsMax, reader);
+      parser.setProperty(XMLConstants.ACCESS_EXTERNAL_DTD, "");
+      parser.setProperty("http://xml.org/sax/properties/lexical-handler", children);
+      parser.parse(source, children);
+    } catch (UnsupportedEncodingException e) {
+      throw S3Error.MALFORMED_XML.with("the XML declares an unknown encoding: send UTF-8");
+    } catch (SAXException | IOException e) {
+      throw e.getCause() instanceof S3Exception rejected
+          ? rejected
+          : S3Error.MALFORMED_XML.with(
+              "the request body is not well-formed XML: " + e.getMessage());
+    } catch (ParserConfigurationException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  /** Builds each child of the root within the limits, and passes it to a reader. */
+  private static final class Children extends DefaultHandler2 {
+    private final String root;
+    private final int elementsMax;
+    private final Reader reader;
+
+    /** The open elements below the root, innermost first. */
+    private final Deque<Element> path = new ArrayDeque<>();
+
+    private boolean inRoot;
+    private int elements;
+
+    Children(String root, int elementsMax, Reader reader) {
+      this.root = root;
+      this.elementsMax = elementsMax;
+      this.reader = reader;
+    }
+
+    @Override
+    public void startDTD(String name, String publicId, String systemId) throws SAXException {
+      throw malformed("XML document type declarations are not allowed");
+    }
+
+    @Override
+    public void startElement(String uri, String name, String qualifiedName, Attributes attributes)
+        throws SAXException {
+      if (!inRoot) {
+        if (!name.equals(root)) {
+          throw malformed("the XML root element must be " + root);
+        }
+        inRoot = true;
+        return;
+      }
+      elements = path.isEmpty() ? 1 : elements + 1;
+      if (path.size() == DEPTH_MAX || elements > elementsMax) {
+        throw malformed(
+            "the XML exceeds the limit of %d levels or %d elements per entry"
+                .formatted(DEPTH_MAX, elementsMax));
+      }
+      Element element = new Element(name, new StringBuilder(), new ArrayList<>());
+      if (!path.isEmpty()) {
+        path.element().children.add(element);
+      }
+      path.push(element);
+    }
+
+    @Override
+    public void endElement(String uri, String name, String qualifiedName) throws SAXException {
+      Element ended = path.poll();
+      if (ended != null && path.isEmpty()) {
+        try {
+          reader.read(ended);
+        } catch (S3Exception e) {
+          throw new SAXException(e);
         }
       }
-    } catch (XMLStreamException | MissingResourceException e) { // the JDK lacks some messages
-      throw S3Error.MALFORMED_XML.with("the request body is not well-formed XML");
+    }
+
+    @Override
+    public void characters(char[] characters, int start, int length) throws SAXException {
+      if (!path.isEmpty()) {
+        StringBuilder text = path.element().text;
+        if (text.length() + length > TEXT_MAX) {
+          throw malformed("an XML text exceeds the limit of " + TEXT_MAX + " characters");
+        }
+        text.append(characters, start, length);
+      }
+    }
+
+    private static SAXException malformed(String reason) {
+      return new SAXException(S3Error.MALFORMED_XML.with(reason));
     }
   }
 }

@@ -51,13 +51,28 @@ class XmlTest {
   @Test
   void documentAsWindowsEditorsSaveItIsRead() throws Exception {
     for (String charset : List.of("UTF-8", "UTF-16LE", "UTF-16BE")) {
-      String text =
-          (char) 0xfeff
-              + "<?xml version='1.0' encoding='%s'?>\r\n".formatted(charset.replaceAll(".E$", ""))
-              + "<Delete>\r\n<Object><Key>é</Key></Object>\r\n</Delete>";
-      List<String> keys = new ArrayList<>();
-      Xml.parse(text.getBytes(Charset.forName(charset)), "Delete", o -> keys.add(o.child("Key")));
-      assertThat(keys).as(charset).containsExactly("é");
+      for (String declared : List.of("UTF-8", "UTF-16")) {
+        String text =
+            (char) 0xfeff
+                + "<?xml version='1.0' encoding='%s'?>\r\n".formatted(declared)
+                + "<Delete>\r\n<Object><Key>é</Key></Object>\r\n</Delete>";
+        List<String> keys = new ArrayList<>();
+        Xml.parse(text.getBytes(Charset.forName(charset)), "Delete", o -> keys.add(o.child("Key")));
+        assertThat(keys).as("%s declared as %s", charset, declared).containsExactly("é");
+      }
     }
+  }
+
+  @Test
+  void errorNamesBadBytesAndUnknownEncodings() {
+    byte[] latin1 = "<Delete>café</Delete>".getBytes(StandardCharsets.ISO_8859_1);
+    assertThatThrownBy(() -> Xml.parse(latin1, "Delete", _ -> {}))
+        .isInstanceOf(S3Exception.class)
+        .hasMessageContaining("UTF-8");
+    assertThatThrownBy(() -> parse("<?xml version='1.0' encoding='other'?><Delete/>"))
+        .isInstanceOf(S3Exception.class)
+        .hasMessageContaining("unknown encoding");
+    assertThatThrownBy(() -> parse("<!DOCTYPE Delete SYSTEM 'missing.dtd'><Delete/>"))
+        .hasMessageContaining("type declarations are not allowed");
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.server;
 
+import java.util.List;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -65,6 +66,45 @@ class FormTest {
   }
 
   @Test
+  void valuesThatStartLikeTheBoundaryArriveIntact() throws Exception {
+    for (String value : List.of("", "-", "--edg", "-x", "--edgx\r\n-", "\r", "\n")) {
+      FormReader form = reader(head(value) + value + END, 1);
+      assertThat(form.fields()).isEqualTo(Map.of("key", value));
+      assertThat(form.file(0, 99).readAllBytes()).asString(UTF_8).isEqualTo(value);
+    }
+  }
+
+  @Test
+  void boundaryIsFoundAtEveryOffsetInAChunk() throws Exception {
+    for (String tail : List.of("", "\r", "\r\r", "\r\n", "\r\n--edg", "\r\n--edgx")) {
+      for (int length = (16 << 10) - 20; length < (16 << 10) + 2; length++) {
+        String file = "x".repeat(length) + tail;
+        assertThat(file(head("k") + file + END, 0, 1 << 20)).asString(UTF_8).isEqualTo(file);
+      }
+    }
+  }
+
+  @Test
+  void partsAfterTheFileAreIgnored() throws Exception {
+    for (String rest : List.of("\r\n" + head("k") + "other" + END, "\r\n--edge\r\n\0")) {
+      assertThat(file(head("k") + "abc" + rest, 0, 9)).asString(UTF_8).isEqualTo("abc");
+    }
+  }
+
+  @Test
+  void boundaryAfterABareLineFeedNeverTruncatesTheFile() {
+    assertThatThrownBy(() -> file(head("k") + "abc\n--edge--\r\ndef" + END, 0, 99))
+        .isInstanceOf(S3Exception.class)
+        .hasMessageContaining("LF-only");
+  }
+
+  @Test
+  void formWithoutAFileIsRejected() {
+    assertThatThrownBy(() -> file(head("k").replace("name=file", "name=b") + END, 0, 9))
+        .hasMessageContaining("needs a field named file");
+  }
+
+  @Test
   void truncatedFormIsRejected() {
     String whole = head("k") + "abc\r\n--edge";
     for (int length = 0; length < whole.length(); length++) {
@@ -75,7 +115,7 @@ class FormTest {
 
   @Test
   void sizesOfFieldsAndFileAreBounded() throws Exception {
-    int room = FormReader.FIELD_BYTES_MAX - 2 - head("").getBytes(UTF_8).length;
+    int room = FormReader.FIELD_BYTES_MAX - head("").getBytes(UTF_8).length;
     assertThat(file(head("k".repeat(room)) + "abc" + END, 3, 3)).hasSize(3);
     assertThatThrownBy(() -> file(head("k".repeat(room + 1)) + END, 0, 3))
         .hasMessageContaining("fields before the file exceed");
