@@ -158,6 +158,8 @@ class ArchitectureTest {
     noClasses()
         .that()
         .resideOutsideOfPackage("io.sandstore.client.internal.merge..")
+        .and()
+        .haveNameNotMatching(".*\\.UnifiedDiff(\\$.*)?")
         .should()
         .dependOnClassesThat()
         .resideInAPackage("org.eclipse.jgit..")

@@ -1,34 +1,48 @@
 package io.sandstore.cli;
 
+import java.util.Set;
+import java.util.HashSet;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.TextFile;
 import io.sandstore.text.internal.ShellSyntax;
 import java.io.File;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.StreamTokenizer;
 import java.io.StringReader;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.stream.Stream;
 
 /**
- * Decides whether {@code @FILE} stands for the arguments in a local file, or is a name such as
- * {@code @types}. It is a name after {@code --}, and if there is no such local file.
+ * Replaces {@code @FILE} with the arguments in a local file. It stays a name, such as {@code
+ * @types}, after {@code --} and if there is no such local file. The syntax is picocli's, which
+ * cannot read the files itself because it misreads a byte order mark.
  */
 final class ArgumentFiles {
+  private static final int BYTES_MAX = 1 << 30;
+  private static final char UNDECODABLE = 0xfffd;
 
   private ArgumentFiles() {}
 
+  /**
+   * Returns the arguments with those of their files.
+   *
+   * @throws IllegalArgumentException if a file is not text
+   */
+  static String[] expand(String[] args) throws IOException {
+    if (!areUsed(args)) {
+      return args;
+    }
+    List<String> expanded = new ArrayList<>();
+    for (String argument : args) {
+      add(argument, expanded, new HashSet<>());
+    }
+    return expanded.toArray(String[]::new);
+  }
+
   /** Returns true if the arguments refer to local files, and none of those follows {@code --}. */
-  static boolean areUsed(String[] args) {
+  private static boolean areUsed(String[] args) {
     boolean used = false;
     boolean onlyNames = false;
     for (String argument : args) {
@@ -38,70 +52,56 @@ final class ArgumentFiles {
           return false;
         }
         used = true;
-        warnOfShellSyntax(Path.of(argument.substring(1)));
       }
     }
     return used;
   }
 
-  /** Expands the files that start with a byte order mark, which picocli would misread. */
-  static String[] expandMarked(String[] args) {
-    if (Arrays.stream(args).noneMatch(ArgumentFiles::isMarked) || !areUsed(args)) {
-      return args;
-    }
-    return Arrays.stream(args)
-        .flatMap(argument -> isMarked(argument) ? words(argument).stream() : Stream.of(argument))
-        .toArray(String[]::new);
-  }
-
-  private static boolean isMarked(String argument) {
-    if (!refersToLocalFile(argument) || !new File(argument.substring(1)).isFile()) {
-      return false; // A pipe can be read only once.
-    }
-    try (InputStream in = Files.newInputStream(Path.of(argument.substring(1)))) {
-      return HexFormat.of().formatHex(in.readNBytes(4)).matches("(efbbbf|fffe|feff|0000feff).*");
-    } catch (IOException _) {
-      return false; // The argument parser reports an unreadable file.
-    }
-  }
-
-  /** Splits a file by picocli's rules. */
-  private static List<String> words(String argument) {
-    try {
-      byte[] bytes = Files.readAllBytes(Path.of(argument.substring(1)));
-      String text = String.join("\n", TextFile.decode(argument, bytes, bytes.length));
-      StreamTokenizer tokens = new StreamTokenizer(new StringReader(text));
-      tokens.resetSyntax();
-      tokens.wordChars(' ' + 1, 255);
-      tokens.whitespaceChars(0, ' ');
-      tokens.quoteChar('"');
-      tokens.quoteChar('\'');
-      tokens.commentChar('#');
-      List<String> words = new ArrayList<>();
-      while (tokens.nextToken() != StreamTokenizer.TT_EOF) {
-        words.add(tokens.sval);
+  /** A file may refer to other files, each of which is read once. */
+  private static void add(String argument, List<String> expanded, Set<Path> read)
+      throws IOException {
+    if (argument.startsWith("@@")) {
+      expanded.add(argument.substring(1));
+    } else if (!refersToLocalFile(argument)) {
+      expanded.add(argument);
+    } else {
+      Path file = Path.of(argument.substring(1));
+      if (read.add(file.toAbsolutePath())) {
+        for (String word : words(file)) {
+          add(word, expanded, read);
+        }
       }
-      return words;
-    } catch (IOException _) {
-      return List.of(argument); // The argument parser reports an unreadable file.
     }
   }
 
-  /** Only warns, because a list of names may well contain {@code Outer$Inner.class}. */
-  private static void warnOfShellSyntax(Path file) {
-    if (!Files.isRegularFile(file)) {
-      return; // A pipe can be read only once.
+  private static List<String> words(Path file) throws IOException {
+    List<String> lines = TextFile.read(file, BYTES_MAX);
+    // Only a warning, because a list of names may well contain Outer$Inner.class.
+    if (lines.stream().anyMatch(ArgumentFiles::hasShellSyntax)) {
+      Output.warn("$, ` and ~ in " + Escapes.value(file.toString()) + " are not expanded");
     }
-    try (Stream<String> lines = Files.lines(file, StandardCharsets.ISO_8859_1)) {
-      if (lines.anyMatch(
-          line ->
-              !line.startsWith("#")
-                  && (ShellSyntax.hasSubstitution(line) || line.matches("(.*[\\s=])?~/.*")))) {
-        Output.warn("$, ` and ~ in " + Escapes.value(file.toString()) + " are not expanded");
+    StreamTokenizer tokens = new StreamTokenizer(new StringReader(String.join("\n", lines)));
+    tokens.resetSyntax();
+    tokens.wordChars(' ' + 1, 255);
+    tokens.whitespaceChars(0, ' ');
+    tokens.quoteChar('"');
+    tokens.quoteChar('\'');
+    tokens.commentChar('#');
+    List<String> words = new ArrayList<>();
+    while (tokens.nextToken() != StreamTokenizer.TT_EOF) {
+      if (tokens.sval.indexOf(UNDECODABLE) >= 0) {
+        throw new IllegalArgumentException(
+            "%s: the file is not valid UTF-8 in line %d: save it as UTF-8"
+                .formatted(file, tokens.lineno()));
       }
-    } catch (IOException | UncheckedIOException _) {
-      // The argument parser reports an unreadable file.
+      words.add(tokens.sval);
     }
+    return words;
+  }
+
+  private static boolean hasShellSyntax(String line) {
+    return !line.startsWith("#")
+        && (ShellSyntax.hasSubstitution(line) || line.matches("(.*[\\s=])?~/.*"));
   }
 
   private static boolean refersToLocalFile(String argument) {

@@ -66,7 +66,13 @@ public final class Main {
 
   /** Runs one command and returns its exit code. */
   static int run(String[] typed) {
-    String[] args = ArgumentFiles.expandMarked(typed);
+    String[] args;
+    try {
+      args = ArgumentFiles.expand(typed);
+    } catch (IOException | IllegalArgumentException e) {
+      System.err.println("sandstore: " + ErrorText.of(e));
+      return ExitCode.of(e).number();
+    }
     return asksForOverview(args)
         ? overview()
         : commandLine(args).setExecutionStrategy(Main::execute).execute(args);
@@ -103,7 +109,7 @@ public final class Main {
   static CommandLine commandLine(String[] args) {
     CommandLine line = root();
     Commands.addCalled(line, args);
-    return configured(line).setExpandAtFiles(ArgumentFiles.areUsed(args));
+    return configured(line);
   }
 
   /** With all commands. */

@@ -1,7 +1,10 @@
 package io.sandstore.cli;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.cli.internal.output.ExitCode;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
@@ -20,7 +23,8 @@ class ArgumentFilesTest {
     return "@" + Files.writeString(directory.resolve("file"), contents);
   }
 
-  private static List<String> removed(String... words) {
+  private static List<String> removed(String... typed) throws IOException {
+    String[] words = ArgumentFiles.expand(typed);
     return Main.commandLine(words)
         .parseArgs(words)
         .subcommand()
@@ -48,6 +52,19 @@ class ArgumentFilesTest {
     assertThat(removed("rm", "--", afterOptions)).containsExactly(afterOptions);
   }
 
+  @Test
+  void filesNestWithoutLoopsAndTwoAtSignsEscape() throws IOException {
+    Path inner = Files.writeString(directory.resolve("inner"), "/b @" + directory.resolve("file"));
+    assertThat(removed("rm", argument("/a @" + inner + " @@c"))).containsExactly("/a", "/b", "@c");
+  }
+
+  @Test
+  void undecodableArgumentIsRejectedWithItsLine() throws IOException {
+    Path file = Files.writeString(directory.resolve("list"), "# café\n/a\n/café", ISO_8859_1);
+    assertThatThrownBy(() -> removed("rm", "@" + file)).hasMessageContaining("UTF-8 in line 3");
+    assertThat(Main.run(new String[] {"ratios", "@" + file})).isEqualTo(ExitCode.USAGE.number());
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
   void optionAfterAByteOrderMarkIsAnOption(String charset) throws IOException {
@@ -61,9 +78,9 @@ class ArgumentFilesTest {
     String list = "/é # comment\r\n'/a b' \"/c#d\"\r\n/日本";
     List<String> plain = removed("rm", argument(list));
     String marked = argument((char) 0xfeff + list);
-    assertThat(removed(ArgumentFiles.expandMarked(new String[] {"rm", marked})))
+    assertThat(removed("rm", marked))
         .hasSize(4)
         .isEqualTo(plain);
-    assertThat(ArgumentFiles.expandMarked(new String[] {"rm", "--", marked})).endsWith(marked);
+    assertThat(ArgumentFiles.expand(new String[] {"rm", "--", marked})).endsWith(marked);
   }
 }

@@ -1,28 +1,31 @@
 package io.sandstore.cli.internal.output;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import org.eclipse.jgit.diff.SequenceComparator;
+import org.eclipse.jgit.diff.RawTextComparator;
+import org.eclipse.jgit.diff.RawText;
+import org.eclipse.jgit.diff.MyersDiff;
+import org.eclipse.jgit.diff.EditList;
+import org.eclipse.jgit.diff.Edit;
+import org.eclipse.jgit.diff.DiffFormatter;
+import org.jspecify.annotations.Nullable;
+import java.util.Arrays;
+import java.io.UncheckedIOException;
+import java.io.OutputStream;
+import java.io.IOException;
+import java.io.ByteArrayOutputStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.github.difflib.DiffUtils;
-import com.github.difflib.UnifiedDiffUtils;
-import com.github.difflib.algorithm.DiffAlgorithmListener;
-import com.github.difflib.patch.ChangeDelta;
-import com.github.difflib.patch.Chunk;
-import com.github.difflib.patch.Patch;
 import io.sandstore.text.Escapes;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 
 /** Formats the difference of two texts as {@code patch} and {@code git apply} read it. */
 public final class UnifiedDiff {
-  private static final int CONTEXT_LINES = 3;
-
-  /** The search is quadratic in the added and removed lines. Beyond this, all are replaced. */
+  /** If the numbers of lines differ by more, all lines are replaced without a search. */
   static final int EDITS_MAX = 4000;
 
-  /** Among repeated lines, each edit can also cost a pass over both texts. */
-  private static final int COMPARISONS_MAX = 1_000_000_000;
+  /** The search is quadratic in the added and removed lines. Beyond this, all are replaced. */
+  private static final int COMPARISONS_MAX = 50_000_000;
 
   private UnifiedDiff() {}
 
@@ -32,61 +35,75 @@ public final class UnifiedDiff {
    */
   public static byte[] of(
       Optional<String> oldName, byte[] oldText, Optional<String> newName, byte[] newText) {
-    List<String> before = lines(oldText);
-    List<String> after = lines(newText);
-    List<String> output =
-        UnifiedDiffUtils.generateUnifiedDiff(
-            header(oldName), header(newName), before, patch(before, after), CONTEXT_LINES);
-    StringBuilder text = new StringBuilder();
-    for (int i = 0; i < output.size(); i++) {
-      String line = output.get(i);
-      if (i < 2 || line.startsWith("@@")) {
-        // The library numbers an empty file from 1, and patch(1) from 0.
-        text.append(i < 2 ? line : line.replaceAll("([-+])1,0 ", "$10,0 ")).append('\n');
-      } else {
-        text.append(line).append(line.endsWith("\n") ? "" : "\n\\ No newline at end of file\n");
-      }
+    if (Arrays.equals(oldText, newText)) {
+      return new byte[0];
     }
-    return text.toString().getBytes(ISO_8859_1);
+    RawText before = new RawText(oldText);
+    RawText after = new RawText(newText);
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    out.writeBytes(("--- " + header(oldName) + "\n+++ " + header(newName) + "\n").getBytes(UTF_8));
+    try (DiffFormatter hunks = new Hunks(out)) {
+      hunks.format(edits(before, after), before, after);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return out.toByteArray();
   }
 
-  /** Lines have one character per byte. They keep their ends, so a change of those differs. */
-  private static List<String> lines(byte[] text) {
-    return text.length == 0 ? List.of() : List.of(new String(text, ISO_8859_1).split("(?<=\n)"));
-  }
-
-  private static Patch<String> patch(List<String> before, List<String> after) {
+  private static EditList edits(RawText before, RawText after) {
+    EditList whole = EditList.singleton(new Edit(0, before.size(), 0, after.size()));
     try {
-      int lines = Math.max(1, before.size() + after.size());
-      return DiffUtils.diff(
-          before, after, new EditLimit(Math.min(EDITS_MAX, COMPARISONS_MAX / lines)));
+      return Math.abs(before.size() - after.size()) > EDITS_MAX
+          ? whole
+          : MyersDiff.INSTANCE.diff(new BoundedComparator(), before, after);
     } catch (CancellationException tooDifferent) {
-      Patch<String> whole = new Patch<>();
-      whole.addDelta(new ChangeDelta<>(new Chunk<>(0, before), new Chunk<>(0, after)));
       return whole;
     }
   }
 
-  private record EditLimit(int editsMax) implements DiffAlgorithmListener {
-    @Override
-    public void diffStart() {}
+  /** Compares lines with their ends, and cancels the search after {@link #COMPARISONS_MAX}. */
+  private static final class BoundedComparator extends SequenceComparator<RawText> {
+    private int comparisons;
 
     @Override
-    public void diffStep(int edits, int max) {
-      if (edits > editsMax) {
+    public boolean equals(RawText a, int lineOfA, RawText b, int lineOfB) {
+      if (++comparisons > COMPARISONS_MAX) {
         throw new CancellationException();
       }
+      return RawTextComparator.DEFAULT.equals(a, lineOfA, b, lineOfB);
+    }
+
+    /** Constant, because JGit does not call {@link #equals} for lines whose hashes differ. */
+    @Override
+    public int hash(RawText text, int line) {
+      return 0;
+    }
+  }
+
+  /** Gives every range its length, which JGit omits if it is 1. */
+  private static final class Hunks extends DiffFormatter {
+    Hunks(OutputStream out) {
+      super(out);
     }
 
     @Override
-    public void diffEnd() {}
+    protected void writeHunkHeader(
+        int oldStart, int oldEnd, int newStart, int newEnd, @Nullable String function)
+        throws IOException {
+      String header = "@@ -" + range(oldStart, oldEnd) + " +" + range(newStart, newEnd) + " @@\n";
+      getOutputStream().write(header.getBytes(UTF_8));
+    }
+
+    private static String range(int start, int end) {
+      return (start == end ? start : start + 1) + "," + (end - start);
+    }
   }
 
   /** Quotes an unusual name as C and git do, so that it cannot pass for lines of the patch. */
   private static String header(Optional<String> file) {
     String name = file.orElse("/dev/null");
     if (Escapes.value(name).equals(name) && !name.matches(".*[ \"\\\\].*")) {
-      return new String(name.getBytes(UTF_8), ISO_8859_1);
+      return name;
     }
     StringBuilder quoted = new StringBuilder("\"");
     for (byte each : name.getBytes(UTF_8)) {

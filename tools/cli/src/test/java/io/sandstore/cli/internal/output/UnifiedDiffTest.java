@@ -65,11 +65,17 @@ class UnifiedDiffTest {
   }
 
   @Test
-  void editLimitIsLowerForFilesWithManyLines() {
+  void fewEditsAmongRepeatedLinesStayExact() {
     String same = "0\n".repeat(200_000);
     assertThat(diff(same, same + "1\n".repeat(100))).contains("@@ -199998,3 +199998,103 @@");
-    assertThat(diff(same, same + "1\n".repeat(3000)).lines().skip(2).findFirst())
-        .contains("@@ -1,200000 +1,203000 @@");
+  }
+
+  @Test
+  void aboveTheComparisonLimitAllLinesAreReplaced() {
+    String old = "kept\n" + "0\n".repeat(2000);
+    assertThat(diff(old, old.replace('0', '1')).lines().skip(3).findFirst()).contains(" kept");
+    old = "kept\n" + "0\n".repeat(200_000);
+    assertThat(diff(old, old.replace('0', '1')).lines().skip(3).findFirst()).contains("-kept");
   }
 
   @ParameterizedTest
