@@ -1,7 +1,8 @@
 package io.sandstore.mcp;
 
+import static java.util.stream.Collectors.joining;
+import io.sandstore.text.internal.ShellPattern;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.text.internal.Wildcards;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -9,15 +10,15 @@ import java.util.List;
 /**
  * A file pattern with {@code *}, {@code ?}, alternatives in braces and {@code **} for any number of
  * directories. A pattern without a slash matches names at any depth; one with a slash matches the
- * whole relative path. Uses no regular expressions, so that no pattern takes exponential time.
+ * whole relative path.
  */
 final class Glob {
   static final int CHARS_MAX = 1024;
   static final int ALTERNATIVES_MAX = 64;
   private static final String ANY_DEPTH = "**";
 
-  /** The patterns without braces, each split into names. */
-  private final List<List<String>> alternatives = new ArrayList<>();
+  /** The patterns without braces. Each name in them ends with a slash. */
+  private final List<ShellPattern> alternatives = new ArrayList<>();
 
   /** The empty pattern matches everything. */
   Glob(String pattern) throws PosixException {
@@ -75,35 +76,19 @@ final class Glob {
       throw Arguments.invalid(
           "argument name cannot start with '/' or contain '..': give the directory as path");
     }
-    alternatives.add(
-        pattern.contains("/") ? names : List.of(ANY_DEPTH, pattern.isEmpty() ? "*" : pattern));
+    List<String> all =
+        pattern.contains("/") ? names : List.of(ANY_DEPTH, pattern.isEmpty() ? "*" : pattern);
+    alternatives.add(new ShellPattern(all.stream().map(Glob::translate).collect(joining())));
+  }
+
+  /** Brackets and backslashes are literal, and only a whole name of two stars spans directories. */
+  private static String translate(String name) {
+    String literal = name.replace("\\", "\\\\").replace("[", "\\[");
+    return (name.equals(ANY_DEPTH) ? name : literal.replaceAll("\\*+", "*")) + "/";
   }
 
   boolean matches(String relativePath) {
-    String[] names = relativePath.split("/", -1);
-    return alternatives.stream().anyMatch(pattern -> matches(pattern, names));
-  }
-
-  /** Backtracks only to the last {@code **}, as {@link Wildcards} does to the last star. */
-  private static boolean matches(List<String> pattern, String[] names) {
-    int p = 0;
-    int n = 0;
-    int afterAny = -1;
-    int anyEnd = 0;
-    while (n < names.length) {
-      if (p < pattern.size() && pattern.get(p).equals(ANY_DEPTH)) {
-        afterAny = ++p;
-        anyEnd = n;
-      } else if (p < pattern.size() && Wildcards.matches(pattern.get(p), names[n])) {
-        p++;
-        n++;
-      } else if (afterAny >= 0) {
-        p = afterAny;
-        n = ++anyEnd;
-      } else {
-        return false;
-      }
-    }
-    return pattern.subList(p, pattern.size()).stream().allMatch(ANY_DEPTH::equals);
+    String names = relativePath + "/";
+    return alternatives.stream().anyMatch(pattern -> pattern.matches(names));
   }
 }

@@ -1,9 +1,9 @@
 package io.sandstore.mcp;
 
+import io.sandstore.text.internal.ShellPattern;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.text.internal.Wildcards;
 import java.io.IOException;
 import java.util.List;
 import java.util.Random;
@@ -58,7 +58,7 @@ class MatchingTest {
       String text = word("ab", 16);
       String glob = word("ab*?", 6);
       String separator = word("ab", 5);
-      assertThat(Wildcards.matches(glob, text))
+      assertThat(ShellPattern.ofWildcards(glob).matches(text))
           .as("%s on %s", glob, text)
           .isEqualTo(text.matches(glob.replace("?", ".").replace("*", ".*")));
       assertThat(new LiteralSplitter(separator).split(text))

@@ -30,6 +30,19 @@ public final class ShellPattern {
     }
   }
 
+  /**
+   * Returns a pattern as in a bucket policy: {@code *} and {@code ?} also match slashes, and all
+   * other characters are literal.
+   */
+  public static ShellPattern ofWildcards(String pattern) {
+    ShellPattern parsed = new ShellPattern("");
+    for (int each : pattern.codePoints().toArray()) {
+      IntPredicate accepts = each == '*' || each == '?' ? _ -> true : c -> c == each;
+      parsed.tokens.add(new Token(each == '*' ? Repeat.ANY_NUMBER : Repeat.ONCE, accepts));
+    }
+    return parsed;
+  }
+
   /** Adds the token at an index, and returns the index after it. */
   private int parse(String pattern, int at) {
     char first = pattern.charAt(at);

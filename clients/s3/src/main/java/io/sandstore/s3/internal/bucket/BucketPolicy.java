@@ -1,10 +1,10 @@
 package io.sandstore.s3.internal.bucket;
 
+import io.sandstore.text.internal.ShellPattern;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.sandstore.s3.internal.protocol.Json;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
-import io.sandstore.text.internal.Wildcards;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -54,7 +54,7 @@ public final class BucketPolicy {
       return actual.length() <= MATCHED_LENGTH_MAX
           && values.stream()
               .anyMatch(
-                  value -> wildcards ? Wildcards.matches(value, actual) : value.equals(actual));
+                  value -> wildcards ? ShellPattern.ofWildcards(value).matches(actual) : value.equals(actual));
     }
   }
 
@@ -95,7 +95,7 @@ public final class BucketPolicy {
             .filter(
                 s -> s.conditions.stream().allMatch(c -> action.isListing() && c.holds(parameters)))
             .flatMap(s -> s.resources.stream())
-            .anyMatch(pattern -> Wildcards.matches(pattern, resource));
+            .anyMatch(pattern -> ShellPattern.ofWildcards(pattern).matches(resource));
   }
 
   private Statement statement(JsonNode node) throws S3Exception {
@@ -140,7 +140,7 @@ public final class BucketPolicy {
   }
 
   private boolean applies(Action action, String resource) {
-    return action.isOnObject() ? !resource.equals(bucket) : Wildcards.matches(resource, bucket);
+    return action.isOnObject() ? !resource.equals(bucket) : ShellPattern.ofWildcards(resource).matches(bucket);
   }
 
   private static void requireEveryone(JsonNode principal) throws S3Exception {
