@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.backup.internal.format.BackupFiles;
 import io.sandstore.backup.internal.format.Bounds;
 import io.sandstore.backup.internal.format.FileCipher;
@@ -7,8 +8,6 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -42,15 +41,7 @@ public final class EncryptedPlace implements BackupPlace {
   /** The encrypted sizes, which show where a file must end; -1 for a missing file. */
   private final Map<String, Long> sizes = new ConcurrentHashMap<>();
 
-  @SuppressWarnings("serial")
-  private final Map<String, byte[]> headers =
-      Collections.synchronizedMap(
-          new LinkedHashMap<>(HEADERS_MAX, 0.75f, true) {
-            @Override
-            protected boolean removeEldestEntry(Map.Entry<String, byte[]> eldest) {
-              return size() > HEADERS_MAX;
-            }
-          });
+  private final LruMap<String, byte[]> headers = new LruMap<>(HEADERS_MAX);
 
   private EncryptedPlace(BackupPlace place, byte[] key) {
     this.place = place;
@@ -167,7 +158,7 @@ public final class EncryptedPlace implements BackupPlace {
     if (length == 0) {
       return new byte[0];
     }
-    byte[] header = headers.get(name);
+    byte[] header = headers.get(name).orElse(null);
     if (header == null) {
       header = place.read(PREFIX + name, 0, FileCipher.HEADER_BYTES);
     }

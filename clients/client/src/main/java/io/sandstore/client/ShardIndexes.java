@@ -1,10 +1,10 @@
 package io.sandstore.client;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import java.io.IOException;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -33,9 +33,7 @@ final class ShardIndexes {
 
   private volatile Loader loader = ShardIndex::scan;
 
-  private final long bytesMax;
-  private final LinkedHashMap<Object, ShardIndex> indexes = new LinkedHashMap<>(16, 0.75f, true);
-  private long bytes;
+  private final LruMap<Object, ShardIndex> indexes;
 
   /** Why shards cannot be indexed, so that each of their items does not scan them again. */
   private final Map<Object, Fault> invalid = new ConcurrentHashMap<>();
@@ -45,11 +43,11 @@ final class ShardIndexes {
       Stream.generate(ReentrantLock::new).limit(3).toList();
 
   ShardIndexes(long bytesMax) {
-    this.bytesMax = bytesMax;
+    this.indexes = new LruMap<>(bytesMax, ShardIndex::heapBytes);
   }
 
-  synchronized Optional<ShardIndex> find(Object version) {
-    return Optional.ofNullable(indexes.get(version));
+  Optional<ShardIndex> find(Object version) {
+    return indexes.get(version);
   }
 
   void loadWith(Loader newLoader) {
@@ -69,7 +67,7 @@ final class ShardIndexes {
     lock.lock();
     try {
       cached = find(version);
-      return cached.isPresent() ? cached.get() : add(version, unlessInvalid(version, scan));
+      return cached.isPresent() ? cached.get() : indexes.getOrPut(version, unlessInvalid(version, scan));
     } finally {
       lock.unlock();
     }
@@ -91,14 +89,5 @@ final class ShardIndexes {
       }
       throw e;
     }
-  }
-
-  private synchronized ShardIndex add(Object version, ShardIndex index) {
-    indexes.put(version, index);
-    bytes += index.heapBytes();
-    while (bytes > bytesMax && indexes.size() > 1) {
-      bytes -= indexes.pollFirstEntry().getValue().heapBytes();
-    }
-    return index;
   }
 }

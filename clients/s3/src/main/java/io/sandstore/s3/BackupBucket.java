@@ -1,5 +1,6 @@
 package io.sandstore.s3;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.RepositoryUnavailableException;
@@ -10,7 +11,6 @@ import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
@@ -109,16 +109,8 @@ public final class BackupBucket implements BackupPlace {
   /** Empty, or ends with a slash. */
   private final String prefix;
 
-  private final LinkedHashMap<Chunk, Long> smallReads = new LinkedHashMap<>(16, 0.75f, true);
-
-  @SuppressWarnings("serial")
-  private final Map<Chunk, CompletableFuture<byte[]>> chunks =
-      new LinkedHashMap<>(CHUNKS_KEPT, 0.75f, true) {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Chunk, CompletableFuture<byte[]>> eldest) {
-          return size() > CHUNKS_KEPT;
-        }
-      };
+  private final LruMap<Chunk, Long> smallReads = new LruMap<>(COUNTED_CHUNKS_MAX);
+  private final LruMap<Chunk, CompletableFuture<byte[]>> chunks = new LruMap<>(CHUNKS_KEPT);
 
   /**
    * @param place {@code BUCKET} or {@code BUCKET/PREFIX}
@@ -175,9 +167,7 @@ public final class BackupBucket implements BackupPlace {
   @Override
   public void delete(String name) throws IOException {
     change(() -> client.delete(prefix + name));
-    synchronized (chunks) {
-      chunks.keySet().removeIf(chunk -> chunk.name.equals(name));
-    }
+    chunks.removeIf((chunk, _) -> chunk.name.equals(name));
   }
 
   @Override
@@ -203,11 +193,8 @@ public final class BackupBucket implements BackupPlace {
   /** Returns the number of recent small reads of a chunk, including this one. */
   private long countSmallRead(Chunk chunk) {
     synchronized (smallReads) {
-      long count = smallReads.getOrDefault(chunk, 0L) + 1;
+      long count = smallReads.get(chunk).orElse(0L) + 1;
       smallReads.put(chunk, count);
-      if (smallReads.size() > COUNTED_CHUNKS_MAX) {
-        smallReads.pollFirstEntry();
-      }
       return count;
     }
   }
@@ -215,17 +202,12 @@ public final class BackupBucket implements BackupPlace {
   /** Whoever needs it first gets it for all. */
   private byte[] chunk(Chunk chunk) throws IOException {
     CompletableFuture<byte[]> mine = new CompletableFuture<>();
-    CompletableFuture<byte[]> known;
-    synchronized (chunks) {
-      known = chunks.putIfAbsent(chunk, mine);
-    }
-    if (known == null) {
+    CompletableFuture<byte[]> known = chunks.getOrPut(chunk, mine);
+    if (known.equals(mine)) {
       try {
         mine.complete(get(chunk.name, chunk.number * CHUNK_BYTES, CHUNK_BYTES));
       } catch (IOException | RuntimeException e) {
-        synchronized (chunks) {
-          chunks.remove(chunk, mine);
-        }
+        chunks.removeIf((_, read) -> read.equals(mine));
         mine.completeExceptionally(e);
         throw e;
       }

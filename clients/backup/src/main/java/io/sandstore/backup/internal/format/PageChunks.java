@@ -1,12 +1,12 @@
 package io.sandstore.backup.internal.format;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.wire.BackupFile;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -24,7 +24,7 @@ final class PageChunks {
 
   private final BackupPlace place;
   private final Map<String, Long> sizes = new HashMap<>();
-  private final LinkedHashMap<Key, byte[]> chunks = new LinkedHashMap<>(16, 0.75f, true);
+  private final LruMap<Key, byte[]> chunks = new LruMap<>(CHUNKS_MAX);
 
   PageChunks(BackupPlace place) {
     this.place = place;
@@ -55,7 +55,7 @@ final class PageChunks {
   }
 
   private byte[] chunk(Key key, int length) throws IOException {
-    byte[] chunk = chunks.get(key);
+    byte[] chunk = chunks.get(key).orElse(null);
     if (chunk == null) {
       try {
         chunk = place.read(key.file, key.start, length);
@@ -63,9 +63,6 @@ final class PageChunks {
         chunk = new byte[0]; // Some of its pages may be intact.
       }
       chunks.put(key, chunk);
-      if (chunks.size() > CHUNKS_MAX) {
-        chunks.pollFirstEntry();
-      }
     }
     return chunk;
   }

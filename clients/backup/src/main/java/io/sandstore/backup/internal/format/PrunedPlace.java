@@ -1,5 +1,7 @@
 package io.sandstore.backup.internal.format;
 
+import java.util.Optional;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.Parallel;
@@ -10,7 +12,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -92,7 +93,7 @@ public final class PrunedPlace implements BackupPlace {
   private final Map<String, Copy> current = new ConcurrentHashMap<>();
   private final Set<String> failed = new HashSet<>();
   private final Set<String> damage = ConcurrentHashMap.newKeySet();
-  private final LinkedHashMap<Copy, Layout> layouts = new LinkedHashMap<>(16, 0.75f, true);
+  private final LruMap<Copy, Layout> layouts = new LruMap<>(LAYOUTS_MAX);
 
   public PrunedPlace(BackupPlace place) {
     this.place = place;
@@ -260,20 +261,10 @@ public final class PrunedPlace implements BackupPlace {
   }
 
   private Layout layout(Copy copy) throws IOException {
-    synchronized (layouts) {
-      Layout cached = layouts.get(copy);
-      if (cached != null) {
-        return cached;
-      }
-    }
-    Layout layout = new Layout(copy, index(copy));
-    synchronized (layouts) {
-      layouts.put(copy, layout);
-      if (layouts.size() > LAYOUTS_MAX) {
-        layouts.pollFirstEntry();
-      }
-    }
-    return layout;
+    Optional<Layout> cached = layouts.get(copy);
+    return cached.isPresent()
+        ? cached.get()
+        : layouts.getOrPut(copy, new Layout(copy, index(copy)));
   }
 
   /** Reads the first intact index of a pruned copy. */

@@ -1,14 +1,13 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.collection.internal.LruMap;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.wire.Extent;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Pieces of blocks that readers of a few bytes at a time came back to, of all files of a client.
@@ -38,13 +37,10 @@ public final class ReadPieces {
   private static final long BYTES_MAX = 64 << 20;
 
   private final ClusterClient cluster;
-  private final long bytesMax;
-  private final LinkedHashMap<Piece, byte[]> pieces = new LinkedHashMap<>(16, 0.75f, true);
+  private final LruMap<Piece, byte[]> pieces;
 
   /** What was read from once and is not kept. */
   private final LinkedHashSet<Piece> touched = new LinkedHashSet<>();
-
-  private long bytes;
 
   public ReadPieces(ClusterClient cluster) {
     this(cluster, Math.clamp(Runtime.getRuntime().maxMemory() / 16, BYTES_MIN, BYTES_MAX));
@@ -55,7 +51,7 @@ public final class ReadPieces {
    */
   public ReadPieces(ClusterClient cluster, long bytesMax) {
     this.cluster = cluster;
-    this.bytesMax = bytesMax;
+    this.pieces = new LruMap<>(bytesMax, ReadPieces::weight);
   }
 
   /**
@@ -71,14 +67,14 @@ public final class ReadPieces {
       int first = Math.max(start, extent.getBlockOffset());
       Piece piece = new Piece(extent.getBlock(), first, Math.min(start + PIECE_BYTES, end));
       int count = Math.min(to, piece.to) - at;
-      byte[] known = find(piece);
+      byte[] known = pieces.get(piece).orElse(null);
       if (known == null && isNew(piece) && !goesOn) {
         fetch(into, extent, at, count);
       } else {
         if (known == null) {
           known = new byte[piece.to - piece.from];
           fetch(ByteBuffer.wrap(known), extent, piece.from, known.length);
-          keep(piece, known);
+          pieces.put(piece, known);
         }
         into.put(known, at - piece.from, count);
       }
@@ -93,7 +89,7 @@ public final class ReadPieces {
     int end = first + extent.getLength();
     for (int at = first; at < end; ) {
       int to = Math.min(at / PIECE_BYTES * PIECE_BYTES + PIECE_BYTES, end);
-      keep(
+      pieces.put(
           new Piece(extent.getBlock(), at, to),
           content.substring(at - first, to - first).toByteArray());
       at = to;
@@ -101,10 +97,10 @@ public final class ReadPieces {
   }
 
   /** Returns true if the start of an extent is cached. Does not count as a use. */
-  synchronized boolean hasStartOf(Extent extent) {
+  boolean hasStartOf(Extent extent) {
     int from = extent.getBlockOffset();
     int to = Math.min(from / PIECE_BYTES * PIECE_BYTES + PIECE_BYTES, from + extent.getLength());
-    return pieces.containsKey(new Piece(extent.getBlock(), from, to));
+    return pieces.contains(new Piece(extent.getBlock(), from, to));
   }
 
   private static int weight(byte[] content) {
@@ -114,10 +110,6 @@ public final class ReadPieces {
   private void fetch(ByteBuffer into, Extent extent, int offset, int length) throws IOException {
     // A node checks small parts itself: a whole chunk around them would be more to send.
     cluster.read(into, extent, offset, length, length == PIECE_BYTES);
-  }
-
-  private synchronized byte @Nullable [] find(Piece piece) {
-    return pieces.get(piece);
   }
 
   private synchronized boolean isNew(Piece piece) {
@@ -130,16 +122,8 @@ public final class ReadPieces {
     return touched.add(piece);
   }
 
-  private synchronized void keep(Piece piece, byte[] content) {
-    byte[] before = pieces.put(piece, content);
-    bytes += weight(content) - (before == null ? 0 : weight(before));
-    while (bytes > bytesMax) {
-      bytes -= weight(pieces.pollFirstEntry().getValue());
-    }
-  }
-
   /** Bytes that are kept. */
-  public synchronized long keptBytes() {
-    return bytes;
+  public long keptBytes() {
+    return pieces.weight();
   }
 }

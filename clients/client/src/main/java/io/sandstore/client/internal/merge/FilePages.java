@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.merge;
 
-import static java.util.Objects.requireNonNull;
+import io.sandstore.collection.internal.LruMap;
 
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
@@ -22,8 +22,7 @@ final class FilePages {
   record File(String path, long size) {}
 
   private final SandstoreClient client;
-  private final LinkedHashMap<BatchItem, byte[]> cache = new LinkedHashMap<>(16, 0.75f, true);
-  private long cachedBytes;
+  private final LruMap<BatchItem, byte[]> cache = new LruMap<>(CACHE_BYTES, page -> page.length);
 
   FilePages(SandstoreClient client) {
     this.client = client;
@@ -35,7 +34,7 @@ final class FilePages {
     long bytes = 0;
     for (File file : files) {
       BatchItem page = pageAt(file, 0);
-      if (!cache.containsKey(page) && bytes + page.length() <= PREFETCH_BYTES) {
+      if (!cache.contains(page) && bytes + page.length() <= PREFETCH_BYTES) {
         pages.put(page, file);
         bytes += page.length();
       }
@@ -79,21 +78,16 @@ final class FilePages {
   }
 
   private byte[] page(BatchItem page) throws IOException {
-    if (!cache.containsKey(page)) {
+    if (!cache.contains(page)) {
       fetch(List.of(page));
     }
-    return requireNonNull(cache.get(page));
+    return cache.get(page).orElseThrow();
   }
 
   private void fetch(Collection<BatchItem> pages) throws IOException {
     try (BatchReader reader = new BatchReader(client, pages)) {
       for (BatchItem page : pages) {
-        byte[] bytes = reader.next().readAll();
-        cache.put(page, bytes);
-        cachedBytes += bytes.length;
-        while (cachedBytes > CACHE_BYTES) {
-          cachedBytes -= requireNonNull(cache.pollFirstEntry()).getValue().length;
-        }
+        cache.put(page, reader.next().readAll());
       }
     }
   }

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.metadata;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.wire.Answer;
@@ -28,8 +29,8 @@ public final class FeedNames {
 
   private final MetadataClient metadata;
 
-  /** Names by inode, least recently used first. */
-  private final LinkedHashMap<Long, String> cache = new LinkedHashMap<>(16, 0.75f, true);
+  /** Names by inode. */
+  private final LruMap<Long, String> cache = new LruMap<>(CACHED_MAX);
 
   public FeedNames(MetadataClient metadata) {
     this.metadata = metadata;
@@ -48,7 +49,7 @@ public final class FeedNames {
       Matcher missing = MISSING.matcher(change.getDirectory() + "/" + change.getName());
       while (missing.find()) {
         long inode = Long.parseLong(missing.group(2));
-        String cached = cache.get(inode);
+        String cached = cache.get(inode).orElse(null);
         if (cached == null) {
           wanted.computeIfAbsent(Long.parseLong(missing.group(1)), _ -> new HashSet<>()).add(inode);
         } else {
@@ -62,10 +63,7 @@ public final class FeedNames {
         return Optional.empty();
       }
     }
-    cache.putAll(names);
-    while (cache.size() > CACHED_MAX) {
-      cache.pollFirstEntry();
-    }
+    names.forEach(cache::put);
     Answer.Builder named = answer.toBuilder();
     for (Change.Builder change : named.getChangesBuilderList()) {
       change.setDirectory(fill(change.getDirectory(), names));

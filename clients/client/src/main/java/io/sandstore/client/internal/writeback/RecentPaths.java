@@ -1,9 +1,8 @@
 package io.sandstore.client.internal.writeback;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.internal.cache.CachedQueries;
 import io.sandstore.wire.Location;
-import java.util.LinkedHashMap;
-import java.util.SequencedMap;
 
 /**
  * Remembers the names under which inodes were last used, so that pending and rescued changes can be
@@ -15,8 +14,7 @@ final class RecentPaths {
   private static final int PATH_CHARS_MAX = 1024;
   private static final long ROOT = 1;
 
-  /** In the order of their use. */
-  private final SequencedMap<Long, Location> names = new LinkedHashMap<>(16, 0.75f, true);
+  private final LruMap<Long, Location> names = new LruMap<>(INODES_MAX);
 
   // Consecutive changes are mostly in one directory.
   private long lastDirectory;
@@ -25,19 +23,17 @@ final class RecentPaths {
   synchronized void put(long inode, Location name) {
     if (inode != 0 && name.getBase() != 0 && CachedQueries.isOneName(name.getPath())) {
       var _ = names.get(name.getBase()); // A directory outlasts its files.
-      Location previous = names.put(inode, name);
+      Location previous = names.get(inode).orElse(null);
+      names.put(inode, name);
       if (previous == null ? !lastPath.startsWith("/") : !previous.equals(name)) {
         lastDirectory = 0;
-      }
-      if (names.size() > INODES_MAX) {
-        names.pollFirstEntry();
       }
     }
   }
 
   /** Returns a path. It starts with {@code inode-N} instead of the root if a name is unknown. */
   synchronized String of(long inode) {
-    Location name = names.get(inode);
+    Location name = names.get(inode).orElse(null);
     if (name == null) {
       return inode == ROOT ? "/" : "inode-" + inode;
     }
@@ -51,7 +47,7 @@ final class RecentPaths {
   private String walk(long inode) {
     StringBuilder path = new StringBuilder();
     for (long at = inode; at != ROOT; ) {
-      Location name = names.get(at);
+      Location name = names.get(at).orElse(null);
       if (name == null || path.length() > PATH_CHARS_MAX) {
         return "inode-" + at + path;
       }

@@ -1,13 +1,12 @@
 package io.sandstore.mount.internal.files;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.SandFile;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -42,16 +41,7 @@ public final class OpenFiles {
   private final Set<OpenFile> flushing = ConcurrentHashMap.newKeySet();
 
   /** Inodes of which something is lost, and no fsync has said so yet: who opens one is told. */
-  private final Map<Long, Boolean> lost =
-      Collections.synchronizedMap(
-          new LinkedHashMap<>() {
-            private static final long serialVersionUID = 1;
-
-            @Override
-            protected boolean removeEldestEntry(Map.Entry<Long, Boolean> eldest) {
-              return size() > LOST_MAX;
-            }
-          });
+  private final LruMap<Long, Boolean> lost = new LruMap<>(LOST_MAX);
 
   private final Thread flusher = Thread.ofVirtual().name("flush").unstarted(this::flushOld);
 
@@ -77,7 +67,7 @@ public final class OpenFiles {
           all.add(file);
           return all;
         });
-    if (lost.containsKey(file.inode())) {
+    if (lost.contains(file.inode())) {
       file.oweLoss();
     }
     return handle;

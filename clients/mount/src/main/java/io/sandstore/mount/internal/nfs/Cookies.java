@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.host.internal.Digests;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,7 +20,7 @@ final class Cookies {
   private static final int NAMES_MAX = 1 << 16;
 
   private final Export export;
-  private final RecentMap<Long, String> names = new RecentMap<>(NAMES_MAX);
+  private final LruMap<Long, String> names = new LruMap<>(NAMES_MAX);
 
   Cookies(Export export) {
     this.export = export;

@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.collection.internal.LruMap;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.FileStat;
@@ -77,10 +78,10 @@ final class Databases {
   private final LogLimit warnings;
 
   /** By inode: the version of a database on which this machine's transactions may rest. */
-  private final RecentMap<Long, Version> versions = new RecentMap<>(FILES_MAX);
+  private final LruMap<Long, Version> versions = new LruMap<>(FILES_MAX);
 
   /** By inode: the name of the database to which a journal file would belong. */
-  private final RecentMap<Long, Names.Entry> journals = new RecentMap<>(FILES_MAX);
+  private final LruMap<Long, Names.Entry> journals = new LruMap<>(FILES_MAX);
 
   /** By inode. Changed under {@link #claiming}. */
   private final Map<Long, Claim> claims = new ConcurrentHashMap<>();

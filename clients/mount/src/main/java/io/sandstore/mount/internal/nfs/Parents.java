@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.rpc.PosixException;
@@ -23,7 +24,7 @@ final class Parents {
 
   private final Export export;
   private final Names names;
-  private final RecentMap<Long, Names.Entry> entries = new RecentMap<>(DIRECTORIES_MAX);
+  private final LruMap<Long, Names.Entry> entries = new LruMap<>(DIRECTORIES_MAX);
 
   Parents(Export export, Names names) {
     this.export = export;

@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.FileStat;
 import java.io.IOException;
 import java.util.Optional;
@@ -11,7 +12,7 @@ final class SidecarNames {
 
   private final Export export;
   private final Names names;
-  private final RecentMap<Sidecar, Names.Entry> recent = new RecentMap<>(NAMES_MAX);
+  private final LruMap<Sidecar, Names.Entry> recent = new LruMap<>(NAMES_MAX);
 
   SidecarNames(Export export, Names names) {
     this.export = export;

@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -50,7 +51,7 @@ final class SidecarStore {
   }
 
   private final Export export;
-  private final RecentMap<Key, Cached> cache = new RecentMap<>(CACHED_MAX);
+  private final LruMap<Key, Cached> cache = new LruMap<>(CACHED_MAX);
 
   SidecarStore(Export export) {
     this.export = export;

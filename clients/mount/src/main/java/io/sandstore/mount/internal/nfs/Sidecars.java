@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
@@ -38,11 +39,11 @@ final class Sidecars {
   private final List<ScopedLock> locks = Stream.generate(ScopedLock::new).limit(LOCKS).toList();
 
   /** The inodes of the dot files that this mount has created, by their current names. */
-  private final RecentMap<Names.Entry, Long> candidates = new RecentMap<>(REMEMBERED_MAX);
+  private final LruMap<Names.Entry, Long> candidates = new LruMap<>(REMEMBERED_MAX);
 
   // These keep the client's handles valid after contents have moved.
-  private final RecentMap<Long, Sidecar> absorbed = new RecentMap<>(REMEMBERED_MAX);
-  private final RecentMap<Sidecar, Long> spilled = new RecentMap<>(REMEMBERED_MAX);
+  private final LruMap<Long, Sidecar> absorbed = new LruMap<>(REMEMBERED_MAX);
+  private final LruMap<Sidecar, Long> spilled = new LruMap<>(REMEMBERED_MAX);
 
   Sidecars(Export export, Names names, SidecarStore store, boolean enabled) {
     this.export = export;
