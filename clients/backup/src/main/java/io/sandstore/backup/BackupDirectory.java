@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.host.internal.LocalFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedByInterruptException;
@@ -9,29 +10,18 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.NavigableMap;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /** A directory of this machine as a place of backups. */
 public final class BackupDirectory implements BackupPlace {
 
-  /** What a file's name ends with until it is whole. */
-  private static final String UNFINISHED = ".unfinished";
-
   /** Nobody writes so long at one: its process was killed. */
   private static final Duration LEFT_AFTER = Duration.ofDays(1);
-
-  /** Whoever may read it sees every file of the cluster. */
-  private static final Set<PosixFilePermission> OWNERS =
-      PosixFilePermissions.fromString("rw-------");
 
   private final Path directory;
 
@@ -47,7 +37,7 @@ public final class BackupDirectory implements BackupPlace {
     }
     try (Stream<Path> all = Files.list(directory.resolve(folder))) {
       for (Path file : (Iterable<Path>) all::iterator) {
-        if (!file.toString().endsWith(UNFINISHED)) {
+        if (!file.toString().endsWith(LocalFiles.UNFINISHED)) {
           try {
             files.put(folder + "/" + file.getFileName(), Files.size(file));
           } catch (NoSuchFileException e) {
@@ -67,24 +57,9 @@ public final class BackupDirectory implements BackupPlace {
     Path folder = file.resolveSibling(".");
     createDurably(folder.toAbsolutePath());
     removeLeft(folder);
-    Path beside = file.resolveSibling(file.getFileName() + UNFINISHED);
-    try {
-      try (FileChannel out =
-          FileChannel.open(
-              beside,
-              Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-              PosixFilePermissions.asFileAttribute(OWNERS))) {
-        ByteBuffer rest = ByteBuffer.wrap(bytes, 0, length);
-        while (rest.hasRemaining()) {
-          out.write(rest);
-        }
-        out.force(true);
-      }
-      Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
-    } finally {
-      Files.deleteIfExists(beside); // there is no room, for instance
-    }
-    fsync(folder);
+    // Whoever may read it sees every file of the cluster.
+    LocalFiles.replace(file, ByteBuffer.wrap(bytes, 0, length), LocalFiles.Access.OWNER);
+    LocalFiles.fsyncDirectory(folder);
   }
 
   /** Creates a directory and its missing parents, and fsyncs the directory entry of each. */
@@ -93,19 +68,14 @@ public final class BackupDirectory implements BackupPlace {
     if (parent != null && !Files.isDirectory(folder)) {
       createDurably(parent);
       Files.createDirectories(folder);
-      fsync(parent);
-    }
-  }
-
-  private static void fsync(Path folder) throws IOException {
-    try (FileChannel names = FileChannel.open(folder, StandardOpenOption.READ)) {
-      names.force(true);
+      LocalFiles.fsyncDirectory(parent);
     }
   }
 
   private static void removeLeft(Path folder) throws IOException {
     Instant before = Instant.now().minus(LEFT_AFTER);
-    try (DirectoryStream<Path> all = Files.newDirectoryStream(folder, "*" + UNFINISHED)) {
+    try (DirectoryStream<Path> all =
+        Files.newDirectoryStream(folder, "*" + LocalFiles.UNFINISHED)) {
       for (Path file : all) {
         if (Files.getLastModifiedTime(file).toInstant().isBefore(before)) {
           Files.deleteIfExists(file);
@@ -127,7 +97,7 @@ public final class BackupDirectory implements BackupPlace {
     if (Files.deleteIfExists(file)) {
       Path folder = file.resolveSibling(".");
       removeLeft(folder);
-      fsync(folder);
+      LocalFiles.fsyncDirectory(folder);
     }
   }
 

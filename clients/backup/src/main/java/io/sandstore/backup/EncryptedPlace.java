@@ -1,9 +1,9 @@
 package io.sandstore.backup;
 
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.backup.internal.format.BackupFiles;
 import io.sandstore.backup.internal.format.Bounds;
 import io.sandstore.backup.internal.format.FileCipher;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

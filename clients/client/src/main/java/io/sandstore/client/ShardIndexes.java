@@ -67,7 +67,9 @@ final class ShardIndexes {
     lock.lock();
     try {
       cached = find(version);
-      return cached.isPresent() ? cached.get() : indexes.getOrPut(version, unlessInvalid(version, scan));
+      return cached.isPresent()
+          ? cached.get()
+          : indexes.getOrPut(version, unlessInvalid(version, scan));
     } finally {
       lock.unlock();
     }

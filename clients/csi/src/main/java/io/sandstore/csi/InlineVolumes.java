@@ -3,10 +3,10 @@ package io.sandstore.csi;
 import io.grpc.Status.Code;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Failures;
+import io.sandstore.host.internal.LocalFiles;
 import io.sandstore.text.Units;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -92,14 +92,14 @@ final class InlineVolumes implements AutoCloseable {
           max);
     }
     Files.createFile(active.resolve(key));
-    fsync(active);
+    LocalFiles.fsyncDirectory(active);
   }
 
   /** Schedules the deletion of an inline volume. Does nothing for any other key. */
   synchronized void release(String key) throws IOException {
     if (isActive(key)) {
       Files.move(active.resolve(key), released.resolve(key), StandardCopyOption.ATOMIC_MOVE);
-      fsync(released);
+      LocalFiles.fsyncDirectory(released);
       work.release();
     }
   }
@@ -123,7 +123,8 @@ final class InlineVolumes implements AutoCloseable {
       store.current().deleteEphemeral(path(key));
       synchronized (this) {
         Files.delete(released.resolve(key));
-        fsync(released); // Before the key is reused: a revived marker would delete the new volume.
+        LocalFiles.fsyncDirectory(
+            released); // Before the key is reused: a revived marker would delete the new volume.
       }
     } catch (IOException | RuntimeException e) {
       LOG.warn("cannot delete inline volume {}, will retry: {}", key, Failures.describe(e));
@@ -133,12 +134,6 @@ final class InlineVolumes implements AutoCloseable {
   private static List<String> keys(Path directory) throws IOException {
     try (Stream<Path> markers = Files.list(directory)) {
       return markers.map(marker -> marker.getFileName().toString()).toList();
-    }
-  }
-
-  private static void fsync(Path directory) throws IOException {
-    try (FileChannel channel = FileChannel.open(directory)) {
-      channel.force(true);
     }
   }
 

@@ -1,8 +1,9 @@
 package io.sandstore.mcp;
 
 import static java.util.stream.Collectors.joining;
-import io.sandstore.text.internal.ShellPattern;
+
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.ShellPattern;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

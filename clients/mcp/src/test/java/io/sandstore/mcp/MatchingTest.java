@@ -1,9 +1,9 @@
 package io.sandstore.mcp;
 
-import io.sandstore.text.internal.ShellPattern;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.text.internal.ShellPattern;
 import java.io.IOException;
 import java.util.List;
 import java.util.Random;

@@ -1,11 +1,9 @@
 package io.sandstore.text;
 
-import org.apache.commons.io.input.XmlStreamReader;
-import java.io.Reader;
-
 import io.sandstore.text.internal.ShellSyntax;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.Reader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,6 +15,7 @@ import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.apache.commons.io.input.XmlStreamReader;
 
 /**
  * Reads the files that people write by hand: profiles, substrates, access keys and tokens.

@@ -1,7 +1,5 @@
 package io.sandstore.cli;
 
-import java.util.Set;
-import java.util.HashSet;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.TextFile;
@@ -12,7 +10,9 @@ import java.io.StreamTokenizer;
 import java.io.StringReader;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /**
  * Replaces {@code @FILE} with the arguments in a local file. It stays a name, such as {@code

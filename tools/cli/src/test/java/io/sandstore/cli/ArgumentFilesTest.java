@@ -1,8 +1,8 @@
 package io.sandstore.cli;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.cli.internal.output.ExitCode;
 import java.io.IOException;
@@ -78,9 +78,7 @@ class ArgumentFilesTest {
     String list = "/é # comment\r\n'/a b' \"/c#d\"\r\n/日本";
     List<String> plain = removed("rm", argument(list));
     String marked = argument((char) 0xfeff + list);
-    assertThat(removed("rm", marked))
-        .hasSize(4)
-        .isEqualTo(plain);
+    assertThat(removed("rm", marked)).hasSize(4).isEqualTo(plain);
     assertThat(ArgumentFiles.expand(new String[] {"rm", "--", marked})).endsWith(marked);
   }
 }

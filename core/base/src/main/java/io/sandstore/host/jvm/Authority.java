@@ -1,6 +1,7 @@
 package io.sandstore.host.jvm;
 
 import io.sandstore.host.Subject;
+import io.sandstore.host.internal.LocalFiles;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -9,9 +10,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.PublicKey;
@@ -54,8 +52,6 @@ public final class Authority {
   private static final String A_LITTLE_AGO = "-10M";
 
   private static final Pattern CLUSTER = Pattern.compile("CN=([^,]+)");
-  private static final FileAttribute<?> OWNERS_FILE =
-      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
   private final Path home;
   private final AuthorityFile keys;
@@ -217,10 +213,10 @@ public final class Authority {
     publishTo(own, pem(authorities()));
     List<X509Certificate> earlier = lasting(own);
     if (!earlier.isEmpty()) {
-      write(own.resolve(BEFORE), pem(earlier));
+      LocalFiles.replacePrivate(own.resolve(BEFORE), pem(earlier));
     }
-    write(own.resolve(Certificates.KEY), pem("PRIVATE KEY", key));
-    write(own.resolve(Certificates.CERTIFICATE), pem(List.of(certificate)));
+    LocalFiles.replacePrivate(own.resolve(Certificates.KEY), pem("PRIVATE KEY", key));
+    LocalFiles.replacePrivate(own.resolve(Certificates.CERTIFICATE), pem(List.of(certificate)));
   }
 
   /** All that somebody may still show. */
@@ -311,7 +307,8 @@ public final class Authority {
     }
     try {
       // One list does for all authorities: they have the same name, and numbers are by chance.
-      write(list, pem("X509 CRL", keys.read().getFirst().revocationList(numbers)));
+      LocalFiles.replacePrivate(
+          list, pem("X509 CRL", keys.read().getFirst().revocationList(numbers)));
     } catch (GeneralSecurityException e) {
       throw new IOException(home.resolve(FILE) + ": " + e.getMessage(), e);
     }
@@ -334,10 +331,10 @@ public final class Authority {
   }
 
   private void publishTo(Path member, byte[] authorities) throws IOException {
-    write(member.resolve(Certificates.AUTHORITIES), authorities);
+    LocalFiles.replacePrivate(member.resolve(Certificates.AUTHORITIES), authorities);
     Path revoked = home.resolve(Certificates.REVOKED);
     if (Files.exists(revoked)) {
-      write(member.resolve(Certificates.REVOKED), Files.readAllBytes(revoked));
+      LocalFiles.replacePrivate(member.resolve(Certificates.REVOKED), Files.readAllBytes(revoked));
     }
   }
 
@@ -383,12 +380,5 @@ public final class Authority {
     return "-----BEGIN %s-----\n%s\n-----END %s-----\n"
         .formatted(what, text, what)
         .getBytes(StandardCharsets.US_ASCII);
-  }
-
-  /** Whoever reads it meanwhile sees the old one or the new one. */
-  static void write(Path file, byte[] bytes) throws IOException {
-    Path beside = Files.createTempFile(file.getParent(), "." + file.getFileName(), "", OWNERS_FILE);
-    Files.write(beside, bytes);
-    Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
   }
 }

@@ -1,6 +1,7 @@
 package io.sandstore.host.jvm;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.sandstore.host.internal.LocalFiles;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -87,7 +88,7 @@ final class AuthorityFile {
     } catch (GeneralSecurityException e) {
       throw new IOException("cannot write the CA to " + file + ": " + e.getMessage(), e);
     }
-    Authority.write(file, bytes.toByteArray());
+    LocalFiles.replacePrivate(file, bytes.toByteArray());
     encoded = bytes.toByteArray();
     decoded = List.copyOf(keys);
   }

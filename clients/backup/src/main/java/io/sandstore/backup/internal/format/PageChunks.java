@@ -1,8 +1,8 @@
 package io.sandstore.backup.internal.format;
 
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.wire.BackupFile;
 import java.io.IOException;
 import java.util.Arrays;

@@ -1,10 +1,9 @@
 package io.sandstore.backup.internal.format;
 
-import java.util.Optional;
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.Parallel;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupPack;
 import java.io.IOException;
@@ -16,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;

@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.collection.internal.LruMap;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.wire.Extent;
 import java.io.IOException;

@@ -1,10 +1,9 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.collection.internal.LruMap;
-
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.collection.internal.LruMap;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;

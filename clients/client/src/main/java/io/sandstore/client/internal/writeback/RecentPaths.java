@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.internal.cache.CachedQueries;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.wire.Location;
 
 /**

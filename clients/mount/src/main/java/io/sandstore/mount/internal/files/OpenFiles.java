@@ -1,7 +1,7 @@
 package io.sandstore.mount.internal.files;
 
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.SandFile;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;

@@ -1,6 +1,5 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.collection.internal.LruMap;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.FileStat;
@@ -9,6 +8,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.host.Failures;
 import io.sandstore.host.LogLimit;
 import io.sandstore.wire.Errno;

@@ -1,8 +1,8 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.FileStat;
+import io.sandstore.collection.internal.LruMap;
 import java.io.IOException;
 import java.util.Optional;
 

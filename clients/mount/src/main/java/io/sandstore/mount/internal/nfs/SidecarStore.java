@@ -1,10 +1,10 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.ByteArrayInputStream;

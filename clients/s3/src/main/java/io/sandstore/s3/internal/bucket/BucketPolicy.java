@@ -1,10 +1,10 @@
 package io.sandstore.s3.internal.bucket;
 
-import io.sandstore.text.internal.ShellPattern;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.sandstore.s3.internal.protocol.Json;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
+import io.sandstore.text.internal.ShellPattern;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -54,7 +54,10 @@ public final class BucketPolicy {
       return actual.length() <= MATCHED_LENGTH_MAX
           && values.stream()
               .anyMatch(
-                  value -> wildcards ? ShellPattern.ofWildcards(value).matches(actual) : value.equals(actual));
+                  value ->
+                      wildcards
+                          ? ShellPattern.ofWildcards(value).matches(actual)
+                          : value.equals(actual));
     }
   }
 
@@ -140,7 +143,9 @@ public final class BucketPolicy {
   }
 
   private boolean applies(Action action, String resource) {
-    return action.isOnObject() ? !resource.equals(bucket) : ShellPattern.ofWildcards(resource).matches(bucket);
+    return action.isOnObject()
+        ? !resource.equals(bucket)
+        : ShellPattern.ofWildcards(resource).matches(bucket);
   }
 
   private static void requireEveryone(JsonNode principal) throws S3Exception {

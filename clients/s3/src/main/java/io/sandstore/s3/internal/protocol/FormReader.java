@@ -1,27 +1,27 @@
 package io.sandstore.s3.internal.protocol;
 
-import org.jspecify.annotations.Nullable;
-import org.eclipse.jetty.util.BufferUtil;
-import org.eclipse.jetty.io.Content;
-import org.eclipse.jetty.http.MultiPartCompliance;
-import org.eclipse.jetty.http.MultiPart;
-import org.eclipse.jetty.http.HttpHeader;
-import java.util.Queue;
-import java.util.ArrayDeque;
-import java.nio.ByteBuffer;
-import java.io.PushbackInputStream;
-import java.io.EOFException;
-import java.io.BufferedInputStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PushbackInputStream;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Queue;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.eclipse.jetty.http.HttpHeader;
+import org.eclipse.jetty.http.MultiPart;
+import org.eclipse.jetty.http.MultiPartCompliance;
+import org.eclipse.jetty.io.Content;
+import org.eclipse.jetty.util.BufferUtil;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a multipart/form-data upload: first its fields, then its file as a stream. Anything after

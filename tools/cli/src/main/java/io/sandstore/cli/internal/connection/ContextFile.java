@@ -1,15 +1,14 @@
 package io.sandstore.cli.internal.connection;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 
 import io.sandstore.cli.internal.connection.Context.Setting;
+import io.sandstore.host.internal.LocalFiles;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.TextFile;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -154,7 +153,8 @@ public final class ContextFile {
         throw new IllegalArgumentException(
             "%s would exceed the limit of %d bytes: remove a context".formatted(path, BYTES_MAX));
       }
-      replace(Files.exists(path) ? path.toRealPath() : path, bytes); // A symbolic link stays one.
+      LocalFiles.replacePrivate(
+          Files.exists(path) ? path.toRealPath() : path, bytes); // A symbolic link stays one.
       for (Context context : before.all()) {
         deleteIfUnused(certificateDirectory(context.name()), after);
       }
@@ -189,7 +189,7 @@ public final class ContextFile {
       if (bytes == null) {
         Files.deleteIfExists(directory.resolve(name));
       } else {
-        replace(directory.resolve(name), bytes);
+        LocalFiles.replacePrivate(directory.resolve(name), bytes);
       }
     }
     return directory;
@@ -227,21 +227,5 @@ public final class ContextFile {
     Files.createDirectories(
         directory.normalize(),
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-  }
-
-  /** A temporary file has mode 600 from the start. */
-  private static void replace(Path file, byte[] bytes) throws IOException {
-    Path temporary = Files.createTempFile(file.resolveSibling("."), ".new-", "");
-    try {
-      try (FileChannel channel = FileChannel.open(temporary, StandardOpenOption.WRITE)) {
-        for (ByteBuffer rest = ByteBuffer.wrap(bytes); rest.hasRemaining(); ) {
-          channel.write(rest);
-        }
-        channel.force(true);
-      }
-      Files.move(temporary, file, ATOMIC_MOVE);
-    } finally {
-      Files.deleteIfExists(temporary);
-    }
   }
 }

@@ -1,23 +1,23 @@
 package io.sandstore.cli.internal.output;
 
-import org.eclipse.jgit.diff.SequenceComparator;
-import org.eclipse.jgit.diff.RawTextComparator;
-import org.eclipse.jgit.diff.RawText;
-import org.eclipse.jgit.diff.MyersDiff;
-import org.eclipse.jgit.diff.EditList;
-import org.eclipse.jgit.diff.Edit;
-import org.eclipse.jgit.diff.DiffFormatter;
-import org.jspecify.annotations.Nullable;
-import java.util.Arrays;
-import java.io.UncheckedIOException;
-import java.io.OutputStream;
-import java.io.IOException;
-import java.io.ByteArrayOutputStream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.text.Escapes;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.util.Arrays;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
+import org.eclipse.jgit.diff.DiffFormatter;
+import org.eclipse.jgit.diff.Edit;
+import org.eclipse.jgit.diff.EditList;
+import org.eclipse.jgit.diff.MyersDiff;
+import org.eclipse.jgit.diff.RawText;
+import org.eclipse.jgit.diff.RawTextComparator;
+import org.eclipse.jgit.diff.SequenceComparator;
+import org.jspecify.annotations.Nullable;
 
 /** Formats the difference of two texts as {@code patch} and {@code git apply} read it. */
 public final class UnifiedDiff {

@@ -6,6 +6,7 @@ import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.host.Subject;
+import io.sandstore.host.internal.LocalFiles;
 import io.sandstore.host.jvm.Authority;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.PrivateFiles;
@@ -15,7 +16,6 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
@@ -177,8 +177,7 @@ final class GuestCertificate {
   /** Replaces a private file atomically, because a running agent may be reading it. */
   static void replace(Path file, byte[] contents) throws IOException {
     if (!Files.exists(file) || !Arrays.equals(Files.readAllBytes(file), contents)) {
-      Path temporary = Files.createTempFile(file.resolveSibling(""), ".new-", "");
-      Files.move(Files.write(temporary, contents), file, StandardCopyOption.ATOMIC_MOVE);
+      LocalFiles.replacePrivate(file, contents);
     }
   }
 }

@@ -6,10 +6,11 @@ import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectWriter;
+import io.sandstore.host.internal.LocalFiles;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -75,9 +76,8 @@ public record ResultFile(Path path) {
   }
 
   private static void replace(Path file, ObjectWriter writer, Object value) throws IOException {
-    Path written = file.resolveSibling(file.getFileName() + ".new");
     Files.createDirectories(Objects.requireNonNull(file.toAbsolutePath().getParent()));
-    writer.writeValue(written.toFile(), value);
-    Files.move(written, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    LocalFiles.replace(
+        file, ByteBuffer.wrap(writer.writeValueAsBytes(value)), LocalFiles.Access.DEFAULT);
   }
 }
