@@ -8,8 +8,8 @@ import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.backup.internal.format.TreePath;
 import io.sandstore.backup.internal.restore.AccountRestore;
 import io.sandstore.backup.internal.restore.EntryRules;
-import io.sandstore.backup.internal.restore.EntryWriter;
-import io.sandstore.backup.internal.restore.EntryWriter.Keep;
+import io.sandstore.backup.internal.restore.ExistingEntries;
+import io.sandstore.backup.internal.restore.ExistingEntries.Keep;
 import io.sandstore.backup.internal.restore.InventoryRestore;
 import io.sandstore.backup.internal.restore.OwnerMap;
 import io.sandstore.backup.internal.restore.QuotaRestore;
@@ -17,6 +17,7 @@ import io.sandstore.backup.internal.restore.RepeatedProgress;
 import io.sandstore.backup.internal.restore.RestoreListener;
 import io.sandstore.backup.internal.restore.RestoreLog;
 import io.sandstore.backup.internal.restore.RestoreMarker;
+import io.sandstore.backup.internal.restore.RestoredDirectory;
 import io.sandstore.backup.internal.restore.TreeRestore;
 import io.sandstore.backup.internal.write.AccountBackup;
 import io.sandstore.client.AccountBook;
@@ -222,13 +223,13 @@ public final class Restore {
     new RestoreMarker(name, startMs, keep == Keep.ALL).write(xattrs);
 
     boolean exact = options.contains(Option.EXACT_MODES);
-    EntryWriter later = new EntryWriter(client, keep, exact, startMs, log);
-    EntryWriter writer =
-        resumed.isPresent() ? later : new EntryWriter(client, keep, exact, Long.MAX_VALUE, log);
-    EntryWriter.Directory top =
-        writer.openTarget(target, empty, manifest.root().metadata().getAttributes());
+    ExistingEntries later = new ExistingEntries(client, keep, exact, startMs, log);
+    ExistingEntries existing =
+        resumed.isPresent() ? later : new ExistingEntries(client, keep, exact, Long.MAX_VALUE, log);
+    RestoredDirectory top =
+        existing.openTarget(target, empty, manifest.root().metadata().getAttributes());
     Job job = new Job(name, manifest, rules, accounts, log, new RepeatedProgress(progress));
-    Report report = writeThroughOutages(job, top, writer, later, outages);
+    Report report = writeThroughOutages(job, top, existing, later, outages);
     if (report.failures.isEmpty()) {
       outages.run(() -> Attempts.run(() -> xattrs.remove(RestoreMarker.XATTR), Errno.ENODATA));
     } else {
@@ -292,7 +293,7 @@ public final class Restore {
     if (!Attempts.run(() -> client.stat(target), Errno.ENOENT)) {
       String parent = "/" + String.join("/", names.subList(0, names.size() - 1));
       client.mkdirs(parent, DefaultMode.PRIVATE_DIRECTORY);
-      client.mkdirs(target, EntryWriter.UNFINISHED_DIRECTORY);
+      client.mkdirs(target, ExistingEntries.UNFINISHED_DIRECTORY);
     }
   }
 
@@ -305,21 +306,25 @@ public final class Restore {
       RestoreLog log,
       Progress progress) {}
 
-  /** Resumes with the {@code later} writer after each outage. */
+  /** Resumes with the {@code later} rules after each outage. */
   private Report writeThroughOutages(
-      Job job, EntryWriter.Directory top, EntryWriter writer, EntryWriter later, Outages outages)
+      Job job,
+      RestoredDirectory top,
+      ExistingEntries existing,
+      ExistingEntries later,
+      Outages outages)
       throws IOException {
     AtomicBoolean started = new AtomicBoolean();
     Waits.Blocking<Report> attempt =
         () ->
             started.getAndSet(true)
                 ? write(job, top.withEntries(), later)
-                : write(job, top, writer);
+                : write(job, top, existing);
     return outages.get(() -> Waits.interruptibly(attempt));
   }
 
   /** Restores the entries, and then the quotas, accounts and schedules that refer to them. */
-  private Report write(Job job, EntryWriter.Directory top, EntryWriter writer)
+  private Report write(Job job, RestoredDirectory top, ExistingEntries existing)
       throws IOException, InterruptedException {
     Manifest manifest = job.manifest;
     AccountRestore accounts = job.accounts();
@@ -330,7 +335,7 @@ public final class Restore {
     }
     QuotaRestore quotas = new QuotaRestore(client, manifest, log);
     try (TreeRestore tree =
-        new TreeRestore(client, place, top, writer, log, parallel, job.progress)) {
+        new TreeRestore(client, place, top, existing, log, parallel, job.progress)) {
       InventoryRestore inventory = new InventoryRestore(client, manifest, accounts, log);
       tree.run(manifest, inventory.after(new Bindings(quotas, accounts)));
       quotas.finishDirectories();
@@ -403,8 +408,7 @@ public final class Restore {
     EntryRules rules = rules(stored, owners(stored, null, options), names, target, options);
     client.mkdirs(target, DefaultMode.PRIVATE_DIRECTORY);
     var handle = client.openDirectory(target);
-    var top =
-        new EntryWriter.Directory(handle, new TreePath(target), client.stat(target), false, true);
+    var top = new RestoredDirectory(handle, new TreePath(target), client.stat(target), false, true);
     if (Attempts.run(() -> handle.lstat(names.getLast()), Errno.ENOENT)) {
       String present = top.path().resolve(names.getLast()).toString();
       if (!overwrite) {
@@ -417,12 +421,12 @@ public final class Restore {
     }
     boolean exact = options.contains(Option.EXACT_MODES);
     Keep keep = overwrite ? Keep.NONE : Keep.FOREIGN;
-    EntryWriter writer = new EntryWriter(client, keep, exact, Long.MAX_VALUE, log);
+    ExistingEntries existing = new ExistingEntries(client, keep, exact, Long.MAX_VALUE, log);
     Job job =
         new Job(name, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
     // Without a marker, a file that was there before cannot be told from a restored one.
-    EntryWriter later = overwrite ? writer : new EntryWriter(client, keep, exact, 0, log);
-    return writeThroughOutages(job, top, writer, later, outages);
+    ExistingEntries later = overwrite ? existing : new ExistingEntries(client, keep, exact, 0, log);
+    return writeThroughOutages(job, top, existing, later, outages);
   }
 
   /** Returns the time by the clock that dates the restored files. */

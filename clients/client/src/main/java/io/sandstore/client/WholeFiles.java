@@ -328,7 +328,8 @@ public final class WholeFiles {
     return publish(MetadataClient.location(path), bytes, mode, xattrs, condition);
   }
 
-  FileStat publish(
+  /** Like the method for a path, relative to any directory. Not a stable API. */
+  public FileStat publish(
       Location to, byte[] bytes, int mode, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
     if (bytes.length > SHARED_BYTES_MAX) {
@@ -356,7 +357,9 @@ public final class WholeFiles {
     return publish(file, MetadataClient.location(path), xattrs, condition);
   }
 
-  FileStat publish(SandFile file, Location to, Map<String, byte[]> xattrs, Condition condition)
+  /** Like the method for a path, relative to any directory. Not a stable API. */
+  public FileStat publish(
+      SandFile file, Location to, Map<String, byte[]> xattrs, Condition condition)
       throws IOException {
     file.fsync();
     FileStat published =

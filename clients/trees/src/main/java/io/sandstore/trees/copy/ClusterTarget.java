@@ -3,21 +3,25 @@ package io.sandstore.trees.copy;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.AttributeChange;
-import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.ModeLimit;
+import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.StepBatch;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.write.Existing;
+import io.sandstore.trees.write.NewEntry;
+import io.sandstore.trees.write.TreeBatch;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.function.LongConsumer;
 
-/** Writes an upload, or a copy within the cluster. Names and attributes change in batches. */
+/** Passes the steps of an upload, or of a copy within the cluster, to the tree writer. */
 final class ClusterTarget implements CopyTarget {
   /** A directory whose inode is known once its batch is committed. */
   private record Created(CopyStep step, StepBatch.Target directory) {}
@@ -28,7 +32,7 @@ final class ClusterTarget implements CopyTarget {
   private final CopyOptions options;
   private final Outages outages;
   private final ClusterWrites writes;
-  private final StepBatch batch;
+  private final TreeBatch batch;
   private final SyncRemovals removals;
 
   ClusterTarget(CopyContext context, CopyPlan plan, CopySource source, Protection protection) {
@@ -38,7 +42,7 @@ final class ClusterTarget implements CopyTarget {
     this.options = context.options();
     this.outages = context.outages();
     this.writes = new ClusterWrites(context, source);
-    this.batch = new StepBatch(client.parts());
+    this.batch = new TreeBatch(client, outages);
     this.removals = new SyncRemovals(context, plan, protection);
   }
 
@@ -73,7 +77,7 @@ final class ClusterTarget implements CopyTarget {
         create(step, open);
       }
     }
-    outages.run(batch::flush);
+    batch.flush();
     reportCommitted(left, unfinished);
   }
 
@@ -105,13 +109,8 @@ final class ClusterTarget implements CopyTarget {
     // With preserve, the group is not the final one yet.
     int mode = options.preserve ? ModeLimit.forAnyGroup(step.stat().mode()) : options.mode(step);
     String name = CopyEntry.nameOf(step.to());
-    open.push(
-        new Created(
-            step,
-            outages.get(
-                () ->
-                    batch.mkdir(
-                        parent, name, step.limit().toCreate((mode & 0777) | 0700), orDrop(step)))));
+    int initialMode = step.limit().toCreate((mode & 0777) | 0700);
+    open.push(new Created(step, batch.mkdir(parent, name, initialMode, orDrop(step))));
   }
 
   private StepBatch.Target parent(CopyStep step, ArrayDeque<Created> open) throws IOException {
@@ -134,8 +133,8 @@ final class ClusterTarget implements CopyTarget {
                         "skipped: cannot make it as private as its source (mode %03o): %s"
                             .formatted(mode, cause.getMessage())));
     AttributeChange change = AttributeChange.NONE.withMode(mode);
-    outages.run(() -> batch.setattr(StepBatch.existing(step.inode()), change, result));
-    outages.run(batch::flush);
+    batch.setAttributes(step.inode(), change, result);
+    batch.flush();
   }
 
   /** Returns a result that reports an error once, and not again for the contents of the path. */
@@ -149,23 +148,20 @@ final class ClusterTarget implements CopyTarget {
   }
 
   private void createLink(CopyStep step, StepBatch.Target parent) throws IOException {
-    String name = CopyEntry.nameOf(step.to());
-    FileStat old = step.old();
-    if (old != null) {
-      outages.run(
-          () -> batch.unlink(parent.inode(), name, old.inode(), _ -> {})); // See replaceLink.
-    }
+    boolean keeps = options.way == CopyOptions.Way.KEEP_EXISTING && step.old() == null;
+    NewEntry link =
+        NewEntry.symlink(EntryName.of(client, step.to()), step.entry().linkTarget())
+            .with(
+                options.preserve ? NewAttributes.of(options.attributes(step)) : NewAttributes.NONE)
+            .with(keeps ? Existing.KEEP : new Existing.Update(step.old(), 0));
     StepBatch.Result result =
         new StepBatch.Result() {
           @Override
           public void rejected(PosixException cause) throws IOException {
-            if (cause.errno() != Errno.EEXIST) {
-              orDrop(step).rejected(cause);
-            } else if (options.way == CopyOptions.Way.KEEP_EXISTING
-                || context
-                    .failures()
-                    .attempt(step.to(), () -> outages.run(() -> replaceLink(step)))) {
+            if (keeps && cause.errno() == Errno.EEXIST) {
               applied();
+            } else {
+              orDrop(step).rejected(cause);
             }
           }
 
@@ -174,26 +170,7 @@ final class ClusterTarget implements CopyTarget {
             context.listener().file();
           }
         };
-    StepBatch.Target link =
-        outages.get(() -> batch.symlink(parent, name, step.entry().linkTarget(), result));
-    if (options.preserve) {
-      StepBatch.Result ifCreated =
-          cause -> {
-            if (link.inode() != 0) {
-              orDrop(step).rejected(cause);
-            }
-          };
-      outages.run(() -> batch.setattr(link, options.attributes(step), ifCreated));
-    }
-  }
-
-  /** Replaces an entry that is not the listed one, or reports why it cannot be removed. */
-  private void replaceLink(CopyStep step) throws IOException {
-    Attempts.run(() -> client.unlink(step.to()), Errno.ENOENT);
-    client.symlink(step.entry().linkTarget(), step.to());
-    if (options.preserve) {
-      client.lsetattr(step.to(), options.attributes(step));
-    }
+    batch.symlink(parent, link, result);
   }
 
   @Override
@@ -222,7 +199,7 @@ final class ClusterTarget implements CopyTarget {
   @Override
   public void setAttributes(Spool.Cursor<CopyStep> steps) throws IOException {
     steps.forEach(this::setAttributes);
-    outages.run(batch::flush);
+    batch.flush();
   }
 
   private void setAttributes(CopyStep step) throws IOException {
@@ -234,6 +211,6 @@ final class ClusterTarget implements CopyTarget {
             ? options.attributes(step)
             : AttributeChange.NONE.withMode(options.mode(step));
     StepBatch.Result result = cause -> context.failures().addOrThrow(step.to(), cause);
-    outages.run(() -> batch.setattr(StepBatch.existing(step.inode()), change, result));
+    batch.setAttributes(step.inode(), change, result);
   }
 }

@@ -3,33 +3,30 @@ package io.sandstore.trees.copy;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.OpenFlag;
-import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.ModeLimit;
-import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.write.Existing;
 import io.sandstore.trees.write.FileBatches;
-import io.sandstore.wire.Compound;
+import io.sandstore.trees.write.NewEntry;
+import io.sandstore.trees.write.TreeBatch;
+import io.sandstore.trees.write.TreeWriter;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Expected;
-import io.sandstore.wire.KeepPermissions;
-import io.sandstore.wire.Publish;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the regular files of a copy into a cluster. Thread-safe. */
+/** Chooses the mode and the policy for each file that a copy writes into a cluster. Thread-safe. */
 final class ClusterWrites {
   /** The target of a single file is not listed. If it exists, a batch sends the data in vain. */
   private static final int UNLISTED_BYTES_MAX = 128 << 10;
@@ -38,12 +35,14 @@ final class ClusterWrites {
   private final SandstoreClient client;
   private final CopyOptions options;
   private final CopySource source;
+  private final TreeWriter writer;
 
   ClusterWrites(CopyContext context, CopySource source) {
     this.context = context;
     this.client = context.client();
     this.options = context.options();
     this.source = source;
+    this.writer = new TreeWriter(client);
   }
 
   /** Within a cluster, only {@code preserve} copies times, and modes onto existing entries. */
@@ -70,20 +69,20 @@ final class ClusterWrites {
         source.read(files.stream().map(CopySource.SmallFile::sourceOf).toList());
     List<CopyStep> remaining = new ArrayList<>();
     List<CopyStep> sent = new ArrayList<>();
-    List<Compound.Step> steps = new ArrayList<>();
+    List<FileBatches.SmallFile> batch = new ArrayList<>();
     for (int i = 0; i < files.size(); i++) {
       byte[] bytes = contents.get(i).orElse(null);
       if (bytes == null || SparseCopy.hasHole(bytes) || !LocalSource.hasListedMode(files.get(i))) {
         remaining.add(files.get(i));
       } else {
         sent.add(files.get(i));
-        steps.add(step(files.get(i), bytes));
+        batch.add(new FileBatches.SmallFile(forBatch(files.get(i)), bytes));
       }
     }
     List<Optional<FileStat>> results =
-        context.outages().get(() -> FileBatches.publish(client.parts(), steps, directories));
+        context.outages().get(() -> FileBatches.publish(client.parts(), batch, directories));
     if (options.preserve) {
-      completeAttributes(sent, results);
+      completeAttributes(batch, results);
     }
     for (int i = 0; i < sent.size(); i++) {
       CopyStep file = sent.get(i);
@@ -97,44 +96,29 @@ final class ClusterWrites {
     return remaining;
   }
 
-  private Compound.Step step(CopyStep file, byte[] bytes) {
+  private NewEntry forBatch(CopyStep file) {
     // The cluster may assign another owner or group, which must not get the source's rights.
     int mode =
         options.preserve ? ModeLimit.forAnyGroup(file.stat().mode() & 0777) : options.mode(file);
-    Publish.Builder op =
-        FileBatches.newFile(MetadataClient.location(file.to()), bytes, file.limit().toCreate(mode));
-    FileStat old = file.old();
-    if (old != null) {
-      op.setExpected(
-          Expected.newBuilder()
-              .setInode(old.inode())
-              .setSize(old.size())
-              .setMtimeMs(old.mtimeMs())
-              .setMtimeNs(old.mtimeNs())
-              .setNoXattrs(true));
-      if (!options.preserve) {
-        op.setKeep(KeepPermissions.newBuilder().setModeMask(mode));
-      }
-    }
-    return FileBatches.step(op, file.stat(), options.preserve);
+    return NewEntry.file(EntryName.of(client, file.to()), file.limit().toCreate(mode))
+        .with(NewAttributes.of(options.attributes(file)))
+        .with(new Existing.Update(file.old(), mode));
   }
 
   /** Sets what the batch could not. A file for which that fails counts as rejected. */
-  private void completeAttributes(List<CopyStep> files, List<Optional<FileStat>> results)
-      throws IOException {
-    StepBatch batch = new StepBatch(client.parts());
+  private void completeAttributes(
+      List<FileBatches.SmallFile> files, List<Optional<FileStat>> results) throws IOException {
+    TreeBatch batch = new TreeBatch(client, context.outages());
     for (int i = 0; i < files.size(); i++) {
-      FileStat wanted = files.get(i).stat();
-      FileStat created = results.get(i).orElse(wanted);
-      if (!options.sameAttributes(files.get(i), created) || wanted.atimeMs() != created.atimeMs()) {
-        int index = i;
-        batch.setattr(
-            StepBatch.existing(created.inode()),
-            options.attributes(files.get(i)),
-            _ -> results.set(index, Optional.empty()));
+      int index = i;
+      NewAttributes wanted = files.get(i).entry().attributes();
+      FileStat created = results.get(i).orElse(null);
+      if (created != null && !wanted.matches(created)) {
+        batch.setAttributes(
+            created.inode(), wanted.change(), _ -> results.set(index, Optional.empty()));
       }
     }
-    context.outages().run(batch::flush);
+    batch.flush();
   }
 
   void write(CopyStep file, LongConsumer reached) throws IOException {
@@ -155,12 +139,14 @@ final class ClusterWrites {
           updated == null || copiesAttributes() ? mode : file.limit().keptBits(stat, updated);
       AttributeChange attributes =
           copiesAttributes() ? options.attributes(stat, mode) : AttributeChange.NONE;
-      AtomicFile atomic =
-          new AtomicFile(client, path)
-              .mode(file.limit().toCreate(mode & 0777))
-              .attributes(attributes)
-              .replacing(old)
-              .keepingBits(keptBits & 0777);
+      Existing existing =
+          inPlace
+              ? new Existing.Overwrite(updated, keptBits)
+              : new Existing.Update(old, keptBits & 0777);
+      NewEntry entry =
+          NewEntry.file(EntryName.of(client, path), file.limit().toCreate(mode & 0777))
+              .with(NewAttributes.of(attributes))
+              .with(existing);
       ResumableUpload.Rest rest =
           (out, start) ->
               context.transfer(
@@ -169,14 +155,12 @@ final class ClusterWrites {
           in instanceof ClusterSource.OpenFile shared
               ? out -> out.copyFrom(shared.file())
               : out -> rest.write(out, 0);
-      if (inPlace) {
-        if (updated != null && updated.isFile() && (updated.mode() & ~keptBits & 077) != 0) {
-          client.setattr(path, AttributeChange.NONE.withMode(updated.mode() & (keptBits | 0700)));
-        }
-        writeInPlace(path, file.limit().toCreate(mode & 0777), attributes, content);
-      } else if (!(source instanceof LocalSource)
-          || new ResumableUpload(context, path, in, rest, atomic).tryWrite().isEmpty()) {
-        atomic.write(content);
+      if (inPlace
+          || !(source instanceof LocalSource)
+          || new ResumableUpload(context, path, in, rest, writer.atomicFile(entry))
+              .tryWrite()
+              .isEmpty()) {
+        writer.write(entry, content);
       }
     }
   }
@@ -193,7 +177,8 @@ final class ClusterWrites {
     FileStat old =
         context.outages().get(() -> Optional.ofNullable(findReplaceable(path))).orElse(null);
     if (isInPlace(old, true)) {
-      writeInPlace(path, DefaultMode.FILE, AttributeChange.NONE, content);
+      NewEntry file = NewEntry.file(EntryName.of(client, path), DefaultMode.FILE);
+      writer.write(file.with(new Existing.Overwrite(old, 0777)), content);
     } else {
       new StreamUpload(in).publish(context, path, old);
     }
@@ -211,17 +196,5 @@ final class ClusterWrites {
     return (old == null || old.isFile())
         ? options.way == CopyOptions.Way.IN_PLACE
         : named && old.isSymlink();
-  }
-
-  private void writeInPlace(
-      String path, int mode, AttributeChange attributes, AtomicFile.Content content)
-      throws IOException {
-    try (SandFile out =
-        client.open(
-            path, EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_TRUNC), mode)) {
-      content.writeTo(out);
-      out.fsync();
-      out.setattr(attributes);
-    }
   }
 }

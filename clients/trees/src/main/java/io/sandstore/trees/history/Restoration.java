@@ -11,11 +11,15 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.client.internal.tree.EntryName;
+import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.internal.ShellSyntax;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.RequestPipeline;
+import io.sandstore.trees.write.NewEntry;
+import io.sandstore.trees.write.TreeWriter;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
@@ -34,11 +38,11 @@ import java.util.function.Consumer;
  * some must be skipped as unreadable, or if the cluster is below feature level 12.
  */
 public final class Restoration {
-  private static final int SET_IDS = 06000;
   private static final String SNAPSHOTS = "/.snapshots/";
   private static final int REPORTED_MAX = 100_000;
 
   private final SandstoreClient client;
+  private final TreeWriter writer;
   private final Consumer<String> restored;
   private final Consumer<String> notes;
 
@@ -53,6 +57,7 @@ public final class Restoration {
    */
   public Restoration(SandstoreClient client, Consumer<String> restored, Consumer<String> notes) {
     this.client = client;
+    this.writer = new TreeWriter(client);
     this.restored = restored;
     this.notes = notes;
   }
@@ -198,19 +203,20 @@ public final class Restoration {
   }
 
   /**
+   * Copies an entry. It stays the caller's if the caller may not give it away.
+   *
    * @param denied the permission bits that the copy must not have
    */
   private void create(String source, FileStat stat, String target, int denied) throws IOException {
+    EntryName at = EntryName.of(client, target);
+    NewAttributes owner = NewAttributes.of(ownerOf(stat)).withOptionalOwner(0);
     switch (stat.type()) {
       case DIRECTORY -> copyDirectory(source, stat, target, denied);
-      case FILE -> copyFile(source, stat, target, denied);
-      case SYMLINK -> {
-        client.symlink(client.readlink(source), target);
-        keepOwner(stat, change -> client.lsetattr(target, change));
-      }
+      case FILE -> copyFile(source, stat, at, denied);
+      case SYMLINK -> writer.create(NewEntry.symlink(at, client.readlink(source)).with(owner));
       default -> {
-        client.makeNode(target, stat.type(), stat.mode() & ~SET_IDS & ~denied, stat.device());
-        keepOwner(stat, change -> client.lsetattr(target, change));
+        int mode = stat.mode() & ~NewAttributes.SET_ID_BITS & ~denied;
+        writer.create(NewEntry.node(at, stat.type(), mode, stat.device()).with(owner));
       }
     }
   }
@@ -218,46 +224,43 @@ public final class Restoration {
   private void copyDirectory(String source, FileStat stat, String target, int denied)
       throws IOException {
     if (Attempts.run(() -> new Workspaces(client).clone(source, target), Errno.EACCES)) {
-      copyXattrs(source, target); // A clone lacks those of its top directory.
+      // A clone lacks the extended attributes of its top directory.
+      NewAttributes xattrs = NewAttributes.NONE.withXattrs(KeptXattrs.of(client.xattrs(source)));
+      Attempts.run(
+          () -> xattrs.applyTo(change -> client.setattr(target, change), client.xattrs(target)),
+          Errno.EACCES);
       return;
     }
     client.access(source, SandstoreClient.READ);
-    client.mkdir(target, 0700);
+    long inode = writer.create(NewEntry.directory(EntryName.of(client, target), 0700)).inode();
     guards.put(target, guardsAbove(source + "/entry")); // It gets the same mode, or a narrower one.
     Copies copies = new Copies();
     MissingEntries.list(client, source, target, copies);
     copies.requests.finish();
-    copyXattrs(source, target);
-    keepOwner(stat, change -> client.setattr(target, change));
-    client.setattr(
-        target,
-        AttributeChange.NONE
+    writer.setAttributes(inode, attributes(stat, denied, KeptXattrs.of(client.xattrs(source))));
+  }
+
+  private void copyFile(String source, FileStat stat, EntryName at, int denied) throws IOException {
+    try (SandFile from = ClusterFiles.openToRead(client, source)) {
+      NewAttributes attributes = attributes(stat, denied, xattrs(from.xattrs()));
+      writer.write(NewEntry.file(at, AtomicFile.PRIVATE).with(attributes), to -> to.copyFrom(from));
+    }
+  }
+
+  /** A directory keeps its set-group-ID bit with any owner, so that it stays shared. */
+  private static NewAttributes attributes(FileStat stat, int denied, Map<String, byte[]> xattrs) {
+    AttributeChange change =
+        ownerOf(stat)
             .withMode(stat.mode() & ~denied)
             .withAtime(stat.atime())
-            .withMtime(stat.mtime()));
+            .withMtime(stat.mtime());
+    return NewAttributes.of(change)
+        .withXattrs(xattrs)
+        .withOptionalOwner(stat.isDirectory() ? 0 : NewAttributes.SET_ID_BITS);
   }
 
-  private void copyXattrs(String source, String target) throws IOException {
-    for (Map.Entry<String, byte[]> xattr : KeptXattrs.of(client.xattrs(source)).entrySet()) {
-      Attempts.run(() -> client.xattrs(target).set(xattr.getKey(), xattr.getValue()), Errno.EACCES);
-    }
-  }
-
-  private void copyFile(String source, FileStat stat, String target, int denied)
-      throws IOException {
-    AtomicFile copy = new AtomicFile(client, target).mode(AtomicFile.PRIVATE).exclusive();
-    AttributeChange times = AttributeChange.NONE.withAtime(stat.atime()).withMtime(stat.mtime());
-    try (SandFile from = ClusterFiles.openToRead(client, source)) {
-      copy.xattrs(xattrs(from.xattrs()));
-      copy.write(
-          file -> {
-            file.copyFrom(from);
-            int mode = keepOwner(stat, file::setattr) ? stat.mode() : stat.mode() & ~SET_IDS;
-            copy.attributes(times.withMode(mode & ~denied));
-          });
-    } catch (PosixException e) {
-      throw e.errno() == Errno.EISDIR ? new PosixException(Errno.EEXIST, target + " exists") : e;
-    }
+  private static AttributeChange ownerOf(FileStat stat) {
+    return AttributeChange.NONE.withOwner(stat.uid(), stat.gid());
   }
 
   /** The contents are the same, so the metadata of an S3 object applies as well. */
@@ -271,16 +274,6 @@ public final class Restoration {
     return kept;
   }
 
-  private interface AttributeSetter {
-    void set(AttributeChange change) throws IOException;
-  }
-
-  /** Returns false if the caller may not give the copy away, and so owns it. */
-  private static boolean keepOwner(FileStat stat, AttributeSetter copy) throws IOException {
-    return Attempts.run(
-        () -> copy.set(AttributeChange.NONE.withOwner(stat.uid(), stat.gid())), Errno.EPERM);
-  }
-
   /** Creates the target's missing parents, no more open to others than they were. */
   private void createParents(String source, String target) throws IOException {
     String parent = Version.parent(target);
@@ -291,9 +284,9 @@ public final class Restoration {
       }
       createParents(Version.parent(source), parent);
       FileStat stat = client.stat(Version.parent(source));
-      client.mkdir(parent, 0700);
-      keepOwner(stat, change -> client.setattr(parent, change));
-      client.setattr(parent, AttributeChange.NONE.withMode(stat.mode() | 0700));
+      NewAttributes attributes =
+          NewAttributes.of(ownerOf(stat).withMode(stat.mode() | 0700)).withOptionalOwner(0);
+      writer.create(NewEntry.directory(EntryName.of(client, parent), 0700).with(attributes));
     }
   }
 

@@ -1,19 +1,23 @@
 package io.sandstore.trees.write;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Expected;
-import io.sandstore.wire.Location;
+import io.sandstore.wire.KeepPermissions;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Publish;
+import io.sandstore.wire.Xattr;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -27,6 +31,19 @@ import java.util.Optional;
 public final class FileBatches<T> {
   /** The most data in a batch, and thus in one of its files. */
   public static final int BYTES_MAX = BatchWriter.BYTES_MAX;
+
+  /** The cluster's limit for a new file. */
+  private static final int XATTRS_MAX = 16;
+
+  private static final int XATTR_BYTES_MAX = 8 << 10;
+
+  /** A file of a batch. No umask applies. Its name must be free, unless it updates an old file. */
+  public record SmallFile(NewEntry entry, ByteString bytes) {
+    /** Does not copy the bytes. */
+    public SmallFile(NewEntry entry, byte[] bytes) {
+      this(entry, UnsafeByteOperations.unsafeWrap(bytes));
+    }
+  }
 
   public interface Handler<T> {
     void accept(List<T> batch) throws IOException;
@@ -57,28 +74,66 @@ public final class FileBatches<T> {
     }
   }
 
-  /** Describes a file whose name must be free. The bytes are not copied, and no umask applies. */
-  public static Publish.Builder newFile(Location name, byte[] bytes, int mode) {
-    return Publish.newBuilder()
-        .setTo(name)
-        .setMode(mode)
-        .setData(UnsafeByteOperations.unsafeWrap(bytes))
-        .setExpected(Expected.getDefaultInstance());
+  /**
+   * Returns true if a batch can set extended attributes. Otherwise it sets no attributes at all.
+   */
+  public static boolean canSet(NewAttributes attributes) {
+    List<Xattr> xattrs = attributes.xattrs();
+    return xattrs.size() <= XATTRS_MAX
+        && xattrs.stream().allMatch(xattr -> xattr.getName().startsWith("user."))
+        && xattrs.stream().mapToLong(Xattr::getSerializedSize).sum() <= XATTR_BYTES_MAX;
   }
 
-  /**
-   * Returns the step that creates a file with the modification time of another.
-   *
-   * @param preserve also requests its owner, group and access time, which the cluster may ignore
-   */
-  public static Compound.Step step(Publish.Builder file, FileStat source, boolean preserve) {
-    Compound.Step.Builder step =
-        Compound.Step.newBuilder().setMtimeMs(source.mtimeMs()).setMtimeNs(source.mtimeNs());
-    if (preserve) {
-      file.setUid(source.uid()).setGid(source.gid());
-      step.setAtimeMs(source.atimeMs()).setAtimeNs(source.atimeNs());
+  /** Returns the attributes that a file still needs after its batch. */
+  public static Optional<NewAttributes> missing(NewAttributes wanted, FileStat created) {
+    if (!canSet(wanted)) {
+      return Optional.of(wanted);
     }
-    return step.setPublish(file).build();
+    return wanted.matches(created) ? Optional.empty() : Optional.of(wanted.withXattrs(List.of()));
+  }
+
+  /** Also requests the owner, group and times. The cluster ignores an owner that is not allowed. */
+  private static Compound.Step step(SmallFile file) {
+    NewEntry entry = file.entry;
+    AttributeChange change = entry.attributes().change();
+    Publish.Builder op =
+        Publish.newBuilder()
+            .setTo(entry.at().location())
+            .setMode(entry.mode())
+            .setData(file.bytes)
+            .setExpected(Expected.getDefaultInstance());
+    if (entry.existing() instanceof Existing.Update policy) {
+      expectOld(op, policy, change.uid().isEmpty());
+    }
+    Compound.Step.Builder step = Compound.Step.newBuilder();
+    if (canSet(entry.attributes())) {
+      op.addAllXattrs(entry.attributes().xattrs());
+      change.uid().ifPresent(op::setUid);
+      change.gid().ifPresent(op::setGid);
+      change.atimeMs().ifPresent(step::setAtimeMs);
+      change.atimeNs().ifPresent(step::setAtimeNs);
+      change.mtimeMs().ifPresent(step::setMtimeMs);
+      change.mtimeNs().ifPresent(step::setMtimeNs);
+    }
+    return step.setPublish(op).build();
+  }
+
+  /** A batch replaces only an unchanged file without extended attributes, which it cannot keep. */
+  private static void expectOld(Publish.Builder op, Existing.Update policy, boolean keepsOwner) {
+    FileStat old = policy.old();
+    if (old == null) {
+      return;
+    }
+    op.setExpected(
+        Expected.newBuilder()
+            .setInode(old.inode())
+            .setSize(old.size())
+            .setMtimeMs(old.mtimeMs())
+            .setMtimeNs(old.mtimeNs())
+            .setNoXattrs(true));
+    if (keepsOwner) {
+      op.setKeep(KeepPermissions.newBuilder().setModeMask(policy.keptBits()));
+    }
   }
 
   /**
@@ -88,16 +143,15 @@ public final class FileBatches<T> {
    *     error
    * @throws PosixException ETIMEDOUT, after which any of the files may exist
    */
-  public static List<Optional<FileStat>> publish(ClientParts client, List<Compound.Step> steps)
+  public static List<Optional<FileStat>> publish(ClientParts client, List<SmallFile> files)
       throws IOException {
-    return publish(client, steps, () -> {});
+    return publish(client, files, () -> {});
   }
 
   public static List<Optional<FileStat>> publish(
-      ClientParts client, List<Compound.Step> steps, Attempts.Task beforeCommit)
-      throws IOException {
+      ClientParts client, List<SmallFile> files, Attempts.Task beforeCommit) throws IOException {
     List<CompoundPacker.Item> items =
-        steps.stream().map(step -> new CompoundPacker.Item(client.metadata(), step)).toList();
+        files.stream().map(file -> new CompoundPacker.Item(client.metadata(), step(file))).toList();
     List<Optional<FileStat>> results = new ArrayList<>();
     while (results.size() < items.size()) {
       List<CompoundPacker.Item> rest = items.subList(results.size(), items.size());

@@ -1,4 +1,6 @@
-/** Creates trees in a cluster, for copies, restores and undeletes. */
+/**
+ * Creates trees in a cluster, for copies, restores and undeletes. Start with {@code TreeWriter}.
+ */
 @NullMarked
 package io.sandstore.trees.write;
 

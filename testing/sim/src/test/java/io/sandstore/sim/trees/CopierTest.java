@@ -16,8 +16,8 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
@@ -35,8 +35,8 @@ import io.sandstore.trees.copy.CopyPlan;
 import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.trees.copy.LocalWalk;
 import io.sandstore.trees.write.FileBatches;
+import io.sandstore.trees.write.NewEntry;
 import io.sandstore.wire.Account;
-import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.ReadBlock;
@@ -1001,11 +1001,8 @@ class CopierTest {
           FileBatches.publish(
               admin.parts(),
               IntStream.range(0, 30_000)
-                  .mapToObj(
-                      i ->
-                          FileBatches.newFile(
-                              MetadataClient.location("/d/t/" + i), new byte[0], 0644))
-                  .map(file -> Compound.Step.newBuilder().setPublish(file).build())
+                  .mapToObj(i -> NewEntry.file(EntryName.of(admin, "/d/t/" + i), 0644))
+                  .map(file -> new FileBatches.SmallFile(file, new byte[0]))
                   .toList());
           file("z/new", 1);
           up(sync());

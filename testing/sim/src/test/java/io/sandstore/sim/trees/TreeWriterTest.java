@@ -51,7 +51,11 @@ class TreeWriterTest {
 
   @Test
   void copyByRootPreservesAllButXattrsAndSpecialFiles() throws Exception {
-    check(ROOT, this::copy, /* commandsMax= */ 29, /* queriesMax= */ 14,
+    check(
+        ROOT,
+        this::copy,
+        /* commandsMax= */ 29,
+        /* queriesMax= */ 14,
         """
         dir 7:8 2755 source []
         dir/closed 7:8 600 source []
@@ -66,7 +70,11 @@ class TreeWriterTest {
 
   @Test
   void copyByAUserCreatesNoFileWithAnotherOwner() throws Exception {
-    check(USER, this::copy, /* commandsMax= */ 24, /* queriesMax= */ 14,
+    check(
+        USER,
+        this::copy,
+        /* commandsMax= */ 24,
+        /* queriesMax= */ 14,
         """
         dir 33:33 755 new []
         dir/closed missing
@@ -81,7 +89,11 @@ class TreeWriterTest {
 
   @Test
   void restoreByRootSetsEverything() throws Exception {
-    check(ROOT, this::restore, /* commandsMax= */ 24, /* queriesMax= */ 8,
+    check(
+        ROOT,
+        this::restore,
+        /* commandsMax= */ 24,
+        /* queriesMax= */ 8,
         """
         dir 7:8 2755 source [user.label]
         dir/closed 7:8 600 source []
@@ -96,13 +108,17 @@ class TreeWriterTest {
 
   @Test
   void restoreByAUserDropsSetIdBits() throws Exception {
-    check(USER, this::restore, /* commandsMax= */ 29, /* queriesMax= */ 8,
+    check(
+        USER,
+        this::restore,
+        /* commandsMax= */ 31,
+        /* queriesMax= */ 8,
         """
-        dir 33:33 755 source []
+        dir 33:33 755 source [user.label]
         dir/closed 33:33 600 source []
         dir/small 33:33 644 source []
         fifo 33:33 644 source []
-        large 33:33 644 source []
+        large 33:33 644 source [user.label]
         link 33:33 777 source []
         setid 33:33 755 source []
         small 33:33 644 source [user.label]
@@ -111,7 +127,11 @@ class TreeWriterTest {
 
   @Test
   void undeleteByRootKeepsOwners() throws Exception {
-    check(ROOT, this::undelete, /* commandsMax= */ 26, /* queriesMax= */ 81,
+    check(
+        ROOT,
+        this::undelete,
+        /* commandsMax= */ 26,
+        /* queriesMax= */ 81,
         """
         dir 7:8 2755 source [user.label]
         dir/closed 7:8 600 source []
@@ -126,7 +146,11 @@ class TreeWriterTest {
 
   @Test
   void undeleteByAUserSkipsUnreadableFilesAndDropsSetIdBitsOfFiles() throws Exception {
-    check(USER, this::undelete, /* commandsMax= */ 35, /* queriesMax= */ 99,
+    check(
+        USER,
+        this::undelete,
+        /* commandsMax= */ 35,
+        /* queriesMax= */ 99,
         """
         dir 33:33 2755 source [user.label]
         dir/closed missing
@@ -181,7 +205,8 @@ class TreeWriterTest {
     root.setattr("/d/from", change.withMode(0755));
     root.setattr("/d/to", AttributeChange.NONE.withOwner(33, 33).withMode(0755));
     new Snapshots(root).create("/d/from", "s");
-    var settings = new Backup.Settings(1, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
+    var settings =
+        new Backup.Settings(1, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
     new Backup(root, place, settings).run("/d/from", Progress.NONE);
   }
 

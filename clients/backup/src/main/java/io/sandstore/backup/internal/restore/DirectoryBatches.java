@@ -2,10 +2,13 @@ package io.sandstore.backup.internal.restore;
 
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.TreePath;
-import io.sandstore.backup.internal.restore.EntryWriter.Directory;
-import io.sandstore.backup.internal.restore.EntryWriter.Location;
+import io.sandstore.backup.internal.restore.RestoredDirectory.Name;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.trees.write.NewEntry;
+import io.sandstore.trees.write.TreeBatch;
+import io.sandstore.trees.write.TreeWriter;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,9 +23,9 @@ final class DirectoryBatches {
     private final StepBatch.Target target;
 
     /** Null until the next flush, and if it could not be created. */
-    @Nullable Directory directory;
+    @Nullable RestoredDirectory directory;
 
-    Planned(Directory existing) {
+    Planned(RestoredDirectory existing) {
       this(existing.path(), StepBatch.existing(existing.handle().inode()));
       this.directory = existing;
     }
@@ -36,46 +39,43 @@ final class DirectoryBatches {
   private record Pending(Planned parent, Planned child, Entry entry) {}
 
   private final SandstoreClient client;
-  private final EntryWriter writer;
+  private final ExistingEntries existing;
+  private final TreeWriter writer;
   private final RestoreLog log;
   private final RestoreListener listener;
-  private final StepBatch batch;
+  private final TreeBatch batch;
   private final List<Pending> pending = new ArrayList<>();
 
   DirectoryBatches(
-      SandstoreClient client, EntryWriter writer, RestoreLog log, RestoreListener listener) {
+      SandstoreClient client, ExistingEntries existing, RestoreLog log, RestoreListener listener) {
     this.client = client;
-    this.writer = writer;
+    this.existing = existing;
+    this.writer = new TreeWriter(client);
     this.log = log;
     this.listener = listener;
-    this.batch = new StepBatch(client.parts());
+    this.batch = new TreeBatch(client);
   }
 
   /** Returns null if the directory has already failed. Failures go to the log. */
   @Nullable Planned add(Planned parent, Entry entry) throws IOException {
-    Directory above = parent.directory;
+    RestoredDirectory above = parent.directory;
     if (above != null && !above.wasEmpty()) {
-      return createAlone(new Location(above, entry.name()), entry);
+      return createAlone(new Name(above, entry.name()), entry);
     }
     TreePath path = parent.path.resolve(entry.name());
-    StepBatch.Result result =
-        cause -> {
-          if (parent.target.inode() != 0) { // Otherwise the parent's failure covers it.
-            log.failOrThrow(path + " and its contents", cause);
-          }
-        };
+    StepBatch.Result result = cause -> log.failOrThrow(path + " and its contents", cause);
     Planned child =
         new Planned(
             path,
-            batch.mkdir(parent.target, entry.name(), EntryWriter.UNFINISHED_DIRECTORY, result));
+            batch.mkdir(parent.target, entry.name(), ExistingEntries.UNFINISHED_DIRECTORY, result));
     pending.add(new Pending(parent, child, entry));
     return child;
   }
 
-  private @Nullable Planned createAlone(Location at, Entry entry) throws IOException {
-    Directory created;
+  private @Nullable Planned createAlone(Name at, Entry entry) throws IOException {
+    RestoredDirectory created;
     try {
-      created = writer.createDirectory(at, entry);
+      created = createOrReuse(at, entry);
     } catch (IOException e) {
       log.failOrThrow(at.path() + " and its contents", e);
       return null;
@@ -84,15 +84,30 @@ final class DirectoryBatches {
     return new Planned(created);
   }
 
+  /** Its owner can write the directory until it gets its attributes. */
+  private RestoredDirectory createOrReuse(Name at, Entry entry) throws IOException {
+    FileStat old = existing.find(at);
+    if (old != null && old.isDirectory()) {
+      return existing.reuse(at.path(), old, false, entry.metadata().getAttributes());
+    }
+    FileStat created =
+        writer.create(
+            NewEntry.directory(at.inCluster(), ExistingEntries.UNFINISHED_DIRECTORY)
+                .with(existing.admit(at, old, entry).policy()));
+    return new RestoredDirectory(
+        client.directory(created.inode()), at.path(), created, true, false);
+  }
+
   /** Returns when every directory exists or has failed. */
   void flush() throws IOException {
     batch.flush();
     for (Pending next : pending) {
       long inode = next.child.target.inode();
-      Directory above = next.parent.directory;
+      RestoredDirectory above = next.parent.directory;
       if (inode != 0 && above != null) {
         next.child.directory =
-            new Directory(client.directory(inode), next.child.path, above.before(), true, false);
+            new RestoredDirectory(
+                client.directory(inode), next.child.path, above.before(), true, false);
         listener.created(next.entry, inode, next.child.path);
       }
     }

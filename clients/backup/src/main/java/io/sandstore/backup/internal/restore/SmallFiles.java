@@ -4,16 +4,14 @@ import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.StoredRange;
+import io.sandstore.backup.internal.restore.RestoredDirectory.Name;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.trees.write.FileBatches;
-import io.sandstore.wire.Compound;
-import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.trees.write.NewEntry;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.FileType;
-import io.sandstore.wire.Publish;
-import io.sandstore.wire.Xattr;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
@@ -33,17 +31,13 @@ final class SmallFiles {
   /** Each takes up to 12 MiB of memory. */
   private static final int BATCHES_IN_FLIGHT = 4;
 
-  /** The cluster's limit for a new file. */
-  private static final int XATTRS_MAX = 16;
-
-  private static final int XATTR_BYTES_MAX = 8 << 10;
   private static final int SET_GROUP_ID = 02000;
 
   /** A file whose name does not exist. Its methods are called from several threads. */
   interface Item {
     Entry entry();
 
-    EntryWriter.Location location();
+    Name location();
 
     /**
      * Reports that a batch has created the file. It is not called for a file that cannot be read or
@@ -51,7 +45,7 @@ final class SmallFiles {
      *
      * @param missing the attributes that remain to be set, or null
      */
-    void created(long inode, @Nullable DirectoryEntry missing);
+    void created(long inode, @Nullable NewAttributes missing);
   }
 
   private final SandstoreClient client;
@@ -83,21 +77,23 @@ final class SmallFiles {
   private void createGroup(List<Item> group) throws IOException {
     Map<StoredRange, byte[]> readAhead = readAhead(group);
     List<Item> added = new ArrayList<>();
-    List<Compound.Step> steps = new ArrayList<>();
+    List<FileBatches.SmallFile> batch = new ArrayList<>();
     for (Item item : group) {
       try {
-        steps.add(step(item, data.read(item.entry(), readAhead)));
+        batch.add(new FileBatches.SmallFile(describe(item), data.read(item.entry(), readAhead)));
         added.add(item);
       } catch (DamagedBackupException e) {
         // The error recurs and is reported when the file is restored on its own.
       }
     }
-    List<Optional<FileStat>> results = FileBatches.publish(client.parts(), steps);
+    List<Optional<FileStat>> results = FileBatches.publish(client.parts(), batch);
     for (int i = 0; i < added.size(); i++) {
       Item item = added.get(i);
+      NewAttributes wanted = batch.get(i).entry().attributes();
       results
           .get(i)
-          .ifPresent(file -> item.created(file.inode(), missing(file, item.entry().metadata())));
+          .ifPresent(
+              file -> item.created(file.inode(), FileBatches.missing(wanted, file).orElse(null)));
     }
   }
 
@@ -111,44 +107,16 @@ final class SmallFiles {
     }
   }
 
-  private static Compound.Step step(Item item, byte[] bytes) {
-    EntryWriter.Location at = item.location();
-    DirectoryEntry entry = item.entry().metadata();
-    Publish.Builder file =
-        FileBatches.newFile(
-            MetadataClient.location(at.directory().inode(), at.name()),
-            bytes,
-            EntryWriter.UNFINISHED_FILE);
-    if (!fitsXattrs(entry)) {
-      // Without its times, a resumed restore sees it as incomplete.
-      return Compound.Step.newBuilder().setPublish(file).build();
-    }
-    FileStat wanted = FromWire.stat(entry.getAttributes());
+  private static NewEntry describe(Item item) {
+    Name at = item.location();
+    NewAttributes attributes = StoredMetadata.attributes(item.entry().metadata());
+    Attributes wanted = item.entry().metadata().getAttributes();
     FileStat directory = at.parent().before();
     // Set-ID bits, and access for a group that the directory imposes, wait for the right owner.
-    boolean otherGroup = (directory.mode() & SET_GROUP_ID) != 0 && directory.gid() != wanted.gid();
-    file.addAllXattrs(entry.getXattrsList())
-        .setMode(otherGroup ? EntryWriter.UNFINISHED_FILE : wanted.mode() & 0777);
-    return FileBatches.step(file, wanted, true);
-  }
-
-  private static boolean fitsXattrs(DirectoryEntry entry) {
-    long bytes = 0;
-    for (Xattr xattr : entry.getXattrsList()) {
-      if (!xattr.getName().startsWith("user.") || xattr.getName().equals(RestoreMarker.XATTR)) {
-        return false;
-      }
-      bytes += xattr.getSerializedSize();
-    }
-    return entry.getXattrsCount() <= XATTRS_MAX && bytes <= XATTR_BYTES_MAX;
-  }
-
-  private static @Nullable DirectoryEntry missing(FileStat created, DirectoryEntry entry) {
-    if (!fitsXattrs(entry)) {
-      return entry;
-    }
-    return EntryWriter.hasAttributes(created, FromWire.stat(entry.getAttributes()))
-        ? null
-        : entry.toBuilder().clearXattrs().build();
+    boolean otherGroup =
+        (directory.mode() & SET_GROUP_ID) != 0 && directory.gid() != wanted.getGid();
+    boolean unfinished = otherGroup || !FileBatches.canSet(attributes);
+    int mode = unfinished ? ExistingEntries.UNFINISHED_FILE : wanted.getMode() & 0777;
+    return NewEntry.file(at.inCluster(), mode).with(attributes);
   }
 }

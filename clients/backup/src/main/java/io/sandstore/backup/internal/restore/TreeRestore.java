@@ -11,11 +11,18 @@ import io.sandstore.backup.internal.format.Manifest;
 import io.sandstore.backup.internal.format.PrunedPlace;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.backup.internal.restore.DirectoryBatches.Planned;
-import io.sandstore.backup.internal.restore.EntryWriter.Directory;
-import io.sandstore.backup.internal.restore.EntryWriter.Location;
+import io.sandstore.backup.internal.restore.RestoredDirectory.Name;
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.tree.EntryName;
+import io.sandstore.client.internal.tree.NewAttributes;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.trees.write.Existing;
+import io.sandstore.trees.write.NewEntry;
+import io.sandstore.trees.write.TreeWriter;
 import io.sandstore.wire.DirectoryEntry;
+import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -35,7 +42,7 @@ public final class TreeRestore implements Closeable {
   private static final int WINDOW_ENTRIES = 8192;
   private static final int WINDOW_WEIGHT = 4 << 20;
 
-  private record Finished(Directory directory, Entry entry) {}
+  private record Finished(RestoredDirectory directory, Entry entry) {}
 
   /** A file in a directory, or the directory itself when the walk leaves it. */
   private record Visited(Planned at, Entry entry, boolean leaves) {}
@@ -43,7 +50,7 @@ public final class TreeRestore implements Closeable {
   /** The names that one file has in the window. */
   private final class File implements SharedRanges.Candidate, SmallFiles.Item {
     final Entry entry;
-    final List<Location> names = new ArrayList<>(1);
+    final List<Name> names = new ArrayList<>(1);
 
     /** The restored file, or 0. */
     long inode;
@@ -53,7 +60,7 @@ public final class TreeRestore implements Closeable {
     /** A batch has created it under its first name, which is not counted yet. */
     boolean batched;
 
-    @Nullable DirectoryEntry missingAttributes;
+    @Nullable NewAttributes missingAttributes;
 
     File(Entry entry) {
       this.entry = entry;
@@ -66,16 +73,16 @@ public final class TreeRestore implements Closeable {
 
     @Override
     public @Nullable FileStat findRestored() throws IOException {
-      return writer.findRestored(names.getFirst(), entry.metadata());
+      return existing.findRestored(names.getFirst(), entry.metadata());
     }
 
     @Override
-    public Location location() {
+    public Name location() {
       return names.getFirst();
     }
 
     @Override
-    public void created(long created, @Nullable DirectoryEntry missing) {
+    public void created(long created, @Nullable NewAttributes missing) {
       inode = created;
       batched = true;
       missingAttributes = missing;
@@ -92,19 +99,20 @@ public final class TreeRestore implements Closeable {
     final Map<Long, File> linked = new HashMap<>();
     final List<Finished> finished = new ArrayList<>();
 
-    void add(Directory parent, File file) {
+    void add(RestoredDirectory parent, File file) {
       File known = file.entry.isLinked() ? linked.putIfAbsent(file.entry.inode(), file) : null;
       if (known == null) {
         files.add(file);
       }
-      (known == null ? file : known).names.add(new Location(parent, file.entry.name()));
+      (known == null ? file : known).names.add(new Name(parent, file.entry.name()));
     }
   }
 
   private final SandstoreClient client;
   private final SuspectPacks repository;
-  private final Directory top;
-  private final EntryWriter writer;
+  private final RestoredDirectory top;
+  private final ExistingEntries existing;
+  private final TreeWriter writer;
   private final RestoreLog log;
   private final int parallel;
   private final Progress progress;
@@ -121,8 +129,8 @@ public final class TreeRestore implements Closeable {
   public TreeRestore(
       SandstoreClient client,
       BackupPlace place,
-      Directory top,
-      EntryWriter writer,
+      RestoredDirectory top,
+      ExistingEntries existing,
       RestoreLog log,
       int parallel,
       Progress progress)
@@ -130,7 +138,8 @@ public final class TreeRestore implements Closeable {
     this.client = client;
     this.repository = new SuspectPacks(new PrunedPlace(place));
     this.top = top;
-    this.writer = writer;
+    this.existing = existing;
+    this.writer = new TreeWriter(client);
     this.log = log;
     this.parallel = parallel;
     this.progress = progress;
@@ -167,7 +176,7 @@ public final class TreeRestore implements Closeable {
     return bytes.get();
   }
 
-  private final class Survey implements Manifest.Visitor<Directory> {
+  private final class Survey implements Manifest.Visitor<RestoredDirectory> {
     private final RestoreListener listener;
     long totalFiles;
     long totalBytes;
@@ -177,12 +186,12 @@ public final class TreeRestore implements Closeable {
     }
 
     @Override
-    public Directory enter(Directory parent, Entry directory) {
+    public RestoredDirectory enter(RestoredDirectory parent, Entry directory) {
       return parent;
     }
 
     @Override
-    public void file(Directory parent, Entry file) throws IOException {
+    public void file(RestoredDirectory parent, Entry file) throws IOException {
       listener.found(file);
       totalFiles++;
       if (file.isLinked()) {
@@ -196,12 +205,12 @@ public final class TreeRestore implements Closeable {
     }
 
     @Override
-    public void leave(Directory directory, Entry entry) {
+    public void leave(RestoredDirectory directory, Entry entry) {
       listener.found(entry);
     }
 
     @Override
-    public void damaged(Directory directory, DamagedBackupException error) {
+    public void damaged(RestoredDirectory directory, DamagedBackupException error) {
       // The second walk reports it.
     }
   }
@@ -213,7 +222,7 @@ public final class TreeRestore implements Closeable {
     private long weight;
 
     Creation(RestoreListener listener, Background background) {
-      this.directories = new DirectoryBatches(client, writer, log, listener);
+      this.directories = new DirectoryBatches(client, existing, log, listener);
       this.background = background;
     }
 
@@ -251,7 +260,7 @@ public final class TreeRestore implements Closeable {
       directories.flush();
       Window window = new Window();
       for (Visited next : visited) {
-        Directory directory = next.at.directory;
+        RestoredDirectory directory = next.at.directory;
         if (directory != null && next.leaves) {
           window.finished.add(new Finished(directory, next.entry));
         } else if (directory != null) {
@@ -291,7 +300,7 @@ public final class TreeRestore implements Closeable {
     for (File file : window.linked.values()) {
       linked.set(linked.find(file.entry.inode(), 0), 0, file.inode);
     }
-    Parallel.untilFailure(parallel, window.finished, this::setAttributes);
+    Parallel.untilFailure(parallel, window.finished, this::finishDirectory);
   }
 
   private void createInBatches(List<File> small) throws IOException, InterruptedException {
@@ -302,7 +311,7 @@ public final class TreeRestore implements Closeable {
 
   private void checkName(File file) throws IOException {
     try {
-      file.allowsBatch = writer.allowsBatch(file.location());
+      file.allowsBatch = existing.allowsBatch(file.location());
     } catch (IOException e) {
       // An error of one entry recurs in restore, which reports it for each name.
       if (!RestoreLog.affectsOneEntry(e)) {
@@ -314,7 +323,7 @@ public final class TreeRestore implements Closeable {
   /** Creates a file under the first name that works, and links the others to it. */
   private void restore(File file) throws IOException {
     DamagedBackupException damage = null;
-    for (Location name : file.names) {
+    for (Name name : file.names) {
       try {
         if (damage != null) {
           throw damage;
@@ -322,7 +331,7 @@ public final class TreeRestore implements Closeable {
         if (file.batched) {
           completeBatched(file);
         } else if (file.inode != 0) {
-          writer.link(file.inode, name, file.entry);
+          link(file, name);
         } else {
           create(file, name);
         }
@@ -341,18 +350,19 @@ public final class TreeRestore implements Closeable {
     file.batched = false;
     progress.bytes(file.entry.size());
     if (file.missingAttributes != null) {
-      writer.setAttributes(file.inode, file.missingAttributes);
+      setAttributes(file.inode, file.missingAttributes);
     }
     bytes.addAndGet(file.entry.size());
   }
 
-  private void create(File file, Location name) throws IOException {
+  private void create(File file, Name name) throws IOException {
     Entry entry = file.entry;
-    FileStat present = writer.findRestored(name, entry.metadata());
+    FileStat present = existing.findRestored(name, entry.metadata());
     if (present == null) {
-      DirectoryEntry attributes = writer.admit(name, entry);
-      file.inode = writer.create(name, entry, data).inode();
-      writer.setAttributes(file.inode, attributes);
+      ExistingEntries.Admitted admitted = existing.admit(name, existing.find(name), entry);
+      // The data gets its name first, so that a rejected attribute does not lose it.
+      file.inode = createUnfinished(name.inCluster(), entry, admitted.policy());
+      setAttributes(file.inode, StoredMetadata.attributes(admitted.metadata()));
     } else {
       file.inode = present.inode();
       progress.bytes(entry.bytes());
@@ -360,11 +370,53 @@ public final class TreeRestore implements Closeable {
     bytes.addAndGet(entry.bytes());
   }
 
-  private void setAttributes(Finished done) throws IOException {
+  /** Creates anything but a directory, without its attributes, and returns its inode. */
+  private long createUnfinished(EntryName at, Entry entry, Existing policy) throws IOException {
+    FileStat stat = StoredMetadata.stat(entry.metadata());
+    if (stat.isFile()) {
+      NewEntry file = NewEntry.file(at, ExistingEntries.UNFINISHED_FILE).with(policy);
+      byte[] small = data.readIfSmall(entry);
+      return small == null
+          ? writer.write(file, out -> data.write(entry, out))
+          : writer.write(file, small);
+    }
+    NewEntry other =
+        stat.isSymlink()
+            ? NewEntry.symlink(at, entry.metadata().getTarget())
+            : NewEntry.node(at, stat.type(), ExistingEntries.UNFINISHED_FILE, stat.device());
+    return writer.create(other.with(policy)).inode();
+  }
+
+  /** Links a restored file, which becomes no more open than the entry that the name had. */
+  private void link(File file, Name name) throws IOException {
+    FileStat old = existing.find(name);
+    if (old != null && old.inode() == file.inode) {
+      return;
+    }
+    ExistingEntries.Admitted admitted = existing.admit(name, old, file.entry);
+    int mode = admitted.metadata().getAttributes().getMode();
+    if (mode != file.entry.metadata().getAttributes().getMode()) {
+      int narrower = client.inode(file.inode).stat().mode() & mode;
+      setAttributes(file.inode, NewAttributes.of(AttributeChange.NONE.withMode(narrower)));
+    }
+    writer.link(file.inode, name.inCluster(), admitted.policy());
+  }
+
+  private void finishDirectory(Finished done) throws IOException {
     try {
-      writer.finish(done.directory, done.entry.metadata());
+      DirectoryEntry metadata = existing.finalAttributes(done.directory, done.entry.metadata());
+      setAttributes(done.directory.handle().inode(), StoredMetadata.attributes(metadata));
     } catch (IOException e) {
       log.failOrThrow(done.directory.path().toString(), e);
+    }
+  }
+
+  /** An entry that could not get its owner counts as failed, although it has its mode and times. */
+  private void setAttributes(long inode, NewAttributes attributes) throws IOException {
+    PosixException refusal = writer.setAttributes(inode, attributes).orElse(null);
+    if (refusal != null) {
+      throw new PosixException(
+          Errno.EPERM, "cannot set the owner or extended attributes: " + refusal.getMessage());
     }
   }
 

@@ -43,18 +43,22 @@ public final class AtomicFile {
   }
 
   private final SandstoreClient client;
-  private final String path;
+  private final EntryName at;
   private final Map<String, byte[]> xattrs = new TreeMap<>();
   private WholeFiles files;
   private WholeFiles.Condition condition = WholeFiles.ANYTHING;
-  private AttributeChange attributes = AttributeChange.NONE;
+  private NewAttributes attributes = NewAttributes.NONE;
   private @Nullable FileStat old;
   private int mode = DefaultMode.FILE;
   private int keptBits = 0777;
 
   public AtomicFile(SandstoreClient client, String path) {
+    this(client, EntryName.of(client, path));
+  }
+
+  public AtomicFile(SandstoreClient client, EntryName at) {
     this.client = client;
-    this.path = path;
+    this.at = at;
     this.files = new WholeFiles(client);
   }
 
@@ -69,7 +73,11 @@ public final class AtomicFile {
 
   /** Sets attributes exactly. They take precedence over those of a replaced file. */
   public AtomicFile attributes(AttributeChange change) {
-    attributes = change;
+    return attributes(NewAttributes.of(change));
+  }
+
+  public AtomicFile attributes(NewAttributes others) {
+    attributes = others;
     return this;
   }
 
@@ -111,11 +119,11 @@ public final class AtomicFile {
   /** Writes a small file without explicit attributes with one command. */
   public FileStat write(byte[] bytes) throws IOException {
     if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX
-        && attributes.equals(AttributeChange.NONE)
+        && attributes.equals(NewAttributes.NONE)
         && publishes()) {
       Map<String, byte[]> all = allXattrs();
       if (all.size() <= PUBLISHED_XATTRS_MAX) {
-        return publisher(old != null).publish(path, bytes, initialMode(), all, condition);
+        return publisher(old != null).publish(at.location(), bytes, initialMode(), all, condition);
       }
     }
     return write(file -> file.write(ByteBuffer.wrap(bytes)));
@@ -123,12 +131,15 @@ public final class AtomicFile {
 
   /** Returns the attributes of the new file. */
   public FileStat write(Content content) throws IOException {
-    String directory = path.substring(0, path.lastIndexOf('/') + 1);
+    String directory = at.sibling("");
     if (!publishes()) {
       long random = client.parts().host().random().nextLong();
       return writeNamed(directory + ".sandstore-put-%016x".formatted(random), content);
     }
-    try (SandFile file = client.createUnnamed(directory, initialMode())) {
+    try (SandFile file =
+        directory.isEmpty()
+            ? at.directory().createUnnamed(initialMode())
+            : client.createUnnamed(directory, initialMode())) {
       content.writeTo(file);
       return publish(file);
     }
@@ -139,11 +150,11 @@ public final class AtomicFile {
     // The cluster keeps the owner, group and mode only together.
     boolean keptByCluster =
         old != null
-            && attributes.mode().isEmpty()
-            && attributes.uid().isEmpty()
-            && attributes.gid().isEmpty();
+            && attributes.change().mode().isEmpty()
+            && attributes.change().uid().isEmpty()
+            && attributes.change().gid().isEmpty();
     prepare(file, keptByCluster ? null : old);
-    return publisher(keptByCluster).publish(file, path, Map.of(), condition);
+    return publisher(keptByCluster).publish(file, at.location(), Map.of(), condition);
   }
 
   /**
@@ -155,18 +166,19 @@ public final class AtomicFile {
   public FileStat renameFrom(String temporary, SandFile file) throws IOException {
     prepare(file, old);
     FileStat complete = file.stat();
-    client.rename(temporary, path, condition.equals(WholeFiles.NOTHING));
+    at.directory()
+        .rename(temporary, at.directory(), at.path(), condition.equals(WholeFiles.NOTHING));
     return complete;
   }
 
   private FileStat writeNamed(String temporary, Content content) throws IOException {
     Set<OpenFlag> create = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
-    try (SandFile file = client.open(temporary, create, initialMode())) {
+    try (SandFile file = at.directory().open(temporary, create, initialMode())) {
       content.writeTo(file);
       return renameFrom(temporary, file);
     } catch (IOException | RuntimeException e) {
       try {
-        Uninterrupted.finish(client.parts().host(), () -> client.unlink(temporary));
+        Uninterrupted.finish(client.parts().host(), () -> at.directory().unlink(temporary));
       } catch (IOException notRemoved) {
         e.addSuppressed(notRemoved);
       }
@@ -188,11 +200,12 @@ public final class AtomicFile {
     if (old != null) {
       return PRIVATE;
     }
-    return attributes.mode().isPresent() ? PRIVATE | (mode & NewModes.BY_DIRECTORY) : mode;
+    return attributes.change().mode().isPresent() ? PRIVATE | (mode & NewModes.BY_DIRECTORY) : mode;
   }
 
   private Map<String, byte[]> allXattrs() throws IOException {
-    Map<String, byte[]> all = old == null ? new TreeMap<>() : KeptXattrs.of(client.lxattrs(path));
+    Map<String, byte[]> all =
+        old == null ? new TreeMap<>() : KeptXattrs.of(at.directory().lxattrs(at.path()));
     all.putAll(xattrs);
     return all;
   }
@@ -202,17 +215,15 @@ public final class AtomicFile {
     for (Map.Entry<String, byte[]> xattr : allXattrs().entrySet()) {
       file.xattrs().set(xattr.getKey(), xattr.getValue());
     }
-    AttributeChange change = attributes;
+    AttributeChange change = attributes.change();
     if (replaced != null) {
-      int kept = attributes.mode().orElse(replaced.mode() & keptBits);
-      if (attributes.gid().isEmpty() && !keepGroup(file, replaced)) {
+      int kept = attributes.change().mode().orElse(replaced.mode() & keptBits);
+      if (attributes.change().gid().isEmpty() && !keepGroup(file, replaced)) {
         kept = ModeLimit.forAnyGroup(kept);
       }
-      change = attributes.withMode(kept);
+      change = change.withMode(kept);
     }
-    if (!change.equals(AttributeChange.NONE)) {
-      file.setattr(change);
-    }
+    attributes.withChange(change).applyTo(file::setattr, file.xattrs());
   }
 
   /** Sets the old owner and group, or only the group. Returns false if neither is allowed. */
