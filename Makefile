@@ -168,7 +168,7 @@ release-check: | jdk tools ## run all long suites on this commit, except those t
 	@$(LONG) --release $(if $(FULL),,--small) $(SUITE)
 
 # A JVM that tracks all threads keeps those of every simulated process that was killed, and all they hold.
-SIMULATE = $(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED --enable-native-access=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'testing/sim/target/classes:tools/cli/target/lib/*:extensions/*'
+SIMULATE = $(JAVA_HOME)/bin/java --add-opens java.base/java.lang=ALL-UNNAMED --enable-native-access=ALL-UNNAMED -Xmx800m -XX:+UseSerialGC -Djdk.trackAllThreads=false -cp 'testing/sim/target/classes:core/crash/target/classes:tools/cli/target/lib/*:extensions/*'
 sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (count), STEPS=2000, PROFILE=raft
 	@$(SIMULATE) io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
 

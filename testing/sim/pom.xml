@@ -13,6 +13,7 @@
   </properties>
 
   <dependencies>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-crash</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-node</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-profiles</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>
@@ -54,7 +55,6 @@
       <id>test-dependencies</id>
       <activation><property><name>!sdk</name></property></activation>
       <dependencies>
-        <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-crash</artifactId><version>${project.version}</version><scope>test</scope></dependency>
         <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-chain</artifactId><version>${project.version}</version><scope>test</scope></dependency>
         <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-s3</artifactId><version>${project.version}</version><scope>test</scope></dependency>
         <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-mount</artifactId><version>${project.version}</version><scope>test</scope></dependency>

@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.crash.SparseBytes;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.NoRoomException;
@@ -31,8 +32,8 @@ public final class SimDisk implements Disk {
 
   /** What a file would be after a power loss now, and what was written since. */
   private static final class Data {
-    final FileBytes durable = new FileBytes();
-    FileBytes current = new FileBytes();
+    final SparseBytes durable = new SparseBytes();
+    SparseBytes current = new SparseBytes();
     final long number;
     int size;
     int durableSize;

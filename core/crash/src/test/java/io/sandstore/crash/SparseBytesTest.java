@@ -1,21 +1,20 @@
-package io.sandstore.sim.trees;
+package io.sandstore.crash;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sandstore.sim.FileBytes;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-class FileBytesTest {
+class SparseBytesTest {
 
   @Test
   void randomOperationsAgreeWithPlainArrays() {
     for (int seed = 0; seed < 60; seed++) {
       Random random = new Random(seed);
       int size = seed % 20 == 0 ? 3 << 20 : 200;
-      FileBytes[] files = {new FileBytes(), new FileBytes()};
+      SparseBytes[] files = {new SparseBytes(), new SparseBytes()};
       byte[][] models = new byte[2][size];
       for (int step = 0; step < 30; step++) {
         int target = random.nextInt(2);

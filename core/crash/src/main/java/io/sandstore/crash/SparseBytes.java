@@ -1,4 +1,4 @@
-package io.sandstore.sim;
+package io.sandstore.crash;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -7,7 +7,7 @@ import java.util.Arrays;
  * The content of a simulated file: an endless run of bytes that are zero until written. Zeros at
  * the end take no memory, because every node starts by filling its log's reserve with them.
  */
-public final class FileBytes {
+public final class SparseBytes {
 
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(1 << 20);
 
@@ -34,7 +34,7 @@ public final class FileBytes {
   }
 
   /** Makes a range equal to the same range of the source. */
-  public void copy(FileBytes source, int at, int count) {
+  public void copy(SparseBytes source, int at, int count) {
     int present = source.storedOf(at, count);
     if (present > 0) {
       grow(at + present);
@@ -48,8 +48,8 @@ public final class FileBytes {
     stored[at] ^= (byte) (1 << bit);
   }
 
-  public FileBytes duplicate() {
-    FileBytes copy = new FileBytes();
+  public SparseBytes duplicate() {
+    SparseBytes copy = new SparseBytes();
     copy.stored = stored.clone();
     return copy;
   }
