@@ -4,7 +4,7 @@
   <parent><groupId>io.sandstore</groupId><artifactId>sandstore</artifactId><version>0.5.0</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>sandstore-crash</artifactId>
   <name>Sand Store: crash</name>
-  <description>Crash points and simulated power loss for tests. Not shipped.</description>
+  <description>Crash points and simulated power loss for tests and the simulator.</description>
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-base</artifactId><version>${project.version}</version></dependency>

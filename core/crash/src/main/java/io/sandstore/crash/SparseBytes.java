@@ -7,13 +7,16 @@ import java.util.Arrays;
  * The content of a simulated file: an endless run of bytes that are zero until written. Zeros at
  * the end take no memory, because every node starts by filling its log's reserve with them.
  */
-public final class SparseBytes {
+final class SparseBytes {
 
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(1 << 20);
 
   private byte[] stored = new byte[0];
 
-  public void read(ByteBuffer into, int at, int count) {
+  /** Another instance may read the same array. */
+  private boolean shared;
+
+  void read(ByteBuffer into, int at, int count) {
     int present = storedOf(at, count);
     into.put(stored, Math.min(at, stored.length), present);
     for (int left = count - present; left > 0; left -= ZEROS.capacity()) {
@@ -22,39 +25,37 @@ public final class SparseBytes {
   }
 
   /** Consumes the buffer. */
-  public void write(ByteBuffer from, int at) {
+  void write(ByteBuffer from, int at) {
     int count = from.remaining();
     if (isZeros(from)) {
       clear(at, count);
       from.position(from.limit());
     } else {
-      grow(at + count);
+      makeWritable(at + count);
       from.get(stored, at, count);
     }
   }
 
   /** Makes a range equal to the same range of the source. */
-  public void copy(SparseBytes source, int at, int count) {
+  void copy(SparseBytes source, int at, int count) {
     int present = source.storedOf(at, count);
     if (present > 0) {
-      grow(at + present);
+      makeWritable(at + present);
       System.arraycopy(source.stored, at, stored, at, present);
     }
     clear(at + present, count - present);
   }
 
-  public void flip(int at, int bit) {
-    grow(at + 1);
-    stored[at] ^= (byte) (1 << bit);
-  }
-
-  public SparseBytes duplicate() {
+  /** Takes constant time: the first change to either side copies the bytes. */
+  SparseBytes duplicate() {
     SparseBytes copy = new SparseBytes();
-    copy.stored = stored.clone();
+    copy.stored = stored;
+    copy.shared = true;
+    shared = true;
     return copy;
   }
 
-  private static boolean isZeros(ByteBuffer bytes) {
+  static boolean isZeros(ByteBuffer bytes) {
     for (int at = bytes.position(); at < bytes.limit(); at += ZEROS.capacity()) {
       int length = Math.min(bytes.limit() - at, ZEROS.capacity());
       if (!bytes.slice(at, length).equals(ZEROS.slice(0, length))) {
@@ -64,9 +65,10 @@ public final class SparseBytes {
     return true;
   }
 
-  private void clear(int at, int count) {
+  void clear(int at, int count) {
     int present = storedOf(at, count);
     if (present > 0) {
+      makeWritable(at + present);
       Arrays.fill(stored, at, at + present, (byte) 0);
     }
   }
@@ -75,10 +77,13 @@ public final class SparseBytes {
     return Math.clamp(stored.length - at, 0, count);
   }
 
-  private void grow(int length) {
+  private void makeWritable(int length) {
     if (length > stored.length) {
       stored =
           Arrays.copyOf(stored, Math.max(length, stored.length + Math.min(stored.length, 4 << 20)));
+    } else if (shared) {
+      stored = stored.clone();
     }
+    shared = false;
   }
 }

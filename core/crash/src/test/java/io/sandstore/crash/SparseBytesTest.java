@@ -26,8 +26,8 @@ class SparseBytesTest {
             System.arraycopy(models[1 - target], at, models[target], at, count);
           }
           case 1 -> {
-            files[target].flip(at, 3);
-            models[target][at] ^= 8;
+            files[target].clear(at, count);
+            Arrays.fill(models[target], at, at + count, (byte) 0);
           }
           case 2 -> {
             files[target] = files[1 - target].duplicate();

@@ -1,42 +1,33 @@
 package io.sandstore.sim;
 
-import io.sandstore.crash.SparseBytes;
+import io.sandstore.crash.FileTable;
+import io.sandstore.crash.Granularity;
+import io.sandstore.crash.MemoryFile;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.NoRoomException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
-import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Random;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A disk that keeps only what was forced. At a power loss every unforced write survives whole, in
- * part or not at all, and so does every unforced name; writes do not survive in order.
+ * The simulator's disk: a {@link FileTable} in {@link Granularity#PAGES} whose power losses are
+ * random, with limited space, failing calls and corruption.
  */
 public final class SimDisk implements Disk {
 
-  private static final int PAGE = 4096;
-
-  /** What a file would be after a power loss now, and what was written since. */
-  private static final class Data {
-    final SparseBytes durable = new SparseBytes();
-    SparseBytes current = new SparseBytes();
+  /** A file and its faults. */
+  private static final class Data extends MemoryFile {
     final long number;
-    int size;
-    int durableSize;
 
     /** Bytes of it were changed behind its owner's back, or a force that failed forgot some. */
     boolean damaged;
@@ -47,16 +38,19 @@ public final class SimDisk implements Disk {
     /** Where the newest write began: what lies before it was written before. */
     int newestWrite;
 
-    final List<int[]> unforced = new ArrayList<>(); // {position, length}
-
     Data(long number) {
+      super(Granularity.PAGES);
       this.number = number;
+    }
+
+    void forget() {
+      damaged |= dropChanges();
     }
   }
 
   private final Random random;
-  private final TreeMap<String, Data> names = new TreeMap<>();
-  private final TreeMap<String, Data> durableNames = new TreeMap<>();
+  private final FileTable<Data> table = new FileTable<>(Granularity.PAGES);
+  private final NavigableMap<String, Data> names = table.byPath();
   public long capacityBytes = Long.MAX_VALUE;
 
   /** How many files there may be: the disk's inodes. */
@@ -99,11 +93,6 @@ public final class SimDisk implements Disk {
     this.random = random;
   }
 
-  private static String directory(String path) {
-    int slash = path.lastIndexOf('/');
-    return slash < 0 ? "" : path.substring(0, slash);
-  }
-
   @Override
   public DiskFile open(String path, boolean create) throws IOException {
     Data data = names.get(path);
@@ -116,7 +105,7 @@ public final class SimDisk implements Disk {
         throw new NoRoomException("No space left on device for " + path + " (simulated)");
       }
       data = new Data(created++);
-      names.put(path, data);
+      table.put(path, data);
     }
     return new SimFile(path, data);
   }
@@ -128,17 +117,7 @@ public final class SimDisk implements Disk {
 
   @Override
   public List<String> list(String directory) {
-    String prefix = directory.isEmpty() ? "" : directory + "/";
-    TreeSet<String> found = new TreeSet<>();
-    for (String path : names.tailMap(prefix, true).keySet()) {
-      if (!path.startsWith(prefix)) {
-        break;
-      }
-      String rest = path.substring(prefix.length());
-      int slash = rest.indexOf('/');
-      found.add(slash < 0 ? rest : rest.substring(0, slash));
-    }
-    return List.copyOf(found);
+    return table.list(directory);
   }
 
   @Override
@@ -151,29 +130,19 @@ public final class SimDisk implements Disk {
     if (names.containsKey(path)) {
       observer.before(Change.NAME, path);
     }
-    names.remove(path);
+    table.remove(path);
   }
 
   @Override
   public void rename(String from, String to) throws IOException {
     observer.before(Change.NAME, to);
-    Data data = names.remove(from);
-    if (data == null) {
-      throw new NoSuchFileException(from);
-    }
-    names.put(to, data);
+    table.rename(from, to);
   }
 
   @Override
   public void forceDirectory(String directory) throws IOException {
     failMaybe(directory);
-    durableNames.keySet().removeIf(p -> directory(p).equals(directory) && !names.containsKey(p));
-    names.forEach(
-        (path, data) -> {
-          if (directory(path).equals(directory)) {
-            durableNames.put(path, data);
-          }
-        });
+    table.forceDirectory(directory);
   }
 
   private void failMaybe(String path) throws IOException {
@@ -189,36 +158,15 @@ public final class SimDisk implements Disk {
     try {
       failMaybe("");
     } catch (IOException e) {
-      names.values().forEach(SimDisk::forget);
+      names.values().forEach(Data::forget);
       throw e;
     }
-    names.values().forEach(SimDisk::settle);
-    durableNames.clear();
-    durableNames.putAll(names);
-  }
-
-  /**
-   * After a force that failed, pages may count as clean, as in Linux: a second one does nothing.
-   */
-  private static void forget(Data data) {
-    data.damaged |= !data.unforced.isEmpty();
-    data.unforced.clear();
-  }
-
-  private static void settle(Data data) {
-    for (int[] write : data.unforced) {
-      int length = Math.min(write[1], data.size - write[0]);
-      if (length > 0) {
-        data.durable.copy(data.current, write[0], length);
-      }
-    }
-    data.unforced.clear();
-    data.durableSize = data.size;
+    table.forceAll();
   }
 
   /** Bytes of all files. */
   public long used() {
-    return names.values().stream().mapToLong(data -> data.size).sum();
+    return names.values().stream().mapToLong(Data::size).sum();
   }
 
   @Override
@@ -230,7 +178,7 @@ public final class SimDisk implements Disk {
   public long used(String prefix) {
     return names.entrySet().stream()
         .filter(file -> file.getKey().startsWith(prefix))
-        .mapToLong(file -> file.getValue().size)
+        .mapToLong(file -> file.getValue().size())
         .sum();
   }
 
@@ -247,7 +195,7 @@ public final class SimDisk implements Disk {
   @Override
   public long usedBytes(String path) {
     Data file = names.get(path);
-    return file == null ? used(path + "/") : file.size;
+    return file == null ? used(path + "/") : file.size();
   }
 
   @Override
@@ -264,63 +212,13 @@ public final class SimDisk implements Disk {
 
   /** Power goes: unforced writes and names survive by chance. */
   public void loseUnforced() {
-    Map<Data, Boolean> torn = new HashMap<>();
-    for (Data data : names.values()) {
-      torn.computeIfAbsent(data, this::tear);
-    }
-    names.forEach(
-        (path, data) -> {
-          if (!data.equals(durableNames.get(path)) && random.nextBoolean()) {
-            durableNames.put(path, data);
-          }
-        });
-    for (String path : new TreeSet<>(durableNames.keySet())) {
-      if (!names.containsKey(path) && random.nextBoolean()) {
-        durableNames.remove(path);
-      }
-    }
-    if (atomicRenames) {
-      dropFormerNames();
-    }
-    names.clear();
-    names.putAll(durableNames);
-  }
-
-  private void dropFormerNames() {
-    Set<Data> named = new HashSet<>();
-    names.forEach(
-        (path, data) -> {
-          if (data.equals(durableNames.get(path))) {
-            named.add(data);
-          }
-        });
-    durableNames
-        .entrySet()
-        .removeIf(e -> named.contains(e.getValue()) && !e.getValue().equals(names.get(e.getKey())));
-  }
-
-  private boolean tear(Data data) {
-    for (int[] write : data.unforced) {
-      int end = Math.min(write[0] + write[1], data.size);
-      for (int page = write[0]; page < end; page += PAGE - page % PAGE) {
-        int stop = Math.min(end, page + PAGE - page % PAGE);
-        if (random.nextBoolean()) {
-          data.durable.copy(data.current, page, stop - page);
-          data.durableSize = Math.max(data.durableSize, stop);
-        }
-      }
-    }
-    data.unforced.clear();
-    data.current = data.durable.duplicate();
-    data.size = data.durableSize;
-    return true;
+    table.losePower(random::nextBoolean, _ -> random.nextBoolean() ? 1 : 0, atomicRenames);
   }
 
   /** Everything is gone: a new disk. */
   public void wipe() {
     lost = false;
-    names.clear();
-    durableNames.clear();
+    table.clear();
   }
 
   /** How many files there are. */
@@ -338,10 +236,9 @@ public final class SimDisk implements Disk {
     names.forEach(
         (path, data) -> {
           if (path.startsWith(prefix)) {
-            byte[] noise = new byte[data.size];
+            byte[] noise = new byte[data.size()];
             random.nextBytes(noise);
-            data.current.write(ByteBuffer.wrap(noise), 0);
-            data.durable.copy(data.current, 0, data.size);
+            data.corrupt(ByteBuffer.wrap(noise), 0);
             data.damaged = true;
           }
         });
@@ -353,8 +250,7 @@ public final class SimDisk implements Disk {
     if (!path.startsWith(prefix) || path.endsWith(".tmp")) {
       return false;
     }
-    names.remove(path);
-    durableNames.remove(path);
+    table.erase(path);
     lost = true;
     return true;
   }
@@ -418,13 +314,14 @@ public final class SimDisk implements Disk {
       data.unreadableAt = at;
       return path;
     }
-    data.current.flip(at, bit);
-    data.durable.copy(data.current, at, 1);
+    ByteBuffer one = ByteBuffer.allocate(1);
+    data.read(one, at);
+    data.corrupt(one.put(0, (byte) (one.get(0) ^ (1 << bit))).flip(), at);
     return path;
   }
 
   private static int damageable(String path, Data data) {
-    return path.contains("/log-") && !path.startsWith("blocks/") ? data.newestWrite : data.size;
+    return path.contains("/log-") && !path.startsWith("blocks/") ? data.newestWrite : data.size();
   }
 
   public List<String> paths(String prefix) {
@@ -437,8 +334,8 @@ public final class SimDisk implements Disk {
     if (data == null) {
       return ByteBuffer.allocate(0);
     }
-    ByteBuffer content = ByteBuffer.allocate(data.size);
-    data.current.read(content, 0, data.size);
+    ByteBuffer content = ByteBuffer.allocate(data.size());
+    data.read(content, 0);
     return content.flip();
   }
 
@@ -456,15 +353,11 @@ public final class SimDisk implements Disk {
       if (failsToRead.getAsBoolean()) {
         throw new IOException("input/output error (simulated)");
       }
-      if (position >= data.size) {
-        return -1;
-      }
-      int count = (int) Math.min(into.remaining(), data.size - position);
-      if (data.unreadableAt >= position && data.unreadableAt < position + count) {
+      long end = Math.min(position + into.remaining(), data.size());
+      if (data.unreadableAt >= position && data.unreadableAt < end) {
         throw new IOException("a sector cannot be read (simulated)");
       }
-      data.current.read(into, (int) position, count);
-      return count;
+      return data.read(into, position);
     }
 
     @Override
@@ -475,16 +368,14 @@ public final class SimDisk implements Disk {
         throw new IllegalArgumentException("simulated files are limited to 2 GiB: " + path);
       }
       int at = (int) position;
-      if (at + count > data.size && at + count - data.size > freeBytes()) {
+      if (at + count > data.size() && at + count - data.size() > freeBytes()) {
         throw new NoRoomException("No space left on device (simulated)");
       }
-      data.current.write(from, at);
+      data.write(from, at);
       if (data.unreadableAt >= at && data.unreadableAt < at + count) {
         data.unreadableAt = -1;
       }
-      data.size = Math.max(data.size, at + count);
       data.newestWrite = at;
-      data.unforced.add(new int[] {at, count});
     }
 
     @Override
@@ -493,22 +384,22 @@ public final class SimDisk implements Disk {
         failMaybe(path);
       } catch (IOException e) {
         if (random.nextBoolean()) {
-          forget(data);
+          data.forget();
         }
         throw e;
       }
-      settle(data);
+      data.force();
     }
 
     @Override
     public long size() {
-      return data.size;
+      return data.size();
     }
 
     @Override
     public void truncate(long size) {
       observer.before(Change.WRITE, path);
-      data.size = (int) Math.min(data.size, size);
+      data.truncate(size);
     }
 
     @Override
