@@ -46,7 +46,7 @@ remove_left_substrate() {
   ask seen get pods -l $EXPERIMENT -o 'jsonpath={range .items[*]}home={.metadata.annotations.sandstore\.io/home}{end}'
   [ -n "$seen" ] || { restore_pod_security && return 0; }
   doing="removing the substrate of an experiment" home=${seen#home=}
-  [ -z "$home" ] || call exec $SUBSTRATE_POD -- /on-node sh -c "$(cat substrates/remove.sh)" sh "$home" ||
+  [ -z "$home" ] || call exec $SUBSTRATE_POD -- /on-node sh -c "$(cat substrates/disk.sh)" sh remove "$home" ||
     die "cannot remove the substrate in $home on the node" "$refusal" "when it is no longer in use: make k8s-destroy"
   [ -z "$home" ] || say "$answer"
   change delete pods -l $EXPERIMENT --ignore-not-found --timeout="${DESTROY_TIMEOUT}s"

@@ -4,6 +4,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.devcluster.LocalEtcd;
+import io.sandstore.experiment.LoopDevice;
 import io.sandstore.host.Host;
 import io.sandstore.host.Subject;
 import io.sandstore.host.Telemetry;
@@ -67,6 +68,7 @@ final class Lab implements AutoCloseable {
     final String address;
     final Path directory;
     final Path mount;
+    private final LoopDevice loop;
     private Optional<Process> process = Optional.empty();
     private String device = "";
 
@@ -77,6 +79,9 @@ final class Lab implements AutoCloseable {
       this.address = NET + (number + 1);
       this.directory = root.resolve(name);
       this.mount = directory.resolve("disk");
+      this.loop =
+          new LoopDevice(
+              io.sandstore.bench.internal.load.Shell.HERE, directory.resolve("disk.img"));
     }
 
     Path data() {
@@ -215,9 +220,7 @@ final class Lab implements AutoCloseable {
       inside("ip address add " + address + "/24 dev eth0");
       inside("ip link set eth0 up");
       inside("ip link set lo up");
-      Path image = directory.resolve("disk.img");
-      Shell.run("truncate -s " + DISK_BYTES + " " + image);
-      device = Shell.run("losetup --find --show " + image);
+      device = loop.attach(DISK_BYTES, LoopDevice.Mode.BUFFERED);
       format();
       mount();
     }
@@ -242,7 +245,11 @@ final class Lab implements AutoCloseable {
     private void remove() {
       kill();
       Shell.attempt("umount -l " + mount);
-      Shell.attempt("losetup -d " + device);
+      try {
+        loop.detach();
+      } catch (IOException e) {
+        System.err.println("cannot detach " + loop.image() + ": " + e.getMessage());
+      }
       Shell.attempt("ip netns del " + namespace);
     }
   }
@@ -403,8 +410,7 @@ final class Lab implements AutoCloseable {
     for (LabNode machine : all()) {
       killThoseIn(machine.namespace);
       Shell.attempt("ip link del " + BRIDGE + "-" + machine.number);
-      Shell.attempt("umount -l " + machine.mount);
-      Shell.attempt("ip netns del " + machine.namespace);
+      machine.remove();
     }
     removeBridge();
   }

@@ -2,10 +2,8 @@ package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.Placement;
 import io.sandstore.bench.internal.load.Shell;
-import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.experiment.internal.runner.Machine;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,13 +16,9 @@ import java.util.Optional;
  */
 final class Disk implements AutoCloseable {
 
-  private static final Path ATTACH = Checkout.resolve("substrates/attach.sh");
-  private static final Path REMOVE = Checkout.resolve("substrates/remove.sh");
-
   private final Shell shell;
   private final Path home;
   private final Path mount;
-  private final Path image;
   private final Substrate substrate;
   private String device = "";
   private String below = "";
@@ -39,7 +33,6 @@ final class Disk implements AutoCloseable {
     this.shell = shell;
     this.home = home;
     this.mount = home.resolve("mount");
-    this.image = home.resolve("image");
     this.substrate = substrate;
   }
 
@@ -64,8 +57,8 @@ final class Disk implements AutoCloseable {
       below = device;
       whole.get().erase(shell);
     } else {
-      shell.run("fallocate", "-l", Long.toString(bytes), image.toString());
-      device = shell.script(Files.readString(ATTACH), image.toString());
+      LoopDevice loop = new LoopDevice(shell, home.resolve("image"));
+      device = loop.attach(bytes, LoopDevice.Mode.PREALLOCATED);
     }
     mkfs.format(substrate, device);
     List<String> command = new ArrayList<>(List.of("mount", "-t", substrate.type()));
@@ -128,7 +121,7 @@ final class Disk implements AutoCloseable {
   }
 
   private void remove() throws IOException {
-    System.out.print(shell.script(Files.readString(REMOVE), home.toString()).indent(2));
+    System.out.print(LoopDevice.runScript(shell, "remove", home.toString()).indent(2));
   }
 
   @Override

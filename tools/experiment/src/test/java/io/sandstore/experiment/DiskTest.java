@@ -46,7 +46,7 @@ class DiskTest {
 
   @Test
   void nothingButASubstrateIsRemoved() throws Exception {
-    Shell remove = Shell.HERE.through("../../substrates/remove.sh");
+    Shell remove = Shell.HERE.through("../../substrates/disk.sh", "remove");
     Path home = Files.createDirectory(directory.resolve("sandstore-experiment-default"));
     Path neighbour = Files.createDirectory(directory.resolve("pvc-1"));
     assertThatThrownBy(() -> remove.run(directory.toString()))
