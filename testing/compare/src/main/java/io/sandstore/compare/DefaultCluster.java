@@ -16,7 +16,6 @@ final class DefaultCluster {
   /** The subdirectory of the rig that holds all of the nodes' data. */
   static final String STORAGE = "sandstore";
 
-  private static final Path SANDSTORE = Path.of("bin/sandstore").toAbsolutePath();
   private static final int GATEWAY_PORT = 9000;
 
   private final Rig rig;
@@ -29,8 +28,8 @@ final class DefaultCluster {
     this.profile = profile;
     directory = rig.path(STORAGE);
     rig.setUp(
-        () -> rig.run("%s cluster up --dir %s --profile %s", SANDSTORE, directory, profile),
-        () -> rig.run("%s cluster down --dir %s", SANDSTORE, directory));
+        () -> rig.run("%s cluster up --dir %s --profile %s", Rig.SANDSTORE, directory, profile),
+        () -> rig.run("%s cluster down --dir %s", Rig.SANDSTORE, directory));
   }
 
   /** Returns the directory that holds the data of all nodes. */
@@ -41,38 +40,25 @@ final class DefaultCluster {
   /** Runs a subcommand as the admin. The arguments have the format of {@link Rig#run}. */
   String run(String arguments, Object... values) throws IOException {
     Path certificates = LocalCluster.clientCertificates(directory).orElseThrow();
-    List<Object> all = new ArrayList<>(List.of(SANDSTORE, LocalCluster.SEEDS, certificates));
+    List<Object> all = new ArrayList<>(List.of(Rig.SANDSTORE, LocalCluster.SEEDS, certificates));
     all.addAll(List.of(values));
     return rig.run("%s --target %s --certs %s " + arguments, all.toArray());
   }
 
   /** Starts the S3 gateway, which stops with the nodes. */
   S3Endpoint startGateway() throws IOException {
-    rig.run("%s cluster up --dir %s --profile %s --s3", SANDSTORE, directory, profile);
+    rig.run("%s cluster up --dir %s --profile %s --s3", Rig.SANDSTORE, directory, profile);
     String[] key = Files.readString(directory.resolve("s3.keys")).strip().split(" ", 2);
     return new S3Endpoint(GATEWAY_PORT, key[0], key[1]);
   }
 
   /** Mounts the cluster until the rig is closed, and returns the mount point. */
   Path mount(String name, boolean writeback) throws IOException, InterruptedException {
-    Path point = Files.createDirectory(rig.path(name));
-    List<ProcessHandle> supervisors = new ArrayList<>();
-    rig.setUp(
-        () -> {
-          String output =
-              rig.run(
-                  "%s mount --target %s --certs %s --log %s %s" + (writeback ? " --writeback" : ""),
-                  SANDSTORE,
-                  LocalCluster.SEEDS,
-                  LocalCluster.clientCertificates(directory).orElseThrow(),
-                  rig.path(name + ".log"),
-                  point);
-          MountContender.keeper(output).ifPresent(supervisors::add);
-        },
-        () -> {
-          rig.unmount(point);
-          supervisors.forEach(Rig::awaitEnd);
-        });
-    return point;
+    List<String> options = new ArrayList<>(List.of("--target=" + LocalCluster.SEEDS));
+    options.add("--certs=" + LocalCluster.clientCertificates(directory).orElseThrow());
+    if (writeback) {
+      options.add("--writeback");
+    }
+    return rig.mountSandstore(name, options);
   }
 }

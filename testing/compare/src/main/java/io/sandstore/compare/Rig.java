@@ -1,6 +1,9 @@
 package io.sandstore.compare;
 
+import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.LocalServer;
+import io.sandstore.experiment.LoopDevice;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -14,6 +17,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * The directory, loop devices, daemons and mounts of one turn. They would outlive this program, so
@@ -35,6 +39,8 @@ final class Rig implements AutoCloseable {
   interface Action<T> {
     T run() throws IOException, InterruptedException;
   }
+
+  static final Path SANDSTORE = Path.of("bin/sandstore").toAbsolutePath();
 
   /** Sparse. Sand Store keeps overwritten blocks for longer than a turn takes. */
   private static final long DISK_BYTES = 24L << 30;
@@ -164,11 +170,10 @@ final class Rig implements AutoCloseable {
   }
 
   private synchronized String loopDevice(String name, long bytes) throws IOException {
-    Path image = path(name + ".img");
-    run("truncate --size %s %s", bytes, image);
-    String device = run("losetup --find --show --direct-io=on %s", image);
-    undoing.push(() -> run("losetup --detach %s", device));
-    return device;
+    requireOpen();
+    LoopDevice loop = new LoopDevice(Shell.HERE.through("setsid"), path(name + ".img"));
+    undoing.push(loop::detach);
+    return loop.attach(bytes, LoopDevice.Mode.DIRECT);
   }
 
   /** An empty ext4 on a loop device, which does not initialize itself while it is measured. */
@@ -205,6 +210,26 @@ final class Rig implements AutoCloseable {
     setUp(() -> Files.createDirectory(point), () -> unmount(point));
     setUp(() -> daemon("fuse-" + name, command + " %s", all), () -> unmount(point));
     await(() -> run("mountpoint %s", point));
+    return point;
+  }
+
+  /** Mounts Sand Store as users do, with a supervisor, and returns the mount point. */
+  Path mountSandstore(String name, List<String> options) throws IOException, InterruptedException {
+    Path point = path(name);
+    LocalServer mount =
+        LocalServer.supervisedMount(
+            directory,
+            arguments ->
+                prepare(Stream.concat(Stream.of(SANDSTORE.toString()), arguments.stream())),
+            point);
+    setUp(
+        () -> mount.start(options),
+        () -> {
+          unmount(point);
+          mount.process().ifPresent(Rig::awaitEnd);
+          mount.stop();
+        });
+    mount.awaitReady(PATIENCE);
     return point;
   }
 
@@ -263,16 +288,22 @@ final class Rig implements AutoCloseable {
 
   private synchronized Process launch(Path log, String command, Object... values)
       throws IOException {
+    String words = command.replace(' ', '\0').formatted(values);
+    ProcessBuilder builder = prepare(Stream.of(words.split("\0")));
+    return builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
+  }
+
+  private synchronized ProcessBuilder prepare(Stream<String> words) {
     // Out of the reach of Ctrl-C, which would end all at once instead of in order.
-    String words = ("setsid " + command).replace(' ', '\0').formatted(values);
-    ProcessBuilder builder = new ProcessBuilder(words.split("\0"));
+    ProcessBuilder builder = new ProcessBuilder("setsid");
+    words.forEach(builder.command()::add);
     // They would speak of somebody's real cluster.
     builder
         .environment()
         .keySet()
         .removeIf(name -> name.matches("(AWS|CEPH|MINIO|SANDSTORE|WEED)_(?!SOCKET_DIR$).*"));
     placement.accept(builder);
-    return builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
+    return builder;
   }
 
   /** For messages: the log itself goes with the directory. */

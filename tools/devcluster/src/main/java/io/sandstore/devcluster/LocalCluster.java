@@ -345,6 +345,34 @@ public final class LocalCluster {
     return NodeMemory.direct(megabytes, "", 0);
   }
 
+  /** Returns the directory of the nodes' data and logs. */
+  public Path directory() {
+    return directory;
+  }
+
+  /** Returns the cluster's S3 gateway, which may not be running. {@link #stopAll} leaves it. */
+  public LocalServer gateway() {
+    return LocalServer.gateway(directory, this::clientCommand);
+  }
+
+  /** Returns a mount of the cluster, which may not be running. {@link #stopAll} leaves it. */
+  public LocalServer mount(Path point) {
+    return LocalServer.mount(directory, this::clientCommand, point);
+  }
+
+  /** Prepares a long-lived command of this same program, as the cluster's admin. */
+  public ProcessBuilder clientCommand(List<String> arguments) {
+    List<String> command =
+        JvmOptions.command(JvmOptions.of("jvm_client_heap"), System.getProperty("java.class.path"));
+    command.addAll(arguments);
+    ProcessBuilder builder = new ProcessBuilder(command);
+    Map<String, String> env = builder.environment();
+    env.remove("SANDSTORE_CONTEXT");
+    env.put("SANDSTORE_SEEDS", seeds());
+    env.put(Certificates.VARIABLE, clientCertificates(directory).map(Path::toString).orElse(""));
+    return builder;
+  }
+
   private void requireFree(String name) throws IOException {
     if (isAddressInUse(name)) {
       throw new IOException(

@@ -13,15 +13,20 @@ record ChildProcess(Path directory, String name) {
 
   private static final int LOG_LINES = 3;
 
-  /** Starts it without the caller's variables that could direct it to another cluster. */
-  Process start(List<String> command, Map<String, String> environment) throws IOException {
-    ProcessBuilder builder =
-        new ProcessBuilder(command)
-            .redirectOutput(file("out").toFile())
-            .redirectError(file("err").toFile());
+  /** Prepares a command without the caller's variables that could direct it to another cluster. */
+  static ProcessBuilder isolated(List<String> command, Map<String, String> environment) {
+    ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().keySet().removeIf(key -> key.matches("(?i)(SANDSTORE|AWS)_.*|.*_PROXY"));
     builder.environment().putAll(environment);
-    Process process = builder.start();
+    return builder;
+  }
+
+  Process start(List<String> command, Map<String, String> environment) throws IOException {
+    Process process =
+        isolated(command, environment)
+            .redirectOutput(file("out").toFile())
+            .redirectError(file("err").toFile())
+            .start();
     new ProcessFile(file("pid")).write(process.toHandle());
     process.getOutputStream().close();
     return process;
@@ -31,13 +36,9 @@ record ChildProcess(Path directory, String name) {
     return Files.readString(file("out"));
   }
 
-  String errors() throws IOException {
-    return Files.readString(file("err"));
-  }
-
   /** Returns an exception that includes the end of its error output. */
   IOException failure(String problem) throws IOException {
-    List<String> lines = errors().strip().lines().map(String::strip).toList();
+    List<String> lines = Files.readString(file("err")).strip().lines().map(String::strip).toList();
     List<String> last = lines.subList(Math.max(0, lines.size() - LOG_LINES), lines.size());
     return new IOException("%s %s: %s".formatted(name, problem, String.join(" ", last)));
   }

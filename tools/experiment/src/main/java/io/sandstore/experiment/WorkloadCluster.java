@@ -4,6 +4,7 @@ import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.LocalServer;
 import io.sandstore.devcluster.NodeMemory;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.replication.Profile;
@@ -14,6 +15,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * Three nodes with TLS, an HTTPS gateway, a mount, and the program that uses them. Any thread may
@@ -25,7 +27,6 @@ final class WorkloadCluster implements AutoCloseable {
   private static final String ACCESS_KEY = "experiment";
   private static final String DIRECTORY = "cluster";
   private static final String PROGRAM = "program";
-  private static final String GATEWAY = "gateway";
   private static final String MOUNT = "mount";
   private static final Duration START_LIMIT = Duration.ofSeconds(90);
   private static final Duration RUN_LIMIT = Duration.ofHours(2);
@@ -76,7 +77,7 @@ final class WorkloadCluster implements AutoCloseable {
   void start() throws IOException, InterruptedException {
     synchronized (this) {
       requireOpen();
-      Files.createDirectories(mounted());
+      Files.createDirectories(directory);
       cluster.secure();
       cluster.issueHttpsCertificate();
     }
@@ -88,44 +89,36 @@ final class WorkloadCluster implements AutoCloseable {
     }
     Path certificate = LocalCluster.httpsCertificate(directory);
     serve(
-        GATEWAY,
-        child -> (child.output() + child.errors()).contains("S3 for "),
-        List.of(SANDSTORE, "s3", "--listen=" + gatewayAddress, "--tls-cert=" + certificate));
-    serve(
-        MOUNT, _ -> isMounted(), List.of(SANDSTORE, "mount", "--foreground", mounted().toString()));
+        LocalServer.gateway(directory, this::adminCommand),
+        List.of("--listen=" + gatewayAddress, "--tls-cert=" + certificate));
+    serve(LocalServer.mount(directory, this::adminCommand, mounted()), List.of());
   }
 
-  private boolean isMounted() throws IOException {
-    return !Files.getAttribute(mounted(), "unix:dev")
-        .equals(Files.getAttribute(directory, "unix:dev"));
-  }
-
-  private interface Readiness {
-    boolean test(ChildProcess child) throws IOException;
-  }
-
-  /** Starts a server and waits until it is ready. */
-  private void serve(String name, Readiness ready, List<String> command)
+  private void serve(LocalServer server, List<String> options)
       throws IOException, InterruptedException {
-    ChildProcess child = new ChildProcess(directory, name);
-    Process process =
-        launch(
-            child,
-            command,
-            Map.of(
-                "SANDSTORE_SEEDS",
-                cluster.seeds(),
-                "SANDSTORE_CERTS",
-                LocalCluster.clientCertificates(directory).orElseThrow().toString(),
-                "SANDSTORE_S3_KEYS",
-                ACCESS_KEY + " " + secret));
-    long start = System.nanoTime();
-    while (!ready.test(child)) {
-      if (process.waitFor(Duration.ofMillis(100))
-          || System.nanoTime() - start > START_LIMIT.toNanos()) {
-        throw child.failure("did not start");
-      }
+    synchronized (this) {
+      requireOpen();
+      server.start(options);
     }
+    server.awaitReady(START_LIMIT);
+  }
+
+  private ProcessBuilder adminCommand(List<String> arguments) {
+    return sandstore(
+        arguments,
+        Map.of(
+            "SANDSTORE_SEEDS",
+            cluster.seeds(),
+            "SANDSTORE_CERTS",
+            LocalCluster.clientCertificates(directory).orElseThrow().toString(),
+            "SANDSTORE_S3_KEYS",
+            ACCESS_KEY + " " + secret));
+  }
+
+  /** Uses the launcher, whose JVM options are part of what is measured. */
+  private static ProcessBuilder sandstore(List<String> arguments, Map<String, String> variables) {
+    return ChildProcess.isolated(
+        Stream.concat(Stream.of(SANDSTORE), arguments.stream()).toList(), variables);
   }
 
   /** Runs a client of the gateway and returns the last line of its output. */
@@ -186,12 +179,9 @@ final class WorkloadCluster implements AutoCloseable {
   }
 
   private static void stopClients(Path directory) throws IOException {
-    for (String name : List.of(PROGRAM, MOUNT, GATEWAY)) {
-      new ChildProcess(directory, name).stop();
-    }
-    Path mount = directory.resolve(MOUNT);
-    if (!Files.notExists(mount)) { // A killed server leaves a mount on which stat fails.
-      Shell.HERE.ask(SANDSTORE, "umount", "--lazy", mount.toString());
-    }
+    LocalServer.Program program = arguments -> sandstore(arguments, Map.of());
+    new ChildProcess(directory, PROGRAM).stop();
+    LocalServer.mount(directory, program, directory.resolve(MOUNT)).stop();
+    LocalServer.gateway(directory, program).stop();
   }
 }

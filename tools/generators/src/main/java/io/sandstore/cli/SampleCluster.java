@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.LocalServer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -45,6 +46,7 @@ public final class SampleCluster implements AutoCloseable {
   private final Path directory;
   private final int basePort;
   private final LocalCluster nodes;
+  private final LocalServer gateway;
   private final List<Process> processes = new ArrayList<>();
   private final HttpClient http = HttpClient.newHttpClient();
 
@@ -55,6 +57,8 @@ public final class SampleCluster implements AutoCloseable {
         new LocalCluster(directory, basePort, Map.of("SANDSTORE_RESERVE_MB", "128"))
             .withPages()
             .withOptions("-XX:TieredStopAtLevel=1");
+    Map<String, String> keys = Map.of("SANDSTORE_S3_KEYS", accessKey);
+    gateway = LocalServer.gateway(directory, words -> builder(keys, words.toArray(String[]::new)));
   }
 
   /** Starts the processes and returns once the nodes are ready and know the gateway. */
@@ -73,15 +77,16 @@ public final class SampleCluster implements AutoCloseable {
     nodes.secure();
     nodes.startAll();
     nodes.awaitPrimary(nodes.names().size(), TIMEOUT);
-    Process gateway =
-        spawn(Map.of("SANDSTORE_S3_KEYS", accessKey), "s3", "--listen", gateway().getAuthority());
+    gateway.start(List.of("--listen", gateway().getAuthority()));
+    gateway.awaitReady(TIMEOUT);
     long end = System.nanoTime() + TIMEOUT.toNanos();
     try (SandstoreClient client = client()) {
       while (client.status().getNodesList().stream()
           .allMatch(node -> node.getStatus().getDoorsCount() == 0)) {
-        if (gateway.waitFor(Duration.ofMillis(100)) || System.nanoTime() - end > 0) {
-          throw new IOException("the gateway did not start: " + Files.readString(file("log")));
+        if (System.nanoTime() - end > 0) {
+          throw new IOException("no node lists the gateway: " + Files.readString(gateway.log()));
         }
+        Thread.sleep(100);
       }
     }
     status(gateway().resolve("/bucket")); // Request metrics appear with the first request.
@@ -236,6 +241,7 @@ public final class SampleCluster implements AutoCloseable {
   @Override
   public void close() throws IOException {
     http.shutdownNow();
+    gateway.kill();
     processes.stream()
         .filter(Process::isAlive)
         .forEach(process -> process.destroyForcibly().onExit().join());

@@ -5,6 +5,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.LocalServer;
 import io.sandstore.host.Host;
 import io.sandstore.host.Subject;
 import io.sandstore.host.Telemetry;
@@ -287,6 +288,17 @@ final class Deployment implements AutoCloseable {
     journal.requireOpen();
     processes.removeIf(process -> !process.isAlive());
     processes.add(command.start());
+    return processes.getLast();
+  }
+
+  /** Returns the program of a gateway or mount that runs with an actor's certificate. */
+  LocalServer.Program program(Actor actor) {
+    return arguments -> command(actor, arguments.toArray(String[]::new));
+  }
+
+  synchronized Process start(LocalServer server, List<String> options) throws IOException {
+    journal.requireOpen();
+    processes.add(server.start(options));
     return processes.getLast();
   }
 

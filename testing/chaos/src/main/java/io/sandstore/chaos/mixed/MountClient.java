@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.devcluster.LocalServer;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -18,6 +19,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -48,6 +50,7 @@ final class MountClient implements Client.Xattrs {
   private final Deployment deployment;
   private final boolean writeBack;
   private final Path point;
+  private final LocalServer server;
   private Process process;
 
   MountClient(Actor actor, Deployment deployment, boolean writeBack) throws IOException {
@@ -55,23 +58,22 @@ final class MountClient implements Client.Xattrs {
     this.deployment = deployment;
     this.writeBack = writeBack;
     this.point = deployment.mountPoint(deployment.directory.resolve(kind()));
+    this.server = LocalServer.mount(deployment.directory, deployment.program(actor), point);
     this.process = start();
   }
 
   private Process start() throws IOException {
-    ProcessBuilder command =
-        deployment.command(
-            actor, "mount", point.toString(), "--foreground", Deployment.TIMEOUT_OPTION);
-    command.command().addAll(deployment.serverOptions);
+    List<String> options = new ArrayList<>(deployment.serverOptions);
+    options.add(Deployment.TIMEOUT_OPTION);
     if (writeBack) {
-      command.command().add("--writeback");
+      options.add("--writeback");
     }
-    return deployment.start(
-        command.redirectErrorStream(true).redirectOutput(deployment.log(kind())));
+    return deployment.start(server, options);
   }
 
   void awaitReady() throws Exception {
-    deployment.journal.await(kind() + " is ready", () -> Files.exists(local(Tree.ROOT)));
+    deployment.journal.await(
+        kind() + " is ready", () -> server.isReady() && Files.exists(local(Tree.ROOT)));
   }
 
   void killAndRestart() throws Exception {

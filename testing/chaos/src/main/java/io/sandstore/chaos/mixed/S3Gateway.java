@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.AccountBook;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.LocalServer;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.wire.Errno;
@@ -18,6 +19,7 @@ import java.nio.file.Files;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +37,7 @@ final class S3Gateway {
   private static final String ADDRESS = "127.0.0.1:9000";
 
   private final Deployment deployment;
-  private final String ownKey;
+  private final LocalServer server;
   private final Map<Actor, AwsCredentialsIdentity> keys = new HashMap<>();
   private HttpClient http;
   private Process process;
@@ -43,7 +45,15 @@ final class S3Gateway {
   S3Gateway(Deployment deployment) throws Exception {
     this.deployment = deployment;
     String secret = UUID.randomUUID().toString();
-    ownKey = "mixed " + secret;
+    String ownKey = "mixed " + secret;
+    server =
+        LocalServer.gateway(
+            deployment.directory,
+            arguments -> {
+              ProcessBuilder command = deployment.program(Actor.ADMIN).command(arguments);
+              command.environment().put("SANDSTORE_S3_KEYS", ownKey);
+              return command;
+            });
     keys.put(Actor.ADMIN, AwsCredentialsIdentity.create("mixed", secret));
     for (Actor user : Actor.USERS) {
       AccessKeys.Key key =
@@ -56,17 +66,10 @@ final class S3Gateway {
   }
 
   private Process start() throws IOException {
-    ProcessBuilder command =
-        deployment.command(
-            Actor.ADMIN,
-            "s3",
-            "--listen",
-            ADDRESS,
-            "--tls-cert",
-            LocalCluster.httpsCertificate(deployment.directory).toString());
-    command.command().addAll(deployment.serverOptions);
-    command.environment().put("SANDSTORE_S3_KEYS", ownKey);
-    return deployment.start(command.redirectErrorStream(true).redirectOutput(deployment.log("s3")));
+    List<String> options = new ArrayList<>(deployment.serverOptions);
+    options.add("--listen=" + ADDRESS);
+    options.add("--tls-cert=" + LocalCluster.httpsCertificate(deployment.directory));
+    return deployment.start(server, options);
   }
 
   private HttpClient connect() throws IOException, GeneralSecurityException {
@@ -92,11 +95,14 @@ final class S3Gateway {
   void awaitReady() throws Exception {
     deployment.journal.await(
         "the gateway is ready",
-        () -> send(Actor.ADMIN, "HEAD", Tree.ROOT, ByteString.EMPTY, Map.of()).statusCode() == 200);
+        () ->
+            server.isReady()
+                && send(Actor.ADMIN, "HEAD", Tree.ROOT, ByteString.EMPTY, Map.of()).statusCode()
+                    == 200);
   }
 
   void killAndRestart() throws Exception {
-    process.destroyForcibly().waitFor();
+    server.kill();
     http.shutdownNow();
     process = start();
     http = connect();

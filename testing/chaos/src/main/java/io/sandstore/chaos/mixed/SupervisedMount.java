@@ -1,24 +1,19 @@
 package io.sandstore.chaos.mixed;
 
+import io.sandstore.devcluster.LocalServer;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.UnaryOperator;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * A FUSE mount as a user starts it: in the background, with its supervisor and default timeouts.
  */
 final class SupervisedMount {
 
-  private static final Pattern SUPERVISOR = Pattern.compile("supervised by process (\\d+)");
-
   private final Deployment deployment;
   private final String name;
-  private final Path output;
-  private final Process launcher;
+  private final LocalServer server;
 
   /** Starts to mount {@code mounts/NAME} in the seed's directory, on the given machine. */
   SupervisedMount(
@@ -32,26 +27,16 @@ final class SupervisedMount {
     this.name = name;
     Path directory = deployment.directory;
     Path point = deployment.mountPoint(directory.resolve("mounts").resolve(name));
-    output = directory.resolve(name + "-start.log");
-    ProcessBuilder command =
-        deployment.command(
-            actor, "mount", point.toString(), "--log=" + deployment.log(name).file());
-    command.command().addAll(List.of(options));
-    launcher =
-        deployment.start(
-            machine.apply(command).redirectErrorStream(true).redirectOutput(output.toFile()));
+    LocalServer.Program program = deployment.program(actor);
+    server =
+        LocalServer.supervisedMount(
+            directory, arguments -> machine.apply(program.command(arguments)), point);
+    deployment.closeAtEnd(server::kill);
+    deployment.start(server, List.of(options));
   }
 
-  void awaitReady() throws IOException, InterruptedException {
-    deployment.journal.log("wait until " + name + " is mounted");
-    launcher.waitFor();
-    ProcessHandle supervisor = supervisor();
-    deployment.closeAtEnd(
-        () -> {
-          List<ProcessHandle> children = supervisor.children().toList();
-          supervisor.destroyForcibly();
-          children.forEach(ProcessHandle::destroyForcibly);
-        });
+  void awaitReady() throws Exception {
+    deployment.journal.await(name + " is mounted", server::isReady);
   }
 
   /** Sends SIGKILL to the serving process, which the supervisor then replaces. */
@@ -66,12 +51,8 @@ final class SupervisedMount {
   }
 
   private ProcessHandle supervisor() throws IOException {
-    String printed = Files.readString(output);
-    Matcher matcher = SUPERVISOR.matcher(printed);
-    if (!matcher.find()) {
-      throw new IOException("cannot mount " + name + ": " + printed);
-    }
-    return ProcessHandle.of(Long.parseLong(matcher.group(1)))
+    return server
+        .process()
         .orElseThrow(() -> new IOException("the supervisor of " + name + " has exited"));
   }
 }

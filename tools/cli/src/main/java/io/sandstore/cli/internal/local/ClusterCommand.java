@@ -124,7 +124,7 @@ public final class ClusterCommand {
     return alone(
         directory,
         () -> {
-          new LocalGateway(directory).requireApplicable(gatewayOptions);
+          new LocalGateway(cluster(directory, Map.of())).requireApplicable(gatewayOptions);
           reconcile(environment, LocalNodes.chosen(profile, caller), Output::warn);
           return start(profile, environment, s3, gatewayOptions, insecure, clusterSize);
         });
@@ -223,8 +223,8 @@ public final class ClusterCommand {
           "HTTPS clients must trust " + ownHttpsCertificate().resolve(Certificates.AUTHORITIES));
     }
     if (s3) {
-      LocalGateway gateway = new LocalGateway(directory.toAbsolutePath());
-      gateway.startForUser(cluster.seeds(), certificate, key, gatewayOptions);
+      LocalGateway gateway = new LocalGateway(cluster);
+      gateway.startForUser(certificate, key, gatewayOptions);
       System.out.println(
           "S3: %s://%s, key and secret in %s"
               .formatted(gateway.scheme(), LocalGateway.ADDRESS, gateway.keySource()));
@@ -319,7 +319,7 @@ public final class ClusterCommand {
 
   private int stop(boolean wipe) throws IOException {
     LocalCluster cluster = cluster(directory, Map.of());
-    LocalGateway gateway = new LocalGateway(directory.toAbsolutePath());
+    LocalGateway gateway = new LocalGateway(cluster);
     gateway.stop();
     cluster.stopAll();
     for (String name : cluster.names()) {

@@ -80,7 +80,7 @@ public final class DemoCommand implements Callable<Integer> {
     Path work = Files.createTempDirectory("sandstore-demo");
     LocalCluster cluster =
         LocalNodes.complete(new LocalCluster(work.resolve("cluster"), port, environment), profile);
-    DemoDoors doors = new DemoDoors(work.resolve("cluster"));
+    DemoDoors doors = new DemoDoors(cluster);
     Thread cleaner = new Thread(() -> clean(cluster, doors, work));
     Runtime.getRuntime().addShutdownHook(cleaner);
     boolean same;
@@ -144,7 +144,7 @@ public final class DemoCommand implements Callable<Integer> {
 
       say("Copy a file through a mount and through the S3 gateway");
       doors.copyByMount(client);
-      doors.copyByS3(client, "127.0.0.1:" + port, cluster.seeds());
+      doors.copyByS3(client, "127.0.0.1:" + port);
 
       say("Copy again, and kill the primary halfway through");
       boolean survived = copyAndKill(cluster, client, plan);

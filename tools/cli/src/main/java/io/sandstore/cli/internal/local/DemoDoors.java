@@ -2,8 +2,9 @@ package io.sandstore.cli.internal.local;
 
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.mount.FuseMount;
-import io.sandstore.mount.MountPoint;
+import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.devcluster.LocalServer;
+import io.sandstore.host.internal.Platform;
 import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,7 +12,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 
 /** The demo's copies through a mount and through S3, where this machine has what they take. */
@@ -21,25 +21,25 @@ final class DemoDoors {
 
   private final Path directory;
   private final LocalGateway gateway;
+  private final LocalServer mount;
   private final byte[] bytes = new byte[5 << 20];
-  private volatile Optional<FuseMount> mount = Optional.empty();
 
-  /**
-   * @param directory of the cluster, which has room for some more files
-   */
-  DemoDoors(Path directory) {
-    this.directory = directory;
-    this.gateway = new LocalGateway(directory);
+  DemoDoors(LocalCluster cluster) {
+    directory = cluster.directory();
+    gateway = new LocalGateway(cluster);
+    mount = cluster.mount(directory.resolve("mount"));
     new Random().nextBytes(bytes);
   }
 
   void copyByMount(SandstoreClient client) throws IOException, InterruptedException {
-    MountPoint point = MountPoint.of(Files.createDirectory(directory.resolve("mount")));
+    if (!Platform.usesLinuxInterfaces()) {
+      System.out.println("mount skipped: FUSE needs Linux");
+      return;
+    }
+    mount.start(List.of());
     try {
-      mount =
-          Optional.of(
-              FuseMount.mount(client, point, new FuseMount.Options("demo", false, false, false)));
-    } catch (IOException | UnsupportedOperationException e) {
+      mount.awaitReady(LIMIT);
+    } catch (IOException e) {
       System.out.println("mount skipped: " + ErrorText.of(e));
       return;
     }
@@ -49,13 +49,12 @@ final class DemoDoors {
     close();
   }
 
-  void copyByS3(SandstoreClient client, String address, String seeds)
-      throws IOException, InterruptedException {
+  void copyByS3(SandstoreClient client, String address) throws IOException, InterruptedException {
     if (!succeeds("curl --help all | grep aws-sigv4")) {
       System.out.println("S3 skipped: signing requests needs curl 7.75 or later");
       return;
     }
-    gateway.start(address, seeds, false, List.of());
+    gateway.start(address, false, List.of());
     client.mkdir("/by-s3", 0777);
     // The secret is no argument: everybody can see those.
     String curl =
@@ -107,8 +106,6 @@ final class DemoDoors {
   /** Closes whichever is open. */
   void close() throws IOException {
     gateway.stop();
-    if (mount.isPresent()) {
-      mount.get().close();
-    }
+    mount.stop();
   }
 }

@@ -4,9 +4,7 @@ import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.serve.BucketOptions;
 import io.sandstore.cli.internal.serve.S3Command;
 import io.sandstore.devcluster.LocalCluster;
-import io.sandstore.devcluster.ProcessFile;
-import io.sandstore.devcluster.internal.JvmOptions;
-import io.sandstore.host.jvm.Certificates;
+import io.sandstore.devcluster.LocalServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,12 +23,11 @@ final class LocalGateway {
   private static final String TLS_CERT = "--tls-cert=";
 
   private final Path directory;
+  private final LocalServer server;
 
-  /**
-   * @param directory of the nodes' data, where its key, its log and its process id go
-   */
-  LocalGateway(Path directory) {
-    this.directory = directory;
+  LocalGateway(LocalCluster cluster) {
+    directory = cluster.directory();
+    server = cluster.gateway();
   }
 
   private Path file(String name) {
@@ -57,18 +54,18 @@ final class LocalGateway {
    * @param certificate for HTTPS; empty: it serves plain HTTP
    * @param bucketOptions see {@link BucketOptions#arguments}
    */
-  void startForUser(String seeds, String certificate, String key, List<String> bucketOptions)
+  void startForUser(String certificate, String key, List<String> bucketOptions)
       throws IOException, InterruptedException {
     List<String> options = new ArrayList<>(bucketOptions);
     if (!certificate.isEmpty()) {
       options.addAll(List.of(TLS_CERT + certificate, "--tls-key=" + key));
     }
-    start(ADDRESS, seeds, hasKeysInEnvironment(), options);
+    start(ADDRESS, hasKeysInEnvironment(), options);
   }
 
   /** Throws if the gateway is already running without one of these options. */
   void requireApplicable(List<String> options) throws IOException {
-    if (running().process().isEmpty()) {
+    if (server.process().isEmpty()) {
       return;
     }
     List<String> current = options();
@@ -92,9 +89,9 @@ final class LocalGateway {
   }
 
   /** Starts it unless it runs, and waits until it can be used. */
-  void start(String address, String seeds, boolean keysFromEnvironment, List<String> options)
+  void start(String address, boolean keysFromEnvironment, List<String> options)
       throws IOException, InterruptedException {
-    if (running().process().isPresent()) {
+    if (server.process().isPresent()) {
       return;
     }
     if (!keysFromEnvironment && !Files.exists(keys())) {
@@ -105,45 +102,25 @@ final class LocalGateway {
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
       Files.writeString(keys(), "sandstore " + HexFormat.of().formatHex(secret) + "\n");
     }
-    List<String> command =
-        JvmOptions.command(JvmOptions.of("jvm_client_heap"), System.getProperty("java.class.path"));
-    command.addAll(List.of("s3", "--listen", address, "--target", seeds));
-    command.addAll(options);
+    List<String> all = new ArrayList<>(List.of("--listen", address));
+    all.addAll(options);
     if (!keysFromEnvironment) {
-      command.addAll(List.of("--keys", keys().toString()));
+      all.addAll(List.of("--keys", keys().toString()));
     }
-    ProcessBuilder builder =
-        new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(file("log").toFile());
-    String own = LocalCluster.clientCertificates(directory).map(Path::toString).orElse("");
-    builder.environment().put(Certificates.VARIABLE, own);
     Files.write(file("options"), options);
-    Process process = builder.start();
-    process.getOutputStream().close();
-    running().write(process.toHandle());
-    long begin = System.nanoTime();
-    while (!Files.readString(file("log")).contains(S3Command.READY)) {
-      if (process.waitFor(Duration.ofMillis(50))
-          || System.nanoTime() - begin > STARTS_WITHIN.toNanos()) {
-        throw new IOException(
-            "cannot start the S3 gateway: " + Files.readString(file("log")).strip());
-      }
-    }
-  }
-
-  private ProcessFile running() {
-    return new ProcessFile(file("pid"));
+    Files.deleteIfExists(server.log());
+    server.start(all);
+    server.awaitReady(STARTS_WITHIN);
   }
 
   void stop() throws IOException {
-    running().end(LocalCluster.ENDS_WITHIN);
-    Files.deleteIfExists(file("pid"));
+    server.stop();
     Files.deleteIfExists(file("options"));
   }
 
   /** Removes its log and its key. */
   void wipe() throws IOException {
-    for (String name : List.of("log", "keys")) {
-      Files.deleteIfExists(file(name));
-    }
+    Files.deleteIfExists(server.log());
+    Files.deleteIfExists(keys());
   }
 }

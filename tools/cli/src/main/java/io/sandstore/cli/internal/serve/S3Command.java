@@ -4,6 +4,7 @@ import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.devcluster.LocalServer;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.s3.AccessKeys;
@@ -39,9 +40,6 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
 
   /** Lines of access keys, where there is no file. */
   public static final String VARIABLE = "SANDSTORE_S3_KEYS";
-
-  /** Starts the line that a gateway prints once it accepts requests. */
-  public static final String READY = "S3 for ";
 
   private static final String TEMPORARY_KEY = "temporary";
 
@@ -149,7 +147,8 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
       Runtime.getRuntime().addShutdownHook(new Thread(() -> drain(gateway, accepting, disk)));
       String https = certificate.isPresent() ? " over HTTPS" : "";
       System.out.println(
-          READY + "%s on port %d%s, with %s".formatted(seeds.text(), gateway.port(), https, known));
+          LocalServer.GATEWAY_READY
+              + "%s on port %d%s, with %s".formatted(seeds.text(), gateway.port(), https, known));
       Doors.show(client, "s3", gateway.port(), gateway::clients);
       gateway.awaitEnd();
     }

@@ -187,8 +187,9 @@ class ClusterCommandTest {
 
   @Test
   void schemeOfTheGatewayFollowsItsRecordedOptions() throws IOException {
-    assertThat(new LocalGateway(directory).scheme()).isEqualTo("http");
+    LocalGateway gateway = new LocalGateway(LocalCluster.standard(directory, Map.of()));
+    assertThat(gateway.scheme()).isEqualTo("http");
     Files.write(directory.resolve("s3.options"), List.of("--tls-cert=/web", "--tls-key="));
-    assertThat(new LocalGateway(directory).scheme()).isEqualTo("https");
+    assertThat(gateway.scheme()).isEqualTo("https");
   }
 }
