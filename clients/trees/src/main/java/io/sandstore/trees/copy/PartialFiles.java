@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.BlockingCall;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
@@ -148,7 +149,7 @@ public final class PartialFiles {
       throws IOException {
     ClusterClient cluster = client.cluster();
     ReadBlock range = RangeReader.range(extent, offset, offset + bytes.limit());
-    Waits.Blocking<Integer> request =
+    BlockingCall<Integer> request =
         () -> cluster.checksum(range, extent.getHoldersList(), cluster.deadline());
     return Attempts.get(() -> Waits.interruptibly(request), Errno.ENOENT, Errno.EIO, Errno.EACCES)
         .equals(Optional.of(Crc32c.of(bytes, client.host().telemetry())));

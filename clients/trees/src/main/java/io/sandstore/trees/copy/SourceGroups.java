@@ -1,8 +1,8 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.tree.QueryWindow;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -41,7 +41,7 @@ public final class SourceGroups {
       throws IOException {
     SandstoreClient client = context.client();
     SourceGroups found = new SourceGroups();
-    QueryWindow<Source> lookups = new QueryWindow<>(client.parts().host(), found::add);
+    OrderedTasks<Source> lookups = OrderedTasks.ofQueries(client.parts().host(), found::add);
     for (String path : paths) {
       lookups.add(() -> context.outages().get(() -> lookUp(client, path, check)));
     }

@@ -1,11 +1,11 @@
 package io.sandstore.trees.history;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.trees.ClusterFiles;
-import io.sandstore.trees.RequestPipeline;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Instant;
@@ -35,8 +35,8 @@ public record Version(Instant time, String path, FileStat stat) {
     String path = withRealParent(client, given);
     long live = find(client, path).map(FileStat::inode).orElse(0L);
     List<Version> versions = new ArrayList<>();
-    RequestPipeline<Optional<Version>> lookups =
-        new RequestPipeline<>(client.parts().host(), found -> found.ifPresent(versions::add));
+    OrderedTasks<Optional<Version>> lookups =
+        OrderedTasks.ofRequests(client.parts().host(), found -> found.ifPresent(versions::add));
     for (String top = path; ; top = parent(top)) {
       String below = path.substring(top.length()).replaceFirst("^/", "");
       for (Snapshots.Details snapshot : snapshots(client, top)) {

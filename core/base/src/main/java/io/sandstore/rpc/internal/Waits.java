@@ -1,5 +1,7 @@
 package io.sandstore.rpc.internal;
 
+import io.sandstore.host.internal.BlockingCall;
+import io.sandstore.host.Threads;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
@@ -15,9 +17,7 @@ import java.util.concurrent.TimeoutException;
 /** Background calls, timed waits, and the conversion of interrupts to I/O errors. */
 public final class Waits {
 
-  public interface Blocking<T> {
-    T run() throws IOException, InterruptedException;
-  }
+  public interface Blocking<T> extends BlockingCall<T> {}
 
   private Waits() {}
 
@@ -30,7 +30,7 @@ public final class Waits {
   }
 
   /** Runs a call, and reports an interrupt as {@link #interrupted} does. */
-  public static <T> T interruptibly(Blocking<T> call) throws IOException {
+  public static <T> T interruptibly(BlockingCall<T> call) throws IOException {
     try {
       return call.run();
     } catch (InterruptedException e) {
@@ -47,9 +47,14 @@ public final class Waits {
   }
 
   /** Starts an action on a new thread. The result completes with whatever the action throws. */
-  public static <T> CompletableFuture<T> start(Host host, String name, Blocking<T> action) {
+  public static <T> CompletableFuture<T> start(Host host, String name, BlockingCall<T> action) {
+    return start(host.threads(), name, action);
+  }
+
+  public static <T> CompletableFuture<T> start(
+      Threads threads, String name, BlockingCall<T> action) {
     CompletableFuture<T> done = new CompletableFuture<>();
-    host.threads()
+    threads
         .start(
             name,
             () -> {
@@ -88,18 +93,23 @@ public final class Waits {
     }
   }
 
+  /** Returns the I/O error of a failed action, or throws its unchecked one. */
+  public static IOException failure(ExecutionException e) {
+    return switch (e.getCause()) {
+      case IOException failure -> failure;
+      case RuntimeException defect -> throw defect;
+      case Error error -> throw error;
+      case null, default -> throw new IllegalStateException(e);
+    };
+  }
+
   /** Waits for an action from {@link #start}, and returns or throws what it did. */
   public static <T> T join(Clock clock, CompletableFuture<T> action, Duration limit)
       throws IOException {
     try {
       return clock.await(action, limit);
     } catch (ExecutionException e) {
-      switch (e.getCause()) {
-        case IOException failure -> throw failure;
-        case RuntimeException defect -> throw defect;
-        case Error error -> throw error;
-        case null, default -> throw new IllegalStateException(e);
-      }
+      throw failure(e);
     } catch (TimeoutException e) {
       throw new PosixException(Errno.ETIMEDOUT, "no result after " + limit.toSeconds() + " s");
     } catch (InterruptedException e) {

@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.client.FrozenTree;
 import io.sandstore.client.SandFile;
 import io.sandstore.rpc.internal.Waits;
@@ -68,7 +69,7 @@ final class ListingPrefetch {
   private void request(long since) {
     while (!waiting.isEmpty() && started.size() < Math.min(budget, LISTINGS_MAX)) {
       long inode = waiting.removeFirst();
-      Waits.Blocking<FrozenTree.Page> list = () -> source.reader().list(inode, "", since, ENTRIES);
+      BlockingCall<FrozenTree.Page> list = () -> source.reader().list(inode, "", since, ENTRIES);
       var _ = started.put(inode, Waits.start(source.host(), "list ahead", list));
     }
   }

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.task.internal.OrderedTasks;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
@@ -8,7 +9,6 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.FileBytes;
-import io.sandstore.client.internal.tree.QueryWindow;
 import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
@@ -100,8 +100,8 @@ final class ClusterContents implements MergeContents {
 
   private <K> Map<K, byte[]> readAll(Collection<K> keys, Reader<K> reader) throws IOException {
     Map<K, byte[]> found = new HashMap<>();
-    QueryWindow<Map.Entry<K, Optional<byte[]>>> window =
-        new QueryWindow<>(
+    OrderedTasks<Map.Entry<K, Optional<byte[]>>> window =
+        OrderedTasks.ofQueries(
             client.parts().host(),
             read -> read.getValue().ifPresent(bytes -> found.put(read.getKey(), bytes)));
     for (K key : new LinkedHashSet<>(keys)) {

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.TreeDiff;
@@ -10,7 +11,6 @@ import io.sandstore.client.internal.merge.PathOutcome.TakeOurs;
 import io.sandstore.client.internal.merge.PathOutcome.Write;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.Differences;
-import io.sandstore.client.internal.tree.QueryWindow;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.Errno;
@@ -60,7 +60,7 @@ final class PlanView implements MergePlan {
     MergeResult result = planned.result();
     Set<String> renamed = new HashSet<>();
     result.outcomes.values().forEach(outcome -> outcome.renamedFrom().ifPresent(renamed::add));
-    QueryWindow<Optional<Item>> window = view.window();
+    OrderedTasks<Optional<Item>> window = view.window();
     for (PathOutcome outcome : result.outcomes.values()) {
       boolean folded = outcome.action() instanceof Remove && renamed.contains(outcome.path());
       if (!folded && !result.keeps(outcome.path()) && !result.counted.contains(outcome.path())) {
@@ -78,7 +78,7 @@ final class PlanView implements MergePlan {
   /** Lists everything that the workspace has changed since it was created. */
   static PlanView ofOwnChanges(PlannedMerge planned) throws IOException {
     PlanView view = new PlanView(planned, true);
-    QueryWindow<Optional<Item>> window = view.window();
+    OrderedTasks<Optional<Item>> window = view.window();
     for (CloneChange change : planned.listing.all()) {
       if (change.getOursChanged()) {
         window.add(() -> view.describeOwn(change));
@@ -97,8 +97,8 @@ final class PlanView implements MergePlan {
     return view;
   }
 
-  private QueryWindow<Optional<Item>> window() {
-    return new QueryWindow<>(
+  private OrderedTasks<Optional<Item>> window() {
+    return OrderedTasks.ofQueries(
         planned.request.client().parts().host(),
         found -> found.ifPresent(item -> items.put(item.change.path(), item)));
   }

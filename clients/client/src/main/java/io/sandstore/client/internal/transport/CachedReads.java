@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.transport;
 
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.client.internal.disk.BlockCache;
 import io.sandstore.client.internal.disk.BlockCache.Found;
 import io.sandstore.client.internal.disk.BlockRange;
@@ -81,7 +82,7 @@ public final class CachedReads {
   }
 
   /** Returns a range from the cache, or else from {@code source}. The caller closes the result. */
-  Frame fetch(ReadBlock range, List<String> holders, Waits.Blocking<Frame> source)
+  Frame fetch(ReadBlock range, List<String> holders, BlockingCall<Frame> source)
       throws IOException, InterruptedException {
     Found found = read(List.of(range));
     Optional<ByteBuffer> hit = Optional.empty();
@@ -107,7 +108,7 @@ public final class CachedReads {
   }
 
   /** Starts {@link #fetch} on another thread. */
-  PendingRead begin(ReadBlock range, List<String> holders, Waits.Blocking<Frame> source) {
+  PendingRead begin(ReadBlock range, List<String> holders, BlockingCall<Frame> source) {
     return new Background(
         Waits.start(host, "cached read", () -> fetch(range, holders, source)), new AtomicBoolean());
   }

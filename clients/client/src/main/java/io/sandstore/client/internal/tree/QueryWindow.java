@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
@@ -31,7 +32,7 @@ public final class QueryWindow<T> {
   }
 
   /** May throw the error of an earlier query. */
-  public void add(Waits.Blocking<T> query) throws IOException {
+  public void add(BlockingCall<T> query) throws IOException {
     deliverUntil(IN_FLIGHT_MAX - 1);
     inFlight.add(Waits.start(host, "tree query", query));
   }

@@ -1,12 +1,12 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Sharing;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.trees.RequestPipeline;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -28,8 +28,8 @@ public final class Grants {
   public static Set<Long> ended(SandstoreClient client, List<Account> accounts) throws IOException {
     Set<Long> ended = new HashSet<>();
     Set<Long> checked = new HashSet<>();
-    RequestPipeline<Optional<Long>> checks =
-        new RequestPipeline<>(client.parts().host(), gone -> gone.ifPresent(ended::add));
+    OrderedTasks<Optional<Long>> checks =
+        OrderedTasks.ofRequests(client.parts().host(), gone -> gone.ifPresent(ended::add));
     for (Account account : accounts) {
       for (Account.Grant grant : account.getUser().getTreesList()) {
         long directory = grant.getDirectory();

@@ -1,12 +1,12 @@
 package io.sandstore.cli.internal.connection;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.internal.ShellPattern;
 import io.sandstore.trees.ClusterFiles;
-import io.sandstore.trees.RequestPipeline;
 import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -88,8 +88,8 @@ public final class Patterns {
   private List<String> step(List<String> directories, String name, boolean more)
       throws IOException {
     List<String> fitting = new ArrayList<>();
-    RequestPipeline<List<String>> queries =
-        new RequestPipeline<>(client.parts().host(), fitting::addAll);
+    OrderedTasks<List<String>> queries =
+        OrderedTasks.ofRequests(client.parts().host(), fitting::addAll);
     for (String directory : directories) {
       queries.add(
           () -> {

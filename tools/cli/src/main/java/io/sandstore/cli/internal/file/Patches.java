@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.cli.internal.file.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -15,7 +16,6 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.text.Escapes;
 import io.sandstore.trees.ClusterFiles;
-import io.sandstore.trees.RequestPipeline;
 import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -71,8 +71,8 @@ public final class Patches {
       Function<TreeDiff.Entry, String> heading)
       throws IOException {
     record Item(String heading, String path, FilePatch patch) {}
-    RequestPipeline<Item> items =
-        new RequestPipeline<>(
+    OrderedTasks<Item> items =
+        OrderedTasks.ofRequests(
             client.parts().host(),
             item -> {
               out.print(item.heading());

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.cli.internal.admin.Grants;
 import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.client.AccountBook;
@@ -15,7 +16,6 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.trees.ClusterFiles;
-import io.sandstore.trees.RequestPipeline;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.Errno;
@@ -249,8 +249,8 @@ public final class WorkspaceLifecycle {
   /** Returns the clones in {@code /workspaces}, by name. */
   public List<Workspace> list() throws IOException {
     List<Workspace> all = new ArrayList<>();
-    RequestPipeline<Optional<Workspace>> origins =
-        new RequestPipeline<>(client.parts().host(), found -> found.ifPresent(all::add));
+    OrderedTasks<Optional<Workspace>> origins =
+        OrderedTasks.ofRequests(client.parts().host(), found -> found.ifPresent(all::add));
     for (DirectoryPage.Entry entry :
         Attempts.get(() -> client.readdir(WorkspaceNames.HOME), Errno.ENOENT).orElse(List.of())) {
       if (entry.stat().isDirectory() && WorkspaceNames.isName(entry.name())) {
