@@ -1,5 +1,6 @@
 package io.sandstore.csi;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.grpc.Status.Code;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
@@ -62,9 +63,9 @@ final class VolumeStore {
 
   /** Fails unless the path and all above it are directories, and not links to them. */
   void requireDataset(String path) throws IOException {
-    int parentEnd = path.lastIndexOf('/');
-    if (parentEnd > 0) {
-      requireDataset(path.substring(0, parentEnd));
+    String parent = ClusterPaths.parent(path);
+    if (!parent.isEmpty()) {
+      requireDataset(parent);
     }
     if (!exists(path)) {
       throw Errors.of(Code.NOT_FOUND, "directory %s does not exist", Errors.quote(path));
@@ -188,7 +189,7 @@ final class VolumeStore {
   }
 
   private void createParent(String path) throws IOException {
-    String parent = path.substring(0, path.lastIndexOf('/'));
+    String parent = ClusterPaths.parent(path);
     if (parent.length() < layout.root().length()) {
       client.mkdirs(parent);
       return;

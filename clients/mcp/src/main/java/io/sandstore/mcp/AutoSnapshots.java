@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
@@ -44,7 +45,7 @@ final class AutoSnapshots {
    */
   record Scope(String directory, boolean widen, String needed) {
     static Optional<Scope> containing(String path) {
-      return Optional.of(new Scope(Cluster.parent(path), true, ""));
+      return Optional.of(new Scope(ClusterPaths.absoluteParent(path), true, ""));
     }
 
     static Optional<Scope> exactly(String directory, String needed) {
@@ -136,9 +137,9 @@ final class AutoSnapshots {
     Deque<String> candidates = new ArrayDeque<>(List.of(at));
     while (scope.widen()
         && !at.equals(root)
-        && !Cluster.parent(at).equals("/")
+        && !ClusterPaths.absoluteParent(at).equals("/")
         && cluster.origin(at).isEmpty()) {
-      at = Cluster.parent(at);
+      at = ClusterPaths.absoluteParent(at);
       candidates.addFirst(at);
     }
     return candidates;

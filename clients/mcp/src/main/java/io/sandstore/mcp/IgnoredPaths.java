@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.IgnoreRules;
@@ -42,8 +43,8 @@ final class IgnoredPaths {
 
   private static Optional<String> repositoryAround(Cluster cluster, String directory)
       throws IOException {
-    for (String at = directory; ; at = Cluster.parent(at)) {
-      String dotGit = Cluster.child(at, DOT_GIT);
+    for (String at = directory; ; at = ClusterPaths.absoluteParent(at)) {
+      String dotGit = ClusterPaths.join(at, DOT_GIT);
       if (Attempts.get(() -> cluster.find(dotGit).isPresent(), Errno.EACCES, Errno.ENOTDIR)
           .orElse(false)) {
         return Optional.of(at);
@@ -56,20 +57,20 @@ final class IgnoredPaths {
   /** Reads the rules for many paths with few requests. */
   void load(List<String> paths) throws IOException {
     if (rules != null) {
-      rules.load(paths.stream().map(path -> Cluster.child(prefix, path)).toList());
+      rules.load(paths.stream().map(path -> ClusterPaths.join(prefix, path)).toList());
     }
   }
 
   boolean contains(String path, FileStat stat) throws IOException {
     return rules != null
         && !path.isEmpty()
-        && (isInDotGit(path) || rules.isIgnored(Cluster.child(prefix, path), stat.isDirectory()));
+        && (isInDotGit(path) || rules.isIgnored(ClusterPaths.join(prefix, path), stat.isDirectory()));
   }
 
   /** Like {@link #contains}, but false if the rules for the path have not been read. */
   boolean isKnownToContain(String path, FileStat stat) throws IOException {
     return rules != null
-        && (isInDotGit(path) || rules.isLoaded(Cluster.child(prefix, path)))
+        && (isInDotGit(path) || rules.isLoaded(ClusterPaths.join(prefix, path)))
         && contains(path, stat);
   }
 

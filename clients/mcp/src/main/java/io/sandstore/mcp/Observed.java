@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
@@ -11,7 +12,7 @@ record Observed(String path, FileStat stat, long overwrites) {
   /** Reads an entry, and fails early if the user may not change its directory. */
   static Observed toChange(Cluster cluster, String path) throws IOException {
     WholeFiles.Described found = cluster.require(path);
-    cluster.client().access(Cluster.parent(path), SandstoreClient.WRITE);
+    cluster.client().access(ClusterPaths.absoluteParent(path), SandstoreClient.WRITE);
     return new Observed(path, found.stat(), WholeFiles.overwrites(found.xattrs()));
   }
 

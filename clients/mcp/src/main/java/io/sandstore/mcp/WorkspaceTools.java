@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
@@ -218,7 +219,7 @@ final class WorkspaceTools {
                 Errno.EACCES,
                 ("cannot promote or discard %s without write permission on %s: leave your"
                         + " changes in it, and ask its owner to review and merge them")
-                    .formatted(path, Cluster.parent(path))));
+                    .formatted(path, ClusterPaths.absoluteParent(path))));
   }
 
   /** Identifies the named snapshots that are removed with a clone. Its version omits them. */

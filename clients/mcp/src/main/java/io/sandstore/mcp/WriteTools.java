@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -58,7 +59,7 @@ final class WriteTools {
     if (cluster.find(path).isEmpty()) {
       return new Change.Additive(
           () -> {
-            createDirectories(Cluster.parent(path));
+            createDirectories(ClusterPaths.absoluteParent(path));
             new AtomicFile(cluster.client(), path).exclusive().write(bytes);
           });
     }
@@ -161,7 +162,7 @@ final class WriteTools {
   private void createDirectories(String path) throws IOException {
     Optional<WholeFiles.Described> found = cluster.find(path);
     if (found.isEmpty()) {
-      createDirectories(Cluster.parent(path));
+      createDirectories(ClusterPaths.absoluteParent(path));
       try {
         cluster.client().mkdir(path, DefaultMode.DIRECTORY);
       } catch (PosixException e) {

@@ -1,11 +1,11 @@
 package io.sandstore.cli;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.transfer.CopyProgress;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.internal.ErrorText;
-import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.Copier;
 import io.sandstore.trees.copy.CopyEntry;
 import io.sandstore.trees.copy.CopyOptions;
@@ -182,7 +182,7 @@ public final class TreeCopy {
     Map<String, String> topOf = new HashMap<>();
     Map<String, List<CopyEntry>> trees = new LinkedHashMap<>();
     for (Item item : items(plan)) {
-      String top = topOf.getOrDefault(ClusterFiles.parent(item.path), item.path);
+      String top = topOf.getOrDefault(ClusterPaths.parent(item.path), item.path);
       boolean directory = directories.contains(item);
       if (directory) {
         topOf.put(item.path, top);
@@ -200,8 +200,8 @@ public final class TreeCopy {
         copier.plan(
             changes,
             Entries.of(tree.getValue()),
-            CopyEntry.join(from, top),
-            CopyEntry.join(to, top),
+            ClusterPaths.join(from, top),
+            ClusterPaths.join(to, top),
             true);
       }
       copier.run(changes);

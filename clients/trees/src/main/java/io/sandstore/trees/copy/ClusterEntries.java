@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
@@ -55,7 +56,7 @@ final class ClusterEntries implements Entries {
 
   private TreeWalk startWalk(FileStat stat, String path, int depth) {
     TreeWalk walk =
-        new TreeWalk(client.parts(), CopyEntry.join(root, path), stat)
+        new TreeWalk(client.parts(), ClusterPaths.join(root, path), stat)
             .withLayouts(layoutBytes)
             .onUnreadable(
                 (directory, cause) ->
@@ -134,7 +135,7 @@ final class ClusterEntries implements Entries {
   }
 
   private boolean follow(String path, int depth) throws IOException {
-    String link = CopyEntry.join(root, path);
+    String link = ClusterPaths.join(root, path);
     Optional<FileStat> target =
         outages
             .get(

@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
@@ -75,7 +76,7 @@ public final class Copier {
       throws IOException {
     for (SourceGroups.Source each : group) {
       CopyEntry top = new CopyEntry("", 0, 0, requireNonNull(each.file()), "", null);
-      String to = CopyEntry.join(directory, CopyEntry.nameOf(each.path()));
+      String to = ClusterPaths.join(directory, ClusterPaths.name(each.path()));
       planner.limits.remember(each.path(), top.stat());
       context
           .failures()
@@ -102,7 +103,7 @@ public final class Copier {
         ? new SourceScan(
             context.client().parts().host(),
             all,
-            options.syncs() ? options.excludes : options.excludes.below(CopyEntry.nameOf(from)))
+            options.syncs() ? options.excludes : options.excludes.below(ClusterPaths.name(from)))
         : all;
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.internal.tree.ModeLimits;
@@ -61,7 +62,7 @@ final class CopyPlanner {
   void add(CopyPlan plan, CopyStep.Root root, CopyEntry top, Entries rest, boolean named)
       throws IOException {
     if (!named
-        && options.excludes.matchesName(CopyEntry.nameOf(root.to()), top.stat().isDirectory())) {
+        && options.excludes.matchesName(ClusterPaths.name(root.to()), top.stat().isDirectory())) {
       if (top.stat().isDirectory()) {
         context
             .listener()
@@ -142,7 +143,7 @@ final class CopyPlanner {
           for (; entry != null && entry.error() != null; entry = present.next()) {
             targetIncomplete = true;
             if (options.delete && !options.excludes.matches(entry)) {
-              fails(CopyEntry.join(root.to(), entry.path()), entry.error());
+              fails(ClusterPaths.join(root.to(), entry.path()), entry.error());
             }
           }
           return entry;
@@ -225,7 +226,7 @@ final class CopyPlanner {
       boolean directory = step.stat().isDirectory();
       if (!directory && (step.isTop() || step.old() != null)) {
         for (String earlier : downloaded.getOrDefault(root.to(), Set.of())) {
-          String other = CopyEntry.join(earlier, path);
+          String other = ClusterPaths.join(earlier, path);
           if (!earlier.equals(root.from()) && source.find(other, false).isPresent()) {
             collisions.drop(path, other);
             return false;

@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.internal.tree.ModeLimits;
@@ -92,11 +93,11 @@ record CopyStep(
   }
 
   String from() {
-    return CopyEntry.join(root.from, entry.path());
+    return ClusterPaths.join(root.from, entry.path());
   }
 
   String to() {
-    return CopyEntry.join(root.to, entry.path());
+    return ClusterPaths.join(root.to, entry.path());
   }
 
   FileStat stat() {

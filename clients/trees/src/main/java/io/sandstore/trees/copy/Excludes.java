@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.text.internal.ShellPattern;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,7 +53,7 @@ final class Excludes {
   }
 
   boolean matches(String path, boolean directory) {
-    String name = CopyEntry.nameOf(path);
+    String name = ClusterPaths.name(path);
     for (Rule rule : rules) {
       if ((directory || !rule.directoryOnly) && rule.pattern.matches(rule.nameOnly ? name : path)) {
         return true;

@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
@@ -133,7 +134,7 @@ final class ListingMerge {
   private boolean add(CopyEntry entry) throws IOException {
     CopyEntry old = advanceTo(entry.path());
     if (entry.error() != null) {
-      observer.fails(CopyEntry.join(root.from(), entry.path()), entry.error());
+      observer.fails(ClusterPaths.join(root.from(), entry.path()), entry.error());
     } else {
       leaveTo(entry.depth());
       if (visit(entry, old)) {
@@ -320,7 +321,7 @@ final class ListingMerge {
     if (options.delete && remove(old, plan.inTheWay)) {
       return true;
     }
-    String path = CopyEntry.join(root.to(), old.path());
+    String path = ClusterPaths.join(root.to(), old.path());
     String remedy =
         options.delete
             ? ", and replacing it would delete excluded files"

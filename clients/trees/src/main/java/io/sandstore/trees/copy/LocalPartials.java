@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardOpenOption.READ;
 
@@ -28,7 +29,7 @@ final class LocalPartials {
 
   /** Returns the partial files of one target. Targets in one directory share its listing. */
   List<String> of(String target, FileStat source) {
-    String parent = CopyEntry.directoryOf(target);
+    String parent = ClusterPaths.prefix(target);
     if (!parent.equals(directory)) {
       directory = parent;
       list(parent);

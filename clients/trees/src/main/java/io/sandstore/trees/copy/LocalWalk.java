@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.util.Objects.requireNonNull;
 
@@ -103,7 +104,7 @@ public final class LocalWalk implements Entries {
   }
 
   private @Nullable CopyEntry child(Level parent, String name) throws IOException {
-    String path = CopyEntry.join(parent.entry.path(), name);
+    String path = ClusterPaths.join(parent.entry.path(), name);
     try {
       int split = name.indexOf(UNDECODABLE);
       if (split >= 0) {
@@ -177,7 +178,7 @@ public final class LocalWalk implements Entries {
   }
 
   private static String encodedName(Path file) {
-    return CopyEntry.nameOf(file.toUri().getRawPath().replaceFirst("/\\z", ""));
+    return ClusterPaths.name(file.toUri().getRawPath().replaceFirst("/\\z", ""));
   }
 
   private static NotCopiedException undecodable(String file, String what) {

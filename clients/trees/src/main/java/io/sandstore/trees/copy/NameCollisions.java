@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.util.Objects.requireNonNull;
 
@@ -66,9 +67,9 @@ class NameCollisions implements Closeable {
   }
 
   void add(String path, Origin origin) throws IOException {
-    String name = CopyEntry.nameOf(path);
+    String name = ClusterPaths.name(path);
     keys.add(
-        CopyEntry.directoryOf(path) + fold(name) + '\0' + (char) ('0' + origin.ordinal()) + name);
+        ClusterPaths.prefix(path) + fold(name) + '\0' + (char) ('0' + origin.ordinal()) + name);
     anyNew |= origin.compareTo(Origin.NEW_DIRECTORY) >= 0;
   }
 
@@ -87,10 +88,10 @@ class NameCollisions implements Closeable {
         similar.clear();
       }
       previous = key;
-      String path = CopyEntry.directoryOf(key) + key.substring(split + 1);
+      String path = ClusterPaths.prefix(key) + key.substring(split + 1);
       Name name =
           new Name(
-              ORIGINS[key.charAt(split) - '0'], LocalSource.path(CopyEntry.join(root.to(), path)));
+              ORIGINS[key.charAt(split) - '0'], LocalSource.path(ClusterPaths.join(root.to(), path)));
       Optional<String> other =
           name.isNew()
               ? rival(path, name.local, similar, targetExists && name.origin != Origin.INSIDE_NEW)
@@ -130,9 +131,9 @@ class NameCollisions implements Closeable {
   void drop(String path, String other) {
     failures.add(
         new NotCopiedException(
-            "%s (collides with %s)".formatted(CopyEntry.join(root.from(), path), other),
+            "%s (collides with %s)".formatted(ClusterPaths.join(root.from(), path), other),
             "skipped: the target disk cannot hold both names"));
-    plan.dropped.add(CopyEntry.join(root.to(), path));
+    plan.dropped.add(ClusterPaths.join(root.to(), path));
   }
 
   private Optional<String> rival(String path, Path local, List<Name> similar, boolean targetExists)
@@ -147,7 +148,7 @@ class NameCollisions implements Closeable {
     if (!targetExists || !exists(local)) {
       return Optional.empty();
     }
-    String directory = CopyEntry.directoryOf(CopyEntry.join(root.to(), path));
+    String directory = ClusterPaths.prefix(ClusterPaths.join(root.to(), path));
     List<Name> deleted =
         similar.stream().filter(other -> other.origin == Origin.TO_DELETE).toList();
     deleted.forEach(other -> plan.removedFirst.add(directory + name(other.local)));

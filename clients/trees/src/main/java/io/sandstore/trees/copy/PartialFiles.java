@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.host.internal.BlockingCall;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -59,7 +60,7 @@ public final class PartialFiles {
 
   /** Returns the path that {@code --resume} uses in a cluster, and up to 0.4.0 locally too. */
   static String ofResume(String command, String target, FileStat source) {
-    return CopyEntry.directoryOf(target)
+    return ClusterPaths.prefix(target)
         + ".sandstore-"
         + command
         + "-"
@@ -74,9 +75,9 @@ public final class PartialFiles {
 
   /** Returns the start of the paths of a target's temporary and partial files. */
   static String prefix(String target) {
-    return CopyEntry.directoryOf(target)
+    return ClusterPaths.prefix(target)
         + SYNC_PREFIX
-        + hash(CopyEntry.nameOf(target)).substring(0, NAME_HASH_LENGTH);
+        + hash(ClusterPaths.name(target)).substring(0, NAME_HASH_LENGTH);
   }
 
   static boolean isPartial(CopyEntry entry) {
@@ -84,8 +85,8 @@ public final class PartialFiles {
   }
 
   static boolean hasPartialName(String path) {
-    return path.startsWith(".sandstore-", path.lastIndexOf('/') + 1)
-        && NAME.matcher(CopyEntry.nameOf(path)).matches();
+    return ClusterPaths.name(path).startsWith(".sandstore-")
+        && NAME.matcher(ClusterPaths.name(path)).matches();
   }
 
   /** Includes the ctime, which no program can set back. */

@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -64,7 +65,7 @@ public final class SourceGroups {
   }
 
   private void add(Source source) {
-    String name = NameCollisions.fold(CopyEntry.nameOf(source.path));
+    String name = NameCollisions.fold(ClusterPaths.name(source.path));
     if (source.file == null || names.isEmpty() || names.contains(name)) {
       groups.add(new ArrayList<>());
       names.clear();

@@ -1,5 +1,6 @@
 package io.sandstore.trees.history;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -151,7 +152,7 @@ public final class FileHistory {
                 Errno.EACCES)
             .orElse(List.of());
     for (Snapshots.Details snapshot : snapshots.reversed()) {
-      String path = ClusterFiles.join(directory, snapshot.removedPath());
+      String path = ClusterPaths.join(directory, snapshot.removedPath());
       Deleted known = found.get(path);
       if (snapshot.removedPath().isEmpty()
           || snapshot.removedPath().contains("/")

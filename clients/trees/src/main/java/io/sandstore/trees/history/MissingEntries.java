@@ -1,5 +1,6 @@
 package io.sandstore.trees.history;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
@@ -66,7 +67,7 @@ public final class MissingEntries {
           continue;
         }
         if (entry.kind() == TreeDiff.Kind.REMOVED) {
-          if (!missing.visit(ClusterFiles.join(source, path), ClusterFiles.join(target, path))) {
+          if (!missing.visit(ClusterPaths.join(source, path), ClusterPaths.join(target, path))) {
             return false;
           }
           handled = path + "/";

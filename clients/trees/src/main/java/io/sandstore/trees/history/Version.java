@@ -1,11 +1,11 @@
 package io.sandstore.trees.history;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Instant;
@@ -45,7 +45,7 @@ public record Version(Instant time, String path, FileStat stat) {
           continue;
         }
         String inside = below.substring(removed.length()).replaceFirst("^/", "");
-        String inSnapshot = ClusterFiles.join(Snapshots.path(top, snapshot.name()), inside);
+        String inSnapshot = ClusterPaths.join(Snapshots.path(top, snapshot.name()), inside);
         lookups.add(
             () ->
                 (inside.isEmpty() ? findEnterable(client, inSnapshot) : find(client, inSnapshot))
@@ -70,7 +70,7 @@ public record Version(Instant time, String path, FileStat stat) {
         real = name.equals("..") && !real.equals("/") ? parent(real) : real;
         continue;
       }
-      String next = ClusterFiles.join(real, name);
+      String next = ClusterPaths.join(real, name);
       if (rest.isEmpty() || find(client, next).filter(FileStat::isSymlink).isEmpty()) {
         real = next;
         continue;
@@ -104,7 +104,7 @@ public record Version(Instant time, String path, FileStat stat) {
   }
 
   static String parent(String path) {
-    String parent = ClusterFiles.parent(path);
+    String parent = ClusterPaths.parent(path);
     return parent.isEmpty() ? "/" : parent;
   }
 

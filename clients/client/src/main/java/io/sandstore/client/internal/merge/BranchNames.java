@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import java.util.TreeSet;
 
 /** Chooses valid names for new branches that collide with nothing in a repository. */
@@ -35,7 +36,7 @@ final class BranchNames {
     String ref = GitRefs.BRANCHES + branch;
     String below = taken.ceiling(ref + "/");
     return !taken.contains(ref)
-        && !taken.contains(PathParts.parent(ref))
+        && !taken.contains(ClusterPaths.parent(ref))
         && (below == null || !below.startsWith(ref + "/"));
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -44,7 +45,7 @@ final class Directives {
     // Entries come before their directory.
     for (PathOutcome outcome : result.outcomes.descendingMap().values()) {
       CloneChange change = listing.get(outcome.path());
-      if (PathParts.ancestors(outcome.path()).stream().noneMatch(this::losesDirectory)
+      if (ClusterPaths.ancestors(outcome.path()).stream().noneMatch(this::losesDirectory)
           && !isImplied(change, outcome)) {
         MergeDirective.Builder directive = translate(change, outcome);
         if (!change.getLanding() && directive.getAction() != Action.KEEP) {
@@ -145,6 +146,6 @@ final class Directives {
 
   private void add(MergeDirective.Builder directive) {
     all.add(directive.build());
-    aboveDirectives.addAll(PathParts.ancestors(directive.getPath()));
+    aboveDirectives.addAll(ClusterPaths.ancestors(directive.getPath()));
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.GitFiles.join;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
@@ -67,7 +68,7 @@ final class GitWriter {
   /** Creates a directory of the listed part of the git directory, and its parents. */
   void createDirectory(String name) throws IOException {
     if (!git.hasDirectory(name) && created.add(name)) {
-      createDirectory(PathParts.parent(name));
+      createDirectory(ClusterPaths.parent(name));
       String path = join(git.path(), name);
       if (Attempts.run(() -> client.mkdir(path, top.mode() & 0777), Errno.EEXIST)) {
         adopt(change -> client.lsetattr(path, change), top.mode() & 02777);

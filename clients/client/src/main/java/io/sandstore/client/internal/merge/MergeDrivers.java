@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -47,7 +48,7 @@ final class MergeDrivers {
     }
     for (String file : attributeFiles(path)) {
       String relative =
-          file.equals(REPOSITORY_FILE) ? path : path.substring(file.lastIndexOf('/') + 1);
+          file.equals(REPOSITORY_FILE) ? path : path.substring(ClusterPaths.prefix(file).length());
       for (AttributesRule rule : rules.getOrDefault(file, List.of()).reversed()) {
         Driver driver = driver(rule);
         if (driver != null && rule.isMatch(relative, false)) {
@@ -61,7 +62,7 @@ final class MergeDrivers {
   /** Returns the files that apply to a path, by falling precedence. */
   private static List<String> attributeFiles(String path) {
     List<String> files = new ArrayList<>(List.of(REPOSITORY_FILE));
-    PathParts.ancestors(path).forEach(directory -> files.add(directory + "/.gitattributes"));
+    ClusterPaths.ancestors(path).forEach(directory -> files.add(directory + "/.gitattributes"));
     files.add(".gitattributes");
     return files;
   }

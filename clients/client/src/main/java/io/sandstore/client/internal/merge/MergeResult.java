@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import io.sandstore.client.MergePlan;
@@ -208,14 +209,14 @@ final class MergeResult {
     }
     if (changed) {
       boolean loose = paths.size() == 1 && files == 1 && !listing.unlisted().contains(top);
-      Line line = new Line(loose ? PathParts.parent(top) : top, verdict);
+      Line line = new Line(loose ? ClusterPaths.parent(top) : top, verdict);
       lines.merge(line, files, Long::sum);
       kinds.computeIfAbsent(line, _ -> new TreeMap<>()).putAll(found);
       if (replaced > 0) {
         replacements.merge(line, replaced, Long::sum);
       }
       if (loose) {
-        names.computeIfAbsent(line, _ -> new ArrayList<>()).add(PathParts.name(top));
+        names.computeIfAbsent(line, _ -> new ArrayList<>()).add(ClusterPaths.name(top));
       }
     }
   }
@@ -234,13 +235,13 @@ final class MergeResult {
 
   private Verdict judge(String top, boolean landIgnored) {
     CloneChange change = listing.get(top);
-    if (change.hasTheirs() && PathParts.ancestors(top).stream().anyMatch(this::getsFile)) {
+    if (change.hasTheirs() && ClusterPaths.ancestors(top).stream().anyMatch(this::getsFile)) {
       return Verdict.DISPLACED;
     }
     if (!landIgnored) {
       return Verdict.NOT_REQUESTED;
     }
-    if (change.hasOurs() && PathParts.ancestors(top).stream().anyMatch(this::hasFile)) {
+    if (change.hasOurs() && ClusterPaths.ancestors(top).stream().anyMatch(this::hasFile)) {
       stranded.add(top);
       return Verdict.NO_DIRECTORY;
     }
@@ -262,7 +263,7 @@ final class MergeResult {
     set(change, change.hasOurs() ? new TakeOurs() : new Remove());
     boolean replaces = change.getTheirsChanged() && change.hasTheirs() && !isDirectory(theirs);
     for (String path :
-        change.hasOurs() ? PathParts.ancestors(change.getPath()) : List.<String>of()) {
+        change.hasOurs() ? ClusterPaths.ancestors(change.getPath()) : List.<String>of()) {
       CloneChange directory = listing.get(path);
       PathOutcome above = outcomes.get(path);
       Action action = above == null ? null : above.action();
@@ -301,7 +302,7 @@ final class MergeResult {
     if (!listing.get(top).hasTheirs()) {
       return;
     }
-    for (String directory : PathParts.ancestors(top)) {
+    for (String directory : ClusterPaths.ancestors(top)) {
       PathOutcome outcome = outcomes.get(directory);
       if (getsFile(directory)) {
         notes.add(
@@ -317,7 +318,7 @@ final class MergeResult {
   /** As in git, a new directory that has only ignored files is not a change. */
   private void dropEmptiedDirectories() {
     TreeSet<String> directories = new TreeSet<>();
-    skipped.forEach(top -> directories.addAll(PathParts.ancestors(top)));
+    skipped.forEach(top -> directories.addAll(ClusterPaths.ancestors(top)));
     for (String directory : directories.descendingSet()) {
       CloneChange change = listing.find(directory);
       PathOutcome outcome = outcomes.get(directory);

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import io.sandstore.client.SandstoreClient;
@@ -92,7 +93,7 @@ final class MergeScope {
 
   /** Such a removal cannot meet a conflict, and so never leaves a part of the repository. */
   private boolean isRemovedWithItsFiles(String git, List<CloneChange> paths) {
-    CloneChange directory = listing.find(PathParts.parent(git));
+    CloneChange directory = listing.find(ClusterPaths.parent(git));
     return directory != null
         && !isDirectory(directory.getOurs())
         && paths.stream().noneMatch(CloneChange::getTheirsChanged);
@@ -106,7 +107,7 @@ final class MergeScope {
 
   /** A {@code .git} is ignored only with the directory that holds it. */
   private static String decidingPath(CloneChange change) {
-    return gitDirectory(change.getPath()).map(PathParts::parent).orElse(change.getPath());
+    return gitDirectory(change.getPath()).map(ClusterPaths::parent).orElse(change.getPath());
   }
 
   private Optional<String> topmostIgnored(IgnoreRules rules, CloneChange change)
@@ -158,9 +159,9 @@ final class MergeScope {
           List<String> hooks =
               paths.stream()
                   .map(CloneChange::getPath)
-                  .filter(path -> PathParts.parent(path).equals(git + "/hooks"))
+                  .filter(path -> ClusterPaths.parent(path).equals(git + "/hooks"))
                   .filter(path -> !path.endsWith(".sample"))
-                  .map(PathParts::name)
+                  .map(ClusterPaths::name)
                   .toList();
           String named =
               String.join(", ", hooks.subList(0, Math.min(hooks.size(), HOOKS_NAMED_MAX)));

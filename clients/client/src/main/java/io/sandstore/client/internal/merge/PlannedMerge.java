@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import com.google.protobuf.ByteString;
@@ -67,7 +68,7 @@ final class PlannedMerge {
             client,
             request.source,
             request.workspace,
-            PathParts.name(request.workspace.replaceFirst("/+$", "")),
+            ClusterPaths.name(request.workspace.replaceFirst("/+$", "")),
             scope.repositories.values().stream()
                 .flatMap(List::stream)
                 .map(ChangeListing::versions)
@@ -181,7 +182,7 @@ final class PlannedMerge {
 
   /** A resolution may remove what the source has added there. */
   private boolean isBelowConflict(CloneChange change) {
-    return PathParts.ancestors(change.getPath()).stream()
+    return ClusterPaths.ancestors(change.getPath()).stream()
         .map(result.outcomes::get)
         .anyMatch(outcome -> outcome != null && outcome.action() instanceof Conflict);
   }

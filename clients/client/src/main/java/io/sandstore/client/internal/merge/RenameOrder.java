@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.ArrayList;
@@ -30,13 +31,13 @@ final class RenameOrder {
   static List<PathVersions> sort(
       Collection<PathVersions> files, Set<String> changedByOther, Set<String> extended) {
     Set<String> shared = new HashSet<>(changedByOther);
-    changedByOther.forEach(path -> shared.addAll(PathParts.ancestors(path)));
+    changedByOther.forEach(path -> shared.addAll(ClusterPaths.ancestors(path)));
     List<PathVersions> order = new ArrayList<>();
     Map<String, List<PathVersions>> postponed =
         new TreeMap<>(
             Comparator.comparingInt(RenameOrder::bucket).thenComparing(Comparator.reverseOrder()));
     for (PathVersions file : files) {
-      PathParts.ancestors(file.path()).reversed().stream()
+      ClusterPaths.ancestors(file.path()).reversed().stream()
           .takeWhile(directory -> !extended.contains(directory))
           .filter(directory -> !shared.contains(directory))
           .findFirst()

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.toCollection;
@@ -36,7 +37,7 @@ final class RenameSearch {
 
   private record Candidate(String path, String name, FileStat file) {
     Candidate(String path, FileStat file) {
-      this(path, PathParts.name(path), file);
+      this(path, ClusterPaths.name(path), file);
     }
   }
 
@@ -178,18 +179,18 @@ final class RenameSearch {
     renames.forEach(
         (from, to) ->
             moved
-                .computeIfAbsent(PathParts.parent(from), _ -> new TreeMap<>())
-                .merge(PathParts.parent(to), 1, Integer::sum));
+                .computeIfAbsent(ClusterPaths.parent(from), _ -> new TreeMap<>())
+                .merge(ClusterPaths.parent(to), 1, Integer::sum));
     moved.keySet().retainAll(removedDirectories);
     for (Candidate from : unpaired(needed)) {
       List<Candidate> namesakes = destinations.getOrDefault(from.name, List.of());
-      Map<String, Integer> votes = moved.get(PathParts.parent(from.path));
+      Map<String, Integer> votes = moved.get(ClusterPaths.parent(from.path));
       Candidate to = null;
       if (namesakes.size() == 1 && requireNonNull(sources.get(from.name)).size() == 1) {
         to = namesakes.getFirst();
       } else if (votes != null) {
         String directory = Collections.max(votes.entrySet(), Map.Entry.comparingByValue()).getKey();
-        to = byPath.get(PathParts.child(directory, from.name));
+        to = byPath.get(ClusterPaths.join(directory, from.name));
       }
       if (to != null && !targets.contains(to.path) && score(from, to) >= SAME_NAME_SCORE_MIN) {
         pair(from, to);

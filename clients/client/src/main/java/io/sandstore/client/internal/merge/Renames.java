@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.toSet;
 
@@ -41,7 +42,7 @@ final class Renames {
     Set<String> allExtended = new HashSet<>();
     for (MergeSide side : MergeSide.values()) {
       Set<String> withNewFiles = new HashSet<>();
-      addedBy(side.other()).forEach(path -> withNewFiles.add(PathParts.parent(path)));
+      addedBy(side.other()).forEach(path -> withNewFiles.add(ClusterPaths.parent(path)));
       withNewFiles.retainAll(removedDirectories(side, paths));
       extended.put(side, withNewFiles);
       allExtended.addAll(withNewFiles);
@@ -59,7 +60,7 @@ final class Renames {
                   RenameOrder.sort(files, changedByOther, allExtended),
                   file ->
                       changedByOther.contains(file.path())
-                          || PathParts.ancestors(file.path()).stream().anyMatch(removed::contains),
+                          || ClusterPaths.ancestors(file.path()).stream().anyMatch(removed::contains),
                   removedDirectories(side, paths),
                   contents);
           contents.request(search.inputs());
@@ -121,12 +122,12 @@ final class Renames {
       String from = rename.getKey();
       String to = rename.getValue();
       do {
-        from = PathParts.parent(from);
-        to = PathParts.parent(to);
+        from = ClusterPaths.parent(from);
+        to = ClusterPaths.parent(to);
         if (extended.contains(from)) {
           votes.computeIfAbsent(from, _ -> new TreeMap<>()).merge(to, 1, Integer::sum);
         }
-      } while (!from.isEmpty() && PathParts.name(from).equals(PathParts.name(to)));
+      } while (!from.isEmpty() && ClusterPaths.name(from).equals(ClusterPaths.name(to)));
     }
     Map<String, String> renamed = new HashMap<>();
     votes.forEach(
@@ -143,10 +144,10 @@ final class Renames {
       Map<String, String> renamed = requireNonNull(directories.get(side));
       Set<String> followed = new HashSet<>();
       for (String path : addedBy(side.other())) {
-        for (String from : PathParts.ancestors(path)) {
+        for (String from : ClusterPaths.ancestors(path)) {
           String to = renamed.get(from);
           if (to != null) {
-            followed.add(PathParts.child(to, path.substring(from.length() + 1)));
+            followed.add(ClusterPaths.join(to, path.substring(from.length() + 1)));
             if (!requireNonNull(directories.get(side.other())).containsKey(to)) {
               stranded.put(
                   path,

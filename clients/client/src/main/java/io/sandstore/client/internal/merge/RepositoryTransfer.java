@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.GitFiles.join;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
@@ -118,7 +119,7 @@ final class RepositoryTransfer {
     List<CommitTransfer.RefFile> files = new ArrayList<>();
     for (Branch branch : branches) {
       String ref = GitRefs.BRANCHES + branch.name();
-      writer.createDirectory(PathParts.parent(ref));
+      writer.createDirectory(ClusterPaths.parent(ref));
       files.add(new CommitTransfer.RefFile(join(gitDirectory, ref), branch.commit() + "\n", mode));
     }
     return files;
@@ -177,7 +178,7 @@ final class RepositoryTransfer {
   private static boolean isChanged(String path, Map<String, PathVersions> changes) {
     String at = path;
     do {
-      at = PathParts.parent(at);
+      at = ClusterPaths.parent(at);
       PathVersions directory = changes.get(at);
       if (directory != null && CommitTransfer.isNewDirectory(directory)) {
         return true;
@@ -189,7 +190,7 @@ final class RepositoryTransfer {
   /** The git directory of a submodule records where its files are. */
   private String workingTree(GitDirectory git) {
     return ("/" + gitDirectory).endsWith("/" + GitFiles.DOT_GIT)
-        ? PathParts.parent(gitDirectory)
+        ? ClusterPaths.parent(gitDirectory)
         : GitFiles.resolve(gitDirectory, git.setting("worktree")).orElse(gitDirectory);
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.DirectoryMerge.isDirectory;
 import static io.sandstore.client.internal.merge.FileMerge.conflict;
 import static java.util.Objects.requireNonNull;
@@ -257,7 +258,7 @@ final class ThreeWayMerge {
     while (again) {
       for (Entry entry : entries.values()) {
         if (entry.hasFile()) {
-          for (String directory : PathParts.ancestors(entry.path())) {
+          for (String directory : ClusterPaths.ancestors(entry.path())) {
             Entry above = entries.get(directory);
             if (above != null && above.hasFile()) {
               clashes.add(directory);
@@ -269,7 +270,7 @@ final class ThreeWayMerge {
       again = false;
       for (Move move : List.copyOf(moves)) {
         if (clashes.contains(move.to.path())
-            || PathParts.ancestors(move.to.path()).stream().anyMatch(clashes::contains)) {
+            || ClusterPaths.ancestors(move.to.path()).stream().anyMatch(clashes::contains)) {
           again = moves.remove(move);
           for (Entry entry : List.of(move.from, move.to)) {
             entry.merged = entry.file;
@@ -331,7 +332,7 @@ final class ThreeWayMerge {
     }
     Set<String> occupied = new HashSet<>();
     for (Entry entry : entries.descendingMap().values()) {
-      List<String> ancestors = PathParts.ancestors(entry.path());
+      List<String> ancestors = ClusterPaths.ancestors(entry.path());
       Optional<String> fileAbove = ancestors.stream().filter(decidedFiles::contains).findFirst();
       if (fileAbove.isPresent()) {
         if (entry.resolved && entry.hasFile()) {

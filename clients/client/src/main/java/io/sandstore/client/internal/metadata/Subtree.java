@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.metadata;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.rpc.PosixException;
@@ -31,10 +32,9 @@ public final class Subtree {
 
   /** Returns the last name of a path in its directory. The caller must not follow that name. */
   public Location entry(String path) throws IOException {
-    int slash = path.lastIndexOf('/');
     return path.equals(top)
         ? location(topInode, "")
-        : location(inode(path.substring(0, Math.max(0, slash))), path.substring(slash + 1));
+        : location(inode(ClusterPaths.parent(path)), ClusterPaths.name(path));
   }
 
   public Location directory(String path) throws IOException {

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Identity;
@@ -168,7 +169,7 @@ public final class ModeLimits {
         return Optional.of(level.old);
       }
     }
-    String directory = entry.top().substring(0, entry.top().lastIndexOf('/') + 1);
+    String directory = ClusterPaths.prefix(entry.top());
     Optional<FileStat> parent = parentsOfTops.getOrDefault(directory, Optional.empty());
     if (!parentsOfTops.containsKey(directory)) {
       parent = target.find(directory.isEmpty() ? "." : directory, true);

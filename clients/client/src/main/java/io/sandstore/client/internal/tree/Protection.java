@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
@@ -134,7 +135,7 @@ public final class Protection {
   }
 
   private Undo ofTree(String tree) throws IOException {
-    String parent = NamedEntry.directoryOf(tree.replaceFirst("(?<=[^/])/+\\z", ""));
+    String parent = ClusterPaths.absoluteParent(tree.replaceFirst("(?<=[^/])/+\\z", ""));
     AutomaticSnapshots.Taken snapshot;
     try {
       snapshot = take(tree, SnapshotPurpose.BEFORE_DELETE, tree);
@@ -149,7 +150,7 @@ public final class Protection {
   }
 
   private String directoryAt(String path) throws IOException {
-    return client.stat(path).isDirectory() ? path : NamedEntry.directoryOf(path);
+    return client.stat(path).isDirectory() ? path : ClusterPaths.absoluteParent(path);
   }
 
   private AutomaticSnapshots.Taken take(String directory, SnapshotPurpose purpose, String subject)

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Undo;
@@ -111,7 +112,7 @@ final class ScheduledProtection {
   private long nearest(String directory, Set<Long> scheduled) throws IOException {
     for (String at = directory;
         scheduled.size() > 1 && !at.equals("/");
-        at = NamedEntry.directoryOf(at)) {
+        at = ClusterPaths.absoluteParent(at)) {
       long inode = client.stat(at).inode();
       if (scheduled.contains(inode)) {
         return inode;

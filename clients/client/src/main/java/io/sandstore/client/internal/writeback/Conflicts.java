@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.writeback;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.wire.Compound;
@@ -51,7 +52,7 @@ final class Conflicts {
     Location lost = names.isEmpty() ? Location.getDefaultInstance() : names.getLast().build();
     String name = name(lost.getPath(), journal, pending.getFirst());
     String oldPath = first.getPath();
-    String newPath = oldPath.substring(0, oldPath.lastIndexOf('/') + 1) + name;
+    String newPath = ClusterPaths.prefix(oldPath) + name;
     List<JournalEntry> renamed = new ArrayList<>();
     for (JournalEntry original : pending) {
       JournalEntry.Builder entry = renamed.isEmpty() ? first : original.toBuilder();

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.writeback;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.commit.CompoundPacker;
@@ -148,8 +149,7 @@ public final class JournalSender {
     if (file.contents().isEmpty()) {
       return Optional.empty();
     }
-    int nameAt = last.getPath().lastIndexOf('/') + 1;
-    String name = Conflicts.name(last.getPath().substring(nameAt), journal, last);
+    String name = Conflicts.name(ClusterPaths.name(last.getPath()), journal, last);
     Location.Builder directory = Location.newBuilder().setBase(last.getDirectory());
     try {
       CreateUnnamed.Builder create =
@@ -161,7 +161,7 @@ public final class JournalSender {
           caller,
           Command.newBuilder()
               .setLink(Link.newBuilder().setInode(inode).setTo(directory.setPath(name))));
-      return Optional.of(last.getPath().substring(0, nameAt) + name);
+      return Optional.of(ClusterPaths.prefix(last.getPath()) + name);
     } catch (IOException e) {
       return Optional.empty();
     }

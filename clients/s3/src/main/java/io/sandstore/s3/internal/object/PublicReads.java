@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.object;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.s3.internal.bucket.BucketPolicy.Action;
 import io.sandstore.s3.internal.bucket.BucketSettings;
@@ -99,7 +100,7 @@ public final class PublicReads {
     if (object.isPublic() || !byPolicy) {
       return object.isPublic();
     }
-    return !hides(object.file(), directories.load(parent(object.path())));
+    return !hides(object.file(), directories.load(ClusterPaths.parent(object.path())));
   }
 
   /** The entries of a passage are private only to keep out the users who pass through it. */
@@ -121,14 +122,10 @@ public final class PublicReads {
   /** Returns a directory, unless it is missing or hidden from a policy. */
   private Optional<FileStat> findOpen(ObjectStore store, String path) throws IOException {
     Optional<FileStat> found = Errnos.MISSING.get(() -> store.client().stat(path));
-    boolean isBucket = parent(path).length() < store.path("").length();
-    return found.isEmpty() || (!isBucket && hides(found.get(), directories.load(parent(path))))
+    boolean isBucket = ClusterPaths.parent(path).length() < store.path("").length();
+    return found.isEmpty() || (!isBucket && hides(found.get(), directories.load(ClusterPaths.parent(path))))
         ? Optional.empty()
         : found;
-  }
-
-  private static String parent(String path) {
-    return path.substring(0, Math.max(0, path.lastIndexOf('/')));
   }
 
   private interface Read {

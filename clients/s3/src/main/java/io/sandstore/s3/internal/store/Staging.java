@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.store;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -79,7 +80,7 @@ public record Staging(ObjectStore store, String bucket, String key) {
               long destination = store.client().stat(directory).inode();
               if (!Errnos.of(Errno.ENOENT).tolerate(() -> staged.mkdir(path, 0755, destination))) {
                 store.makeScratch();
-                store.mkdirIfMissing(path.substring(0, path.lastIndexOf('/')), 0755);
+                store.mkdirIfMissing(ClusterPaths.parent(path), 0755);
                 staged.mkdir(path, 0755, destination);
               }
               return path;

@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.snapshot;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.BoundedWalk;
@@ -36,7 +37,7 @@ public final class CloneChanges {
       boolean theirsChanged,
       boolean landing) {
     public String name() {
-      return path.substring(path.lastIndexOf('/') + 1);
+      return ClusterPaths.name(path);
     }
 
     public boolean isInNewDirectory() {

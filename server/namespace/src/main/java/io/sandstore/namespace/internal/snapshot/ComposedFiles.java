@@ -1,5 +1,6 @@
 package io.sandstore.namespace.internal.snapshot;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.namespace.internal.effect.BoundedWalk;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -55,7 +56,7 @@ record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode
 
   private Inode directoryOf(String path) {
     return path.contains("/")
-        ? find(workspace, path.substring(0, path.lastIndexOf('/')))
+        ? find(workspace, ClusterPaths.parent(path))
         : workspace;
   }
 

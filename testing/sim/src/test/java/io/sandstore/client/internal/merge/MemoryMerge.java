@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -128,7 +129,7 @@ final class MemoryMerge implements MergeContents {
           .as("entries without a directory")
           .allMatch(
               path ->
-                  PathParts.ancestors(path).stream()
+                  ClusterPaths.ancestors(path).stream()
                       .allMatch(
                           above ->
                               tree.containsKey(above)
@@ -140,7 +141,7 @@ final class MemoryMerge implements MergeContents {
   static SortedMap<String, Node> withDirectories(Map<String, Node> files) {
     SortedMap<String, Node> tree = new TreeMap<>(files);
     for (String path : files.keySet()) {
-      PathParts.ancestors(path).forEach(above -> tree.putIfAbsent(above, Node.DIRECTORY));
+      ClusterPaths.ancestors(path).forEach(above -> tree.putIfAbsent(above, Node.DIRECTORY));
     }
     return tree;
   }

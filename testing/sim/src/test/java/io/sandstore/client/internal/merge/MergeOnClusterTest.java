@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -95,7 +96,7 @@ class MergeOnClusterTest {
     SortedMap<String, Node> wanted = MemoryMerge.withDirectories(after);
     Map<String, String> parked = new HashMap<>();
     for (String to : wanted.keySet()) {
-      boolean comesWithDirectory = PathParts.ancestors(to).stream().anyMatch(parked::containsKey);
+      boolean comesWithDirectory = ClusterPaths.ancestors(to).stream().anyMatch(parked::containsKey);
       for (String from : List.copyOf(now.keySet())) {
         if (!comesWithDirectory
             && !wanted.containsKey(from)

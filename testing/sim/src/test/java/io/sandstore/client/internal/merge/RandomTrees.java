@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat.Type;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,9 +92,9 @@ final class RandomTrees {
       case 3 -> tree.remove(path);
       case 4, 5 -> put(tree, newPath(), tree.remove(path));
       case 6, 7 -> put(tree, newPath(), edited(tree.remove(path)));
-      case 8 -> put(tree, pick(DIRECTORIES) + PathParts.name(path), edited(tree.remove(path)));
-      case 9, 10 -> moveDirectory(tree, PathParts.parent(path));
-      case 11 -> tree.keySet().removeIf(each -> each.startsWith(PathParts.parent(path) + "/"));
+      case 8 -> put(tree, pick(DIRECTORIES) + ClusterPaths.name(path), edited(tree.remove(path)));
+      case 9, 10 -> moveDirectory(tree, ClusterPaths.parent(path));
+      case 11 -> tree.keySet().removeIf(each -> each.startsWith(ClusterPaths.parent(path) + "/"));
       case 12, 13 ->
           tree.put(path, node.type() == Type.FILE ? node.withMode(node.mode() ^ 0111) : node);
       case 14 -> tree.put(path, node.type() == Type.FILE ? Node.link(text.word()) : newFile());
@@ -116,7 +117,7 @@ final class RandomTrees {
   }
 
   private void moveDirectory(SortedMap<String, Node> tree, String from) {
-    String to = pick(DIRECTORIES) + pick(List.of("new/", "core/", PathParts.name(from) + "/"));
+    String to = pick(DIRECTORIES) + pick(List.of("new/", "core/", ClusterPaths.name(from) + "/"));
     for (String path : new ArrayList<>(tree.keySet())) {
       if (path.startsWith(from + "/") && tree.containsKey(path)) {
         put(tree, to + path.substring(from.length() + 1), tree.remove(path));
@@ -126,7 +127,7 @@ final class RandomTrees {
 
   /** Replaces any file above the path, and any directory at it. */
   private static void put(Map<String, Node> tree, String path, Node node) {
-    PathParts.ancestors(path).forEach(tree::remove);
+    ClusterPaths.ancestors(path).forEach(tree::remove);
     tree.keySet().removeIf(each -> each.startsWith(path + "/"));
     tree.put(path, node);
   }

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.connection;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -138,7 +139,7 @@ public abstract class FileCommand implements Callable<Integer> {
       throws IOException {
     Map<String, String> byName = new LinkedHashMap<>();
     for (String source : sources) {
-      String other = byName.putIfAbsent(ClusterFiles.name(source), source);
+      String other = byName.putIfAbsent(ClusterPaths.name(source), source);
       if (other != null
           && !other.equals(source)
           && ClusterFiles.find(client, source, false)

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.connection;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
@@ -105,7 +106,7 @@ public final class Patterns {
   private List<String> matchesIn(String directory, String name, boolean onlyDirectories)
       throws IOException {
     if (name.indexOf('*') < 0 && name.indexOf('?') < 0) {
-      String path = ClusterFiles.join(directory, plain(name));
+      String path = ClusterPaths.join(directory, plain(name));
       if (onlyDirectories ? ClusterFiles.isDirectory(client, path) : exists(path)) {
         return List.of(path);
       } else if (!isPattern(name)) {
@@ -118,7 +119,7 @@ public final class Patterns {
     DirectoryCursor entries =
         new DirectoryCursor((after, limit) -> client.readdir(directory, after, limit));
     for (var entry = entries.next(); entry != null; entry = entries.next()) {
-      String path = ClusterFiles.join(directory, entry.name());
+      String path = ClusterPaths.join(directory, entry.name());
       if (pattern.matches(entry.name())
           && (entry.name().charAt(0) != '.' || name.startsWith("."))
           && (!onlyDirectories

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -46,7 +47,7 @@ record ContentRoutes(SandstoreClient client, Tickets tickets, UploadRaces races)
     String path = call.path();
     long offset = call.quantity("offset", Units.COUNT, 0);
     long length = Units.COUNT.parse("length", call.text("length"), 0, PREVIEW_BYTES_MAX);
-    return Reply.attachment(ClusterFiles.name(path), out -> copy(path, offset, length, out));
+    return Reply.attachment(ClusterPaths.name(path), out -> copy(path, offset, length, out));
   }
 
   /** Returns a link for the browser's own download manager, which streams to disk. */
@@ -54,7 +55,7 @@ record ContentRoutes(SandstoreClient client, Tickets tickets, UploadRaces races)
     String path = call.path();
     ClusterFiles.openToRead(client, path).close(); // The page can still show an error now.
     Reply file =
-        Reply.attachment(ClusterFiles.name(path), out -> copy(path, 0, Long.MAX_VALUE, out));
+        Reply.attachment(ClusterPaths.name(path), out -> copy(path, 0, Long.MAX_VALUE, out));
     return Map.of("url", Tickets.PATH + "?ticket=" + tickets.issue(file));
   }
 

@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.internal.tree.Placement;
-import io.sandstore.trees.ClusterFiles;
 import java.io.IOException;
 import java.text.Normalizer;
 import java.util.ArrayList;
@@ -38,7 +38,7 @@ record FileRoutes(SandstoreClient client) {
     DirectoryPage page = client.readdir(directory, call.optional("after"), PAGE_ENTRIES);
     List<FileInfo> entries =
         page.entries().stream()
-            .map(entry -> FileInfo.of(ClusterFiles.join(directory, entry.name()), entry.stat()))
+            .map(entry -> FileInfo.of(ClusterPaths.join(directory, entry.name()), entry.stat()))
             .toList();
     return new Listing(entries, page.more());
   }

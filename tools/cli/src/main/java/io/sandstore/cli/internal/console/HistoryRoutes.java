@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
@@ -124,7 +125,7 @@ record HistoryRoutes(SandstoreClient client) {
   }
 
   private static boolean isIn(Version version, String snapshot) {
-    return ClusterFiles.name(ClusterFiles.parent(snapshot)).equals(Snapshots.DIRECTORY)
+    return ClusterPaths.name(ClusterPaths.parent(snapshot)).equals(Snapshots.DIRECTORY)
         && version.path().startsWith(snapshot + "/");
   }
 

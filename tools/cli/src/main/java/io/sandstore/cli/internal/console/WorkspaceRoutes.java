@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.file.Patches;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
@@ -7,7 +8,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -89,7 +89,7 @@ record WorkspaceRoutes(SandstoreClient client) {
     String relative = call.text("entry");
     TreeDiff.Kind kind = TreeDiff.Kind.valueOf(call.text("kind"));
     String side = kind == TreeDiff.Kind.REMOVED ? source : path;
-    var entry = new TreeDiff.Entry(relative, kind, client.lstat(ClusterFiles.join(side, relative)));
+    var entry = new TreeDiff.Entry(relative, kind, client.lstat(ClusterPaths.join(side, relative)));
     return Map.of("text", Patches.text(client, source, path, entry));
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.AttributeChange;
@@ -78,7 +79,7 @@ public final class MakeCommands {
       String path = absolute(link);
       if (ClusterFiles.isDirectory(client, path)
           && !(noDereference && client.lstat(path).isSymlink())) {
-        path = ClusterFiles.join(path, ClusterFiles.name(absolute(symbolic ? "/" + to : to)));
+        path = ClusterPaths.join(path, ClusterPaths.name(absolute(symbolic ? "/" + to : to)));
       }
       if (!force) {
         name(client, path);
@@ -86,8 +87,7 @@ public final class MakeCommands {
       }
       // Beside, then renamed: at every moment there is the old one or the new.
       String beside =
-          ClusterFiles.join(
-              ClusterFiles.parent(path),
+          ClusterPaths.join(ClusterPaths.absoluteParent(path),
               ".sandstore-ln-%016x".formatted(ThreadLocalRandom.current().nextLong()));
       name(client, beside);
       try {

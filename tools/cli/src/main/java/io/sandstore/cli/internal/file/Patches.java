@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.cli.internal.file.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -155,7 +156,7 @@ public final class Patches {
     Optional<FilePatch.Side> current = Optional.empty();
     TreeDiff.Kind kind = entry.kind();
     if (kind == TreeDiff.Kind.REMOVED || kind == TreeDiff.Kind.CHANGED) {
-      FileStat stat = client.lstat(ClusterFiles.join(before, entry.path()));
+      FileStat stat = client.lstat(ClusterPaths.join(before, entry.path()));
       old = side(client, before, entry.path(), stat);
     }
     if (kind == TreeDiff.Kind.ADDED || kind == TreeDiff.Kind.CHANGED) {
@@ -166,7 +167,7 @@ public final class Patches {
 
   private static Optional<FilePatch.Side> side(
       SandstoreClient client, String directory, String name, FileStat stat) throws IOException {
-    String path = ClusterFiles.join(directory, name);
+    String path = ClusterPaths.join(directory, name);
     if (stat.isSymlink()) {
       return Optional.of(FilePatch.Side.of(name, stat, client.readlink(path).getBytes(UTF_8)));
     }

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.LineBuffer;
 import io.sandstore.cli.internal.output.Text;
@@ -10,7 +11,6 @@ import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.internal.ShellPattern;
-import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -209,7 +209,7 @@ public final class WalkCommands {
       return entry.depth() >= minDepth
           && entry.depth() <= maxDepth
           && (namePattern == null
-              || namePattern.matches(entry.depth() == 0 ? ClusterFiles.name(top) : entry.name()));
+              || namePattern.matches(entry.depth() == 0 ? ClusterPaths.name(top) : entry.name()));
     }
 
     private static boolean isEmpty(FileStat stat, boolean hasEntries) {

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.ChangeFeed;
@@ -7,7 +8,6 @@ import io.sandstore.client.FileChange;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
-import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
@@ -83,7 +83,7 @@ public final class WatchCommand extends FileCommand {
   }
 
   private void show(String root, FileChange change) throws IOException {
-    String path = change.path().isEmpty() ? "" : ClusterFiles.join(root, change.path());
+    String path = change.path().isEmpty() ? "" : ClusterPaths.join(root, change.path());
     String kind = change.kind().name().toLowerCase(Locale.ROOT);
     if (json) {
       Map<String, Object> fields = new LinkedHashMap<>();

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.OriginOptions;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
@@ -108,7 +109,7 @@ public abstract class ImportCommands extends BackupPlaces {
     @Override
     protected void run(SandstoreClient client) throws IOException, InterruptedException {
       String directory = absolute(to);
-      for (String above = directory; !above.isEmpty(); above = ClusterFiles.parent(above)) {
+      for (String above = directory; !above.isEmpty(); above = ClusterPaths.parent(above)) {
         if (Attachment.originOf(client, above).isPresent()) {
           throw new IllegalArgumentException(
               above + " is an attached bucket, whose files can be evicted: use prefetch");
@@ -129,9 +130,9 @@ public abstract class ImportCommands extends BackupPlaces {
         throws IOException, InterruptedException {
       boolean isFile =
           !to.endsWith("/")
-              && ClusterFiles.name(path).equals(object.name())
+              && ClusterPaths.name(path).equals(object.name())
               && !ClusterFiles.isDirectory(client, path);
-      String directory = isFile ? absolute("/" + ClusterFiles.parent(path)) : path;
+      String directory = isFile ? absolute("/" + ClusterPaths.parent(path)) : path;
       Selection one = run -> run.copyKey(object.name(), object.size());
       copy(client, object.parent(), directory, "import", one);
     }

@@ -1,10 +1,10 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.Copier;
 import io.sandstore.trees.copy.CopyPlan;
 import io.sandstore.trees.copy.Entries;
@@ -113,7 +113,7 @@ public final class PutCommand extends CopyCommands.InOrOut {
       checkSlash(to, into || Files.isDirectory(root));
       Path name = root.toAbsolutePath().normalize().getFileName();
       String goal =
-          into && name != null ? ClusterFiles.join(directory, name.toString()) : directory;
+          into && name != null ? ClusterPaths.join(directory, name.toString()) : directory;
       if (roots.size() > 1 || isCopyable(root)) {
         uploads.add(new Upload(resolved(root), !Files.isDirectory(root), goal));
       } else {

@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.file.FilePatch;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.cli.internal.output.VisibleText;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
-import io.sandstore.trees.ClusterFiles;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -161,7 +161,7 @@ public record ChangeText(MergePlan plan, MergePlan.Change change, FilePatch patc
 
   private static Optional<String> cat(Optional<FileStat> stat, String directory, String path) {
     return stat.filter(FileStat::isFile)
-        .map(_ -> "sandstore cat " + word(ClusterFiles.join(directory, path)));
+        .map(_ -> "sandstore cat " + word(ClusterPaths.join(directory, path)));
   }
 
   /** Quotes after escaping, because a shell would take a bare escape for a redirection. */

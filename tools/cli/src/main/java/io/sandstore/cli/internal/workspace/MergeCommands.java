@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
 import io.sandstore.cli.internal.connection.Location;
@@ -300,7 +301,7 @@ final class MergeCommands {
         System.out.printf(
             "branch %s in %s%n",
             VisibleText.name(branch.name()),
-            VisibleText.name(ClusterFiles.join(plan.source(), branch.repository())));
+            VisibleText.name(ClusterPaths.join(plan.source(), branch.repository())));
       }
       merged
           .snapshot()

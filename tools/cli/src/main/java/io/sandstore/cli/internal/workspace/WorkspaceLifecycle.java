@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.cli.internal.admin.Grants;
 import io.sandstore.cli.internal.file.QuotaLimits;
@@ -84,8 +85,8 @@ public final class WorkspaceLifecycle {
       throw new PosixException(Errno.EEXIST, path + " already exists: choose another name");
     }
     Optional<String> name =
-        ClusterFiles.parent(path).equals(WorkspaceNames.HOME)
-            ? Optional.of(WorkspaceNames.require(ClusterFiles.name(path)))
+        ClusterPaths.parent(path).equals(WorkspaceNames.HOME)
+            ? Optional.of(WorkspaceNames.require(ClusterPaths.name(path)))
             : Optional.empty();
     if (user.isEmpty() && name.isPresent() && isAdmin(name.get())) {
       return Optional.of(open(name.get(), Optional.of(source), limits));

@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.admin.WorkspaceUsers;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.client.internal.WorkspaceHome;
-import io.sandstore.trees.ClusterFiles;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
@@ -39,7 +39,7 @@ public final class WorkspaceNames {
   /** Returns the source's name, if that is usable, with a random suffix. */
   static String generate(String source) {
     String suffix = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextInt());
-    String stem = ClusterFiles.name(source);
+    String stem = ClusterPaths.name(source);
     return isName(stem) && stem.length() < LENGTH_MAX - RANDOM_DIGITS
         ? stem + "-" + suffix
         : suffix;
