@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A call on its own thread. Waits have no time limit, because each request has a deadline. */
 final class RunningTask<T> {
-  private final CompletableFuture<T> result;
+  final CompletableFuture<T> result;
   private volatile @Nullable Thread thread;
   private volatile boolean interrupted;
 
