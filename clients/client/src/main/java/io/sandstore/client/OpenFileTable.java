@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.io.BufferReclaimer;
 import io.sandstore.client.internal.io.ClosedFileReporter;
 import io.sandstore.client.internal.io.FileFences;
@@ -31,11 +32,6 @@ import org.jspecify.annotations.Nullable;
  * buffers between the files. Thread-safe.
  */
 final class OpenFileTable implements BufferReclaimer {
-
-  /** Finds or creates the file to open, and checks that it can be opened. */
-  interface Resolver {
-    FileStat resolve() throws IOException;
-  }
 
   /** Constructs a handle. */
   interface Factory {
@@ -100,7 +96,7 @@ final class OpenFileTable implements BufferReclaimer {
    * @param name identifies the file in error messages
    * @throws PosixException EMFILE if {@link HandoverState#OPEN_MAX} files are open
    */
-  SandFile open(MetadataClient metadata, String name, Set<OpenFlag> flags, Resolver resolver)
+  SandFile open(MetadataClient metadata, String name, Set<OpenFlag> flags, IoCall<FileStat> resolver)
       throws IOException {
     if (!permits.tryAcquire()) {
       throw new PosixException(
@@ -113,7 +109,7 @@ final class OpenFileTable implements BufferReclaimer {
     }
     boolean opened = false;
     try {
-      FileStat stat = resolver.resolve();
+      FileStat stat = resolver.run();
       fences.beforeOpen(stat.inode());
       long id = lastId.incrementAndGet();
       boolean readable = !flags.contains(OpenFlag.O_WRONLY);

@@ -1,16 +1,12 @@
 package io.sandstore.mcp;
 
+import io.sandstore.host.internal.IoCall;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.internal.Attempts.Task;
-import java.io.IOException;
 import java.util.Optional;
 
 /** The effect that a tool call would have on the current state. Creating one changes nothing. */
 sealed interface Change {
-
-  interface Preview {
-    ObjectNode describe() throws IOException;
-  }
 
   /** A change that loses nothing. Its action must fail rather than replace anything. */
   record Additive(Task action) implements Change {}
@@ -22,7 +18,7 @@ sealed interface Change {
    * @param scope where to take the automatic snapshot; empty if none could undo the change
    */
   record Destructive(
-      String state, Preview preview, Optional<AutoSnapshots.Scope> scope, Task action)
+      String state, IoCall<ObjectNode> preview, Optional<AutoSnapshots.Scope> scope, Task action)
       implements Change {}
 
   static ObjectNode summary(String text) {

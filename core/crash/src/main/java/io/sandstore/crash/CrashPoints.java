@@ -1,5 +1,6 @@
 package io.sandstore.crash;
 
+import io.sandstore.host.internal.IoTask;
 import java.io.IOException;
 import java.util.Random;
 import java.util.function.Supplier;
@@ -92,12 +93,8 @@ public final class CrashPoints {
     }
   }
 
-  private interface Attempt {
-    void run() throws IOException;
-  }
-
   /** True if it was not stopped. */
-  private static boolean runUntil(CrashDisk disk, long call, Attempt attempt) throws IOException {
+  private static boolean runUntil(CrashDisk disk, long call, IoTask attempt) throws IOException {
     disk.crashAt(call);
     try {
       attempt.run();

@@ -1,5 +1,6 @@
 package io.sandstore.block;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.component.BlockMedium;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
@@ -18,10 +19,6 @@ import java.util.stream.Stream;
 final class GuardedMedium {
 
   private static final int LOCKS = 256;
-
-  private interface Call<T> {
-    T run() throws IOException;
-  }
 
   private final Host host;
   private final BlockMedium medium;
@@ -52,7 +49,7 @@ final class GuardedMedium {
     }
   }
 
-  private <T> T call(Call<T> call) throws IOException {
+  private <T> T call(IoCall<T> call) throws IOException {
     requireOpen();
     try {
       return call.run();
@@ -114,7 +111,7 @@ final class GuardedMedium {
   }
 
   /** Runs a change, which returns whether the block exists afterwards. */
-  private void change(long id, Call<Boolean> change) throws IOException {
+  private void change(long id, IoCall<Boolean> change) throws IOException {
     ReentrantLock lock = locks[Math.floorMod(id, LOCKS)];
     lock.lock();
     try {

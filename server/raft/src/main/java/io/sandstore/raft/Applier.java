@@ -1,5 +1,6 @@
 package io.sandstore.raft;
 
+import io.sandstore.host.internal.BlockingTask;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
@@ -82,11 +83,6 @@ final class Applier {
     void taken(long index) throws IOException;
   }
 
-  /** A task for the applier's thread. */
-  private interface Work {
-    void run() throws IOException, InterruptedException;
-  }
-
   private final Host host;
   private final StateMachine machine;
   private final SnapshotStore snapshots;
@@ -95,7 +91,7 @@ final class Applier {
   private final Map<Long, Pending> pending;
   private final OnSnapshot onSnapshot;
   private final Runnable onRoom;
-  private final Mailbox<Work> inbox;
+  private final Mailbox<BlockingTask> inbox;
 
   /** Work that was given to the thread and is not done. Only the log's thread gives some. */
   private final AtomicInteger undone = new AtomicInteger();
@@ -319,7 +315,7 @@ final class Applier {
     return turnUntilNanos > host.clock().nanos();
   }
 
-  private void put(Work work) {
+  private void put(BlockingTask work) {
     undone.incrementAndGet();
     inbox.put(work);
   }
@@ -367,7 +363,7 @@ final class Applier {
           // A postponed one holds memory, even if no more entries come.
           var _ = tryExclusively(this::snapshotIfDue);
         }
-        for (Work work : inbox.take(Duration.ofSeconds(machine.isOnDisk() ? 1 : 60))) {
+        for (BlockingTask work : inbox.take(Duration.ofSeconds(machine.isOnDisk() ? 1 : 60))) {
           work.run();
           undone.decrementAndGet();
           onRoom.run();

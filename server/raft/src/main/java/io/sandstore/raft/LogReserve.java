@@ -1,5 +1,6 @@
 package io.sandstore.raft;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
@@ -120,11 +121,7 @@ final class LogReserve implements Disk {
     }
   }
 
-  private interface Attempt<T> {
-    T run() throws IOException;
-  }
-
-  private <T> T insist(Attempt<T> attempt) throws IOException {
+  private <T> T insist(IoCall<T> attempt) throws IOException {
     long loudAt = clock.nanos();
     while (true) {
       try {

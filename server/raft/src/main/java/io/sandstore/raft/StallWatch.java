@@ -1,5 +1,6 @@
 package io.sandstore.raft;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
@@ -20,12 +21,6 @@ final class StallWatch {
   private static final int IDLE_CHECKS = 10;
 
   private static final Duration IDLE_SLEEP = Duration.ofHours(1);
-
-  /** Work that may block on the disk. It must not use {@link RaftCore}. */
-  @FunctionalInterface
-  interface DiskWork {
-    void run() throws IOException;
-  }
 
   /** Calls never overlap with each other, or with any part of a round but its {@link DiskWork}. */
   interface Handler {
@@ -73,7 +68,7 @@ final class StallWatch {
    * Runs work on the caller's thread, which must be in a round. The core's term and role may change
    * meanwhile, and any time that was read before is stale afterwards.
    */
-  void run(DiskWork work) throws IOException {
+  void run(IoTask work) throws IOException {
     enter();
     try {
       work.run();

@@ -1,5 +1,6 @@
 package io.sandstore.chaos;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
@@ -199,11 +200,7 @@ final class Client {
     return steps;
   }
 
-  private interface Step {
-    String run() throws IOException;
-  }
-
-  private Operation step(Operation.Kind kind, int handle, Step step) {
+  private Operation step(Operation.Kind kind, int handle, IoCall<String> step) {
     long called = System.nanoTime();
     Optional<String> result;
     try {

@@ -1,5 +1,6 @@
 package io.sandstore.chaos;
 
+import io.sandstore.host.internal.IoTask;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -184,10 +185,6 @@ public final class Soak implements Callable<Integer> {
 
   // --- ClientLoad ---
 
-  private interface Attempt {
-    void run() throws IOException;
-  }
-
   /** Takes its turns when they are due; an operation's time counts from then. */
   private final class Worker implements Runnable {
     final AtomicReference<SandstoreClient> store;
@@ -232,7 +229,7 @@ public final class Soak implements Callable<Integer> {
       }
     }
 
-    void attempt(String when, Attempt attempt) {
+    void attempt(String when, IoTask attempt) {
       try {
         attempt.run();
       } catch (IOException | RuntimeException e) {

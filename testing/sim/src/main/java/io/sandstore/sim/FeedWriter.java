@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -47,10 +48,6 @@ final class FeedWriter extends Load {
     this.random = random;
   }
 
-  private interface Action {
-    void run() throws IOException;
-  }
-
   /** True once there is something to watch. */
   boolean hasBegun() {
     return begun;
@@ -93,7 +90,7 @@ final class FeedWriter extends Load {
   }
 
   /** True if it happened for certain. */
-  private boolean change(Action action, String... changes) throws IOException {
+  private boolean change(IoTask action, String... changes) throws IOException {
     List<Integer> numbers = new ArrayList<>();
     for (String change : changes) {
       numbers.add(book.begins(change));

@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
@@ -26,10 +27,6 @@ final class RegisterReader extends Load {
   private final Register bytes;
   private final Register time;
   private final Random random;
-
-  private interface Look {
-    int number() throws IOException;
-  }
 
   RegisterReader(
       Simulation simulation,
@@ -90,10 +87,10 @@ final class RegisterReader extends Load {
                 .orElse(0));
   }
 
-  private void lookAgain(Register register, Look look) throws IOException {
+  private void lookAgain(Register register, IoCall<Integer> look) throws IOException {
     for (int i = random.nextInt(LOOKS); i >= 0 && !isFinishing(); i--) {
       long before = register.latest();
-      register.found(process.name, look.number(), before);
+      register.found(process.name, look.run(), before);
       process.park(1 + random.nextLong(THINK_NANOS));
     }
   }

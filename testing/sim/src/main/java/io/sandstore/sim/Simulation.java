@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -660,12 +661,8 @@ public final class Simulation {
 
   // --- Checks ---
 
-  private interface Task {
-    void run() throws IOException;
-  }
-
   /** Runs something on the operator's machine, to its end. */
-  private void as(Task task) {
+  private void as(IoTask task) {
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     operator
         .host

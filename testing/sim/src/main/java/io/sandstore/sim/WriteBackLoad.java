@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.host.internal.IoTask;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.DirectoryPage;
@@ -328,7 +329,7 @@ final class WriteBackLoad extends Load {
   }
 
   /** Returns false if a fault made the task fail. */
-  private static boolean tries(WriteBackMount.Task task) throws IOException {
+  private static boolean tries(IoTask task) throws IOException {
     try {
       task.run();
       return true;

@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.host.internal.IoTask;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.AttributeChange;
@@ -26,10 +27,6 @@ import java.util.concurrent.CompletableFuture;
 
 /** A process that writes back as a mount does, and records its operations in a history. */
 final class WriteBackMount {
-
-  interface Task {
-    void run() throws IOException;
-  }
 
   private static final int APPENDED_MAX = 6000;
 
@@ -72,7 +69,7 @@ final class WriteBackMount {
   }
 
   /** Runs a task in this process. The result is false if a fault or a loss made it fail. */
-  CompletableFuture<Boolean> start(Task task) {
+  CompletableFuture<Boolean> start(IoTask task) {
     CompletableFuture<Boolean> result = new CompletableFuture<>();
     process
         .host
@@ -89,7 +86,7 @@ final class WriteBackMount {
     return result;
   }
 
-  private boolean succeeds(Task task) throws IOException {
+  private boolean succeeds(IoTask task) throws IOException {
     try {
       task.run();
       return true;
@@ -156,7 +153,7 @@ final class WriteBackMount {
       }
     }
 
-    private void change(SortedMap<String, File> result, Task operation) throws IOException {
+    private void change(SortedMap<String, File> result, IoTask operation) throws IOException {
       long grant = witness.grant();
       history.start(result);
       operation.run();

@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.Failures;
 import io.sandstore.host.LogLimit;
 import io.sandstore.host.Logs;
@@ -23,11 +24,6 @@ final class AcceptLoop implements Runnable {
 
   private static final Logger log = Logs.of(AcceptLoop.class);
 
-  /** A listening socket. */
-  interface Acceptor {
-    SocketChannel accept() throws IOException;
-  }
-
   /** What is done with a connection. */
   interface Taker {
     void take(SocketChannel channel) throws IOException;
@@ -38,7 +34,7 @@ final class AcceptLoop implements Runnable {
     void sleep(Duration pause) throws InterruptedException;
   }
 
-  private final Acceptor acceptor;
+  private final IoCall<SocketChannel> acceptor;
   private final Taker taker;
   private final Sleeper sleeper;
   private final LongSupplier nanos;
@@ -46,7 +42,7 @@ final class AcceptLoop implements Runnable {
   private volatile String failure = "";
   private volatile long failedAt;
 
-  AcceptLoop(Acceptor acceptor, Taker taker, Sleeper sleeper, LongSupplier nanos) {
+  AcceptLoop(IoCall<SocketChannel> acceptor, Taker taker, Sleeper sleeper, LongSupplier nanos) {
     this.acceptor = acceptor;
     this.taker = taker;
     this.sleeper = sleeper;
@@ -59,7 +55,7 @@ final class AcceptLoop implements Runnable {
     Duration pause = PAUSE_MIN;
     while (true) {
       try {
-        taker.take(acceptor.accept());
+        taker.take(acceptor.run());
         failure = "";
         pause = PAUSE_MIN;
       } catch (ClosedChannelException e) {

@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
@@ -110,11 +111,7 @@ public final class FileDisk implements Disk {
     return SystemError.isShortage(e) ? new NoRoomException(String.valueOf(e.getMessage()), e) : e;
   }
 
-  private interface Change {
-    void run() throws IOException;
-  }
-
-  private static void change(Change change) throws IOException {
+  private static void change(IoTask change) throws IOException {
     DiskCalls.write(
         () -> {
           change.run();

@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Proof;
 import java.io.EOFException;
@@ -239,12 +240,8 @@ final class TlsChannel implements ByteChannel {
     return new EOFException("the connection to " + remote + " is closed");
   }
 
-  private interface Step<T> {
-    T take() throws IOException;
-  }
-
   /** Waits for a processor; nothing is computed for a connection that was closed meanwhile. */
-  private <T> T compute(Step<T> step) throws IOException {
+  private <T> T compute(IoCall<T> step) throws IOException {
     CompletableFuture<T> outcome = new CompletableFuture<>();
     computing.execute(
         () -> {
@@ -252,7 +249,7 @@ final class TlsChannel implements ByteChannel {
             if (!channel.isOpen()) {
               throw new ClosedChannelException();
             }
-            outcome.complete(step.take());
+            outcome.complete(step.run());
           } catch (IOException | RuntimeException | Error e) {
             outcome.completeExceptionally(e);
           }

@@ -1,5 +1,6 @@
 package io.sandstore.host.jvm;
 
+import io.sandstore.host.internal.IoCall;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -39,7 +40,7 @@ class AcceptLoopTest {
     logger.setLevel(null);
   }
 
-  private AcceptLoop loop(AcceptLoop.Acceptor acceptor) {
+  private AcceptLoop loop(IoCall<SocketChannel> acceptor) {
     return new AcceptLoop(
         acceptor,
         SocketChannel::close,

@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.files;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
@@ -17,11 +18,6 @@ import org.jspecify.annotations.Nullable;
  * first. Thread-safe.
  */
 public final class UnflushedWrites {
-
-  /** Fetches an inode without the unflushed writes of this mount. */
-  public interface Committed {
-    InodeCache.Inode fetch() throws IOException;
-  }
 
   private final OpenFiles files;
   private final InodeCache inodes;
@@ -93,12 +89,12 @@ public final class UnflushedWrites {
    * Returns an inode with the unflushed writes. The version changes with each write, as it would
    * with the commit of that write.
    */
-  public InodeCache.Inode over(long inode, Committed source) throws IOException {
+  public InodeCache.Inode over(long inode, IoCall<InodeCache.Inode> source) throws IOException {
     OpenFile writer = writesBack ? null : files.onlyWriter(inode);
     if (writer != null) {
       long written = writer.writtenBytes();
       long unflushed = writer.unflushedBytes();
-      InodeCache.Inode committed = source.fetch();
+      InodeCache.Inode committed = source.run();
       try {
         FileStat stat = writer.file().stat();
         // At most the true value, because programs skip what they take for a hole.
@@ -110,7 +106,7 @@ public final class UnflushedWrites {
       }
     }
     files.settle(inode, null);
-    return source.fetch();
+    return source.run();
   }
 
   private static long version(long committed, long... unflushed) {

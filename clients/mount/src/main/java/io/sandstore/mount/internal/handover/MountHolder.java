@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.handover;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.internal.MountEntry;
 import io.sandstore.mount.MountPoint;
 import io.sandstore.mount.internal.posix.Libc;
@@ -90,11 +91,7 @@ public final class MountHolder {
     return holder;
   }
 
-  private interface Step {
-    void run() throws IOException;
-  }
-
-  private static void repeat(String name, Duration pause, Step step) {
+  private static void repeat(String name, Duration pause, IoTask step) {
     Runnable loop =
         () -> {
           try {
@@ -108,7 +105,7 @@ public final class MountHolder {
     Thread.ofPlatform().daemon().name(name).start(loop);
   }
 
-  private static boolean succeeds(Step step) {
+  private static boolean succeeds(IoTask step) {
     try {
       step.run();
       return true;

@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.admission;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
@@ -19,11 +20,6 @@ final class DirectoryUsage {
 
   private static final String BLOCKS = "blocks";
   private static final Duration CACHED = Duration.ofSeconds(1);
-
-  /** Creates, resizes or deletes a file. */
-  interface Change {
-    void run() throws IOException;
-  }
 
   private final Clock clock;
   private final Disk disk;
@@ -56,7 +52,7 @@ final class DirectoryUsage {
     return bytes;
   }
 
-  void track(String path, Change change) throws IOException {
+  void track(String path, IoTask change) throws IOException {
     long before = blockFileBytes(path);
     try {
       change.run();

@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.admission;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.config.SpaceLimits;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
@@ -250,7 +251,7 @@ public final class LimitedDisk implements Disk {
     return create && usage.isPresent() ? usage.get().tracked(path, file) : file;
   }
 
-  private void track(String path, DirectoryUsage.Change change) throws IOException {
+  private void track(String path, IoTask change) throws IOException {
     if (usage.isPresent()) {
       usage.get().track(path, change);
     } else {

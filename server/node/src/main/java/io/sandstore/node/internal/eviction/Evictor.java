@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.eviction;
 
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.component.EvictionPolicy;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Deadline;
@@ -309,16 +310,11 @@ public final class Evictor extends PeriodicJob {
 
   // --- For those who find no room ---
 
-  /** What may find no room. */
-  public interface Attempt<T> {
-    T run() throws IOException, InterruptedException;
-  }
-
   /**
    * Runs something; where it finds no room, and this node is told to evict, once more when there
    * may be some, until the deadline or until nothing is left to take.
    */
-  public <T> T whereRoomIsMade(Deadline deadline, Attempt<T> attempt)
+  public <T> T whereRoomIsMade(Deadline deadline, BlockingCall<T> attempt)
       throws IOException, InterruptedException {
     while (true) {
       long begin = clock.nanos();

@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.peer;
 
+import io.sandstore.host.internal.BlockingTask;
 import com.google.protobuf.ByteString;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
@@ -132,12 +133,8 @@ public final class QueuedTraffic implements Closeable {
     return box;
   }
 
-  private interface Step {
-    void run() throws IOException, InterruptedException;
-  }
-
   /** Outlasts every failure, because no other thread would take over. */
-  private void repeat(String to, Step step) {
+  private void repeat(String to, BlockingTask step) {
     while (running) {
       try {
         step.run();
