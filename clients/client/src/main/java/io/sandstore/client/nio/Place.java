@@ -13,6 +13,11 @@ import java.io.IOException;
  */
 record Place(SandDirectory directory, String path) {
 
+  /** Finds a place when it is needed: what a path leads to may be another one by then. */
+  interface Finder {
+    Place find() throws IOException;
+  }
+
   FileStat stat(boolean follow) throws IOException {
     return follow ? directory.stat(path) : directory.lstat(path);
   }

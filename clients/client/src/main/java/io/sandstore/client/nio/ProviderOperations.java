@@ -1,6 +1,5 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.host.internal.IoCall;
 import static io.sandstore.client.nio.NioErrors.translate;
 import static io.sandstore.client.nio.SandPath.cast;
 
@@ -214,7 +213,7 @@ public class ProviderOperations extends FileSystemProvider {
 
   static SandFileChannel open(
       SandPath sand,
-      IoCall<Place> at,
+      Place.Finder at,
       Set<? extends OpenOption> options,
       FileAttribute<?>... attributes)
       throws IOException {
@@ -261,10 +260,10 @@ public class ProviderOperations extends FileSystemProvider {
 
   private record Opened(SandFileSystem.Connection connection, Place place, SandFile file) {}
 
-  private static Opened open(SandFileSystem system, IoCall<Place> at, Set<OpenFlag> flags, int mode)
+  private static Opened open(SandFileSystem system, Place.Finder at, Set<OpenFlag> flags, int mode)
       throws IOException {
     SandFileSystem.Connection connection = system.connection();
-    Place place = at.run();
+    Place place = at.find();
     if (connection != system.connection()) { // The file must not use another cluster's cache.
       throw new PosixException(Errno.ESTALE, "the cluster was replaced");
     }
@@ -537,7 +536,7 @@ public class ProviderOperations extends FileSystemProvider {
 
   /** Returns an attribute view, or null if the type is not supported. */
   static <V extends FileAttributeView> @Nullable V view(
-      SandPath called, IoCall<Place> at, Class<V> type, LinkOption... options) {
+      SandPath called, Place.Finder at, Class<V> type, LinkOption... options) {
     String name = VIEW_NAMES.get(type);
     if (name == null) {
       return null;

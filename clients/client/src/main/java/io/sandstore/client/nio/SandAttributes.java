@@ -1,6 +1,5 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
@@ -102,20 +101,20 @@ record SandAttributes(FileStat stat) implements PosixFileAttributes {
    * @param name of the view that was asked for
    * @param called what exceptions say
    */
-  record View(String name, SandPath called, IoCall<Place> at, boolean follow)
+  record View(String name, SandPath called, Place.Finder at, boolean follow)
       implements PosixFileAttributeView {
 
     @Override
     public SandAttributes readAttributes() throws IOException {
-      return called.call(() -> new SandAttributes(at.run().stat(follow)));
+      return called.call(() -> new SandAttributes(at.find().stat(follow)));
     }
 
     private void change(AttributeChange change) throws IOException {
-      called.call(() -> at.run().setattr(change, follow));
+      called.call(() -> at.find().setattr(change, follow));
     }
 
     ExtendedAttributes xattrs() throws IOException {
-      return at.run().xattrs(follow);
+      return at.find().xattrs(follow);
     }
 
     /** Times that are null stay; that of creation cannot be set. */

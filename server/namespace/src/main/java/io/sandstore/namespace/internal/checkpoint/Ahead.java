@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.checkpoint;
 
-import io.sandstore.host.internal.IoCall;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -11,6 +10,12 @@ import java.util.concurrent.Executor;
 final class Ahead<T> implements AutoCloseable {
 
   private static final int ITEMS = 8;
+
+  /** Something that gives one item after the other. */
+  @FunctionalInterface
+  interface Source<T> {
+    T next() throws IOException;
+  }
 
   private sealed interface Step<T> {}
 
@@ -23,11 +28,11 @@ final class Ahead<T> implements AutoCloseable {
   private volatile boolean closed;
 
   /** Begins to take, until the source fails or this is closed. */
-  Ahead(Executor executor, IoCall<T> source) {
+  Ahead(Executor executor, Source<T> source) {
     executor.execute(() -> run(source));
   }
 
-  private void run(IoCall<T> source) {
+  private void run(Source<T> source) {
     try {
       while (!closed) {
         steps.put(take(source));
@@ -39,9 +44,9 @@ final class Ahead<T> implements AutoCloseable {
     }
   }
 
-  private Step<T> take(IoCall<T> source) {
+  private Step<T> take(Source<T> source) {
     try {
-      return new Item<>(source.run());
+      return new Item<>(source.next());
     } catch (IOException | RuntimeException e) {
       closed = true;
       return new Failed<>(e);

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.checkpoint;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.namespace.internal.effect.LockCommands;
 import io.sandstore.namespace.internal.state.ClusterTime;
 import io.sandstore.namespace.internal.state.DateJumps;
@@ -152,13 +151,13 @@ public final class SnapshotLoader {
           "the namespace snapshot has format version %d; this release reads up to %d"
               .formatted(version, NamespaceSnapshot.VERSION));
     }
-    IoCall<Frame> source = () -> decode(NamespaceFrame.read(in));
+    Ahead.Source<Frame> source = () -> decode(NamespaceFrame.read(in));
     if (other.isEmpty()) {
       build(source);
       return;
     }
     try (Ahead<Frame> frames = new Ahead<>(other.get(), source)) {
-      build(frames::run);
+      build(frames::next);
     }
   }
 
@@ -176,8 +175,8 @@ public final class SnapshotLoader {
     return part.decode(frame.get());
   }
 
-  private void build(IoCall<Frame> frames) throws IOException {
-    Frame frame = frames.run();
+  private void build(Ahead.Source<Frame> frames) throws IOException {
+    Frame frame = frames.next();
     while (!(frame instanceof End)) {
       frame =
           switch (frame) {
@@ -185,7 +184,7 @@ public final class SnapshotLoader {
               for (SnapshotRecord record : records) {
                 accept(record);
               }
-              yield frames.run();
+              yield frames.next();
             }
             case Entries<?, ?> entries -> entries.build(header, frames);
             case End end -> end;
@@ -218,7 +217,7 @@ public final class SnapshotLoader {
       implements Frame {
 
     /** Builds the map of this frame and those that follow; returns the first that is not of it. */
-    Frame build(NamespaceHeader header, IoCall<Frame> frames) throws IOException {
+    Frame build(NamespaceHeader header, Ahead.Source<Frame> frames) throws IOException {
       if (!(part.map.get().stored() instanceof FrozenMap<K, V> map)) {
         throw Packed.damaged();
       }
@@ -230,17 +229,17 @@ public final class SnapshotLoader {
       } catch (UncheckedIOException e) {
         throw e.getCause();
       }
-      Frame following = frames.run();
+      Frame following = frames.next();
       if (!pending.isEmpty() || part.own(following).isPresent()) {
         throw new IOException("the snapshot has more entries than its header declares");
       }
       return following;
     }
 
-    private Map.Entry<K, V> next(ArrayDeque<Map.Entry<K, V>> pending, IoCall<Frame> frames) {
+    private Map.Entry<K, V> next(ArrayDeque<Map.Entry<K, V>> pending, Ahead.Source<Frame> frames) {
       if (pending.isEmpty()) {
         try {
-          pending.addAll(part.own(frames.run()).orElseThrow().rows);
+          pending.addAll(part.own(frames.next()).orElseThrow().rows);
         } catch (IOException e) {
           throw new UncheckedIOException(e);
         }
