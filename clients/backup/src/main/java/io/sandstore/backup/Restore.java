@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
@@ -315,7 +316,7 @@ public final class Restore {
       Outages outages)
       throws IOException {
     AtomicBoolean started = new AtomicBoolean();
-    Waits.Blocking<Report> attempt =
+    BlockingCall<Report> attempt =
         () ->
             started.getAndSet(true)
                 ? write(job, top.withEntries(), later)

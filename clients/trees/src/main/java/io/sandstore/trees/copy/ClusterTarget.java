@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.AttributeChange;
@@ -108,7 +109,7 @@ final class ClusterTarget implements CopyTarget {
     }
     // With preserve, the group is not the final one yet.
     int mode = options.preserve ? ModeLimit.forAnyGroup(step.stat().mode()) : options.mode(step);
-    String name = CopyEntry.nameOf(step.to());
+    String name = ClusterPaths.name(step.to());
     int initialMode = step.limit().toCreate((mode & 0777) | 0700);
     open.push(new Created(step, batch.mkdir(parent, name, initialMode, orDrop(step))));
   }
@@ -116,7 +117,7 @@ final class ClusterTarget implements CopyTarget {
   private StepBatch.Target parent(CopyStep step, ArrayDeque<Created> open) throws IOException {
     if (step.isTop()) {
       return StepBatch.existing(
-          outages.get(() -> client.stat(CopyEntry.directoryOf(step.to()))).inode());
+          outages.get(() -> client.stat(ClusterPaths.prefix(step.to()))).inode());
     }
     return step.inode() == 0 ? open.getFirst().directory : StepBatch.existing(step.inode());
   }

@@ -1,5 +1,7 @@
 package io.sandstore.trees.history;
 
+import io.sandstore.tree.internal.ClusterPaths;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;
@@ -17,7 +19,6 @@ import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.internal.ShellSyntax;
 import io.sandstore.trees.ClusterFiles;
-import io.sandstore.trees.RequestPipeline;
 import io.sandstore.trees.write.NewEntry;
 import io.sandstore.trees.write.TreeWriter;
 import io.sandstore.wire.Errno;
@@ -141,8 +142,8 @@ public final class Restoration {
                 .map(Snapshots.Details::removedPath)
                 .findFirst()
                 .orElse("");
-    String saved = removed.isEmpty() ? top : ClusterFiles.join(top, removed);
-    String target = below.isEmpty() ? saved : ClusterFiles.join(saved, below);
+    String saved = removed.isEmpty() ? top : ClusterPaths.join(top, removed);
+    String target = below.isEmpty() ? saved : ClusterPaths.join(saved, below);
     if (!removed.isEmpty() && target.equals(Version.withRealParent(client, live))) {
       createParents(Snapshots.path(top, rest[0]), saved);
     }
@@ -177,7 +178,7 @@ public final class Restoration {
   private int hiddenBits(String source, String target) throws IOException {
     Set<Guard> present = guardsAbove(Version.withRealParent(client, target));
     boolean covered = present.containsAll(guardsAbove(source));
-    return covered && !DefaultMode.sharesNothing(client.stat(Version.parent(target))) ? 0 : 077;
+    return covered && !DefaultMode.sharesNothing(client.stat(ClusterPaths.absoluteParent(target))) ? 0 : 077;
   }
 
   /** A directory that not everyone may search. */
@@ -187,7 +188,7 @@ public final class Restoration {
     if (path.equals("/")) {
       return Set.of();
     }
-    String parent = Version.parent(path);
+    String parent = ClusterPaths.absoluteParent(path);
     Set<Guard> known = guards.get(parent);
     if (known == null) {
       known = new HashSet<>(guardsAbove(parent));
@@ -276,14 +277,14 @@ public final class Restoration {
 
   /** Creates the target's missing parents, no more open to others than they were. */
   private void createParents(String source, String target) throws IOException {
-    String parent = Version.parent(target);
+    String parent = ClusterPaths.absoluteParent(target);
     if (ClusterFiles.find(client, parent, true).isEmpty()) {
       if (source.matches("(?s).*/\\.snapshots/[^/]+")) {
         client.mkdirs(parent, 0700); // The snapshot does not have what was above its top.
         return;
       }
-      createParents(Version.parent(source), parent);
-      FileStat stat = client.stat(Version.parent(source));
+      createParents(ClusterPaths.absoluteParent(source), parent);
+      FileStat stat = client.stat(ClusterPaths.absoluteParent(source));
       NewAttributes attributes =
           NewAttributes.of(ownerOf(stat).withMode(stat.mode() | 0700)).withOptionalOwner(0);
       writer.create(NewEntry.directory(EntryName.of(client, parent), 0700).with(attributes));
@@ -309,8 +310,8 @@ public final class Restoration {
 
   /** Copies files concurrently. Directories and reports follow in order, on the calling thread. */
   private final class Copies implements MissingEntries.Visitor {
-    final RequestPipeline<Attempts.Task> requests =
-        new RequestPipeline<>(client.parts().host(), Attempts.Task::run);
+    final OrderedTasks<Attempts.Task> requests =
+        OrderedTasks.ofRequests(client.parts().host(), Attempts.Task::run);
 
     @Override
     public boolean visit(String source, String target) throws IOException {

@@ -37,7 +37,7 @@ public record Version(Instant time, String path, FileStat stat) {
     List<Version> versions = new ArrayList<>();
     OrderedTasks<Optional<Version>> lookups =
         OrderedTasks.ofRequests(client.parts().host(), found -> found.ifPresent(versions::add));
-    for (String top = path; ; top = parent(top)) {
+    for (String top = path; ; top = ClusterPaths.absoluteParent(top)) {
       String below = path.substring(top.length()).replaceFirst("^/", "");
       for (Snapshots.Details snapshot : snapshots(client, top)) {
         String removed = snapshot.removedPath();
@@ -67,7 +67,7 @@ public record Version(Instant time, String path, FileStat stat) {
     for (int links = 0; !rest.isEmpty() && links <= SYMLINKS_MAX; ) {
       String name = rest.removeFirst();
       if (name.isEmpty() || name.equals(".") || name.equals("..")) {
-        real = name.equals("..") && !real.equals("/") ? parent(real) : real;
+        real = name.equals("..") && !real.equals("/") ? ClusterPaths.absoluteParent(real) : real;
         continue;
       }
       String next = ClusterPaths.join(real, name);
@@ -101,11 +101,6 @@ public record Version(Instant time, String path, FileStat stat) {
         found.filter(stat -> (stat.mode() & 077) == 0).isPresent()
             && !Attempts.run(() -> client.access(top, SandstoreClient.EXECUTE), UNREACHABLE);
     return closed ? Optional.empty() : found;
-  }
-
-  static String parent(String path) {
-    String parent = ClusterPaths.parent(path);
-    return parent.isEmpty() ? "/" : parent;
   }
 
   /** Judges by type, size and modification time, as {@code sync} does. Not for directories. */

@@ -17,8 +17,6 @@ import java.util.concurrent.TimeoutException;
 /** Background calls, timed waits, and the conversion of interrupts to I/O errors. */
 public final class Waits {
 
-  public interface Blocking<T> extends BlockingCall<T> {}
-
   private Waits() {}
 
   /** Restores the thread's interrupt status and returns the exception for the caller to throw. */

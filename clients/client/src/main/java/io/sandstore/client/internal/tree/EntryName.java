@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.metadata.MetadataClient;
@@ -17,7 +18,7 @@ public record EntryName(SandDirectory directory, String path) {
 
   /** Returns the last name of the path. */
   public String name() {
-    return path.substring(path.lastIndexOf('/') + 1);
+    return ClusterPaths.name(path);
   }
 
   /** Returns the path of another name in the same directory. */
