@@ -74,7 +74,7 @@ final class Planner {
       }
       case Change.Destructive destructive -> {
         ObjectNode result = Json.object().put("status", "planned");
-        result.setAll(destructive.preview().describe());
+        result.setAll(destructive.preview().run());
         yield result
             .put("token", tokens.issue(call, stateOf(destructive)))
             .put("expires_in_seconds", tokens.ttl().toSeconds())

@@ -66,7 +66,8 @@ final class StallWatch {
 
   /**
    * Runs work on the caller's thread, which must be in a round. The core's term and role may change
-   * meanwhile, and any time that was read before is stale afterwards.
+   * meanwhile, and any time that was read before is stale afterwards. The work may block on the
+   * disk, and must not use {@link RaftCore}.
    */
   void run(IoTask work) throws IOException {
     enter();

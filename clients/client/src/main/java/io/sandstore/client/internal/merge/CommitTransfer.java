@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.merge;
 
 import static io.sandstore.client.internal.merge.GitFiles.join;
-import static io.sandstore.client.internal.merge.PathParts.parent;
+import static io.sandstore.tree.internal.ClusterPaths.parent;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan.Branch;
