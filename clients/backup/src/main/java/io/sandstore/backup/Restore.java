@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Entry;
@@ -336,7 +337,7 @@ public final class Restore {
     }
     QuotaRestore quotas = new QuotaRestore(client, manifest, log);
     try (TreeRestore tree =
-        new TreeRestore(client, place, top, existing, log, parallel, job.progress)) {
+        new TreeRestore(client, place, top, existing, log, new Parallel(client.parts().host().threads(), parallel), job.progress)) {
       InventoryRestore inventory = new InventoryRestore(client, manifest, accounts, log);
       tree.run(manifest, inventory.after(new Bindings(quotas, accounts)));
       quotas.finishDirectories();

@@ -1,8 +1,8 @@
 package io.sandstore.backup.internal.restore;
 
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.Progress;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.SuspectPacks;
@@ -39,7 +39,7 @@ final class FileData {
   /**
    * Reads the data of several files that are {@link #isSmall}, with as few requests as possible.
    */
-  Map<StoredRange, byte[]> readAhead(List<Entry> files, int parallel)
+  Map<StoredRange, byte[]> readAhead(List<Entry> files, Parallel parallel)
       throws IOException, InterruptedException {
     List<StoredRange> ranges = new ArrayList<>();
     for (Entry file : files) {
@@ -51,8 +51,7 @@ final class FileData {
       }
     }
     Map<StoredRange, byte[]> read = new ConcurrentHashMap<>();
-    Parallel.untilFailure(
-        parallel, SuspectPacks.spans(ranges), span -> read.putAll(repository.readSpan(span)));
+    parallel.untilFailure(SuspectPacks.spans(ranges), span -> read.putAll(repository.readSpan(span)));
     return read;
   }
 

@@ -1,11 +1,11 @@
 package io.sandstore.backup.internal.restore;
 
+import io.sandstore.task.internal.Parallel;
 import static io.sandstore.backup.internal.ScratchTable.NONE;
 import static io.sandstore.backup.internal.ScratchTable.high;
 import static io.sandstore.backup.internal.ScratchTable.pair;
 
 import io.sandstore.backup.DamagedBackupException;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.backup.internal.format.Bounds;
 import io.sandstore.backup.internal.format.Entry;
@@ -118,7 +118,7 @@ final class SharedRanges implements Closeable {
   }
 
   /** Writes the shared ranges that some files need to the staging file. */
-  void stage(List<? extends Candidate> files, int parallel)
+  void stage(List<? extends Candidate> files, Parallel parallel)
       throws IOException, InterruptedException {
     Map<StoredRange, Wanted> wanted = new LinkedHashMap<>();
     for (Candidate file : files) {
@@ -131,7 +131,7 @@ final class SharedRanges implements Closeable {
       }
     }
     long before = stagedBytes;
-    Parallel.inOrder(parallel, wanted.values(), this::findSource, this::stage);
+    parallel.inOrder(wanted.values(), this::findSource, this::stage);
     if (stagedBytes > before) {
       staging().fsync();
     }

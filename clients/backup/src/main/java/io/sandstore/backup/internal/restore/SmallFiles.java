@@ -1,7 +1,7 @@
 package io.sandstore.backup.internal.restore;
 
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.DamagedBackupException;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.restore.RestoredDirectory.Name;
@@ -50,9 +50,9 @@ final class SmallFiles {
 
   private final SandstoreClient client;
   private final FileData data;
-  private final int parallel;
+  private final Parallel parallel;
 
-  SmallFiles(SandstoreClient client, FileData data, int parallel) {
+  SmallFiles(SandstoreClient client, FileData data, Parallel parallel) {
     this.client = client;
     this.data = data;
     this.parallel = parallel;
@@ -71,7 +71,7 @@ final class SmallFiles {
       batches.add(file, file.entry().size());
     }
     batches.flush();
-    Parallel.untilFailure(Math.min(parallel, BATCHES_IN_FLIGHT), groups, this::createGroup);
+    parallel.atMost(BATCHES_IN_FLIGHT).untilFailure(groups, this::createGroup);
   }
 
   private void createGroup(List<Item> group) throws IOException {
@@ -100,7 +100,7 @@ final class SmallFiles {
   private Map<StoredRange, byte[]> readAhead(List<Item> group) throws IOException {
     try {
       return data.readAhead(
-          group.stream().map(Item::entry).toList(), Math.ceilDiv(parallel, BATCHES_IN_FLIGHT));
+          group.stream().map(Item::entry).toList(), parallel.atMost(Math.ceilDiv(parallel.limit(), BATCHES_IN_FLIGHT)));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("the restore was interrupted");

@@ -1,10 +1,10 @@
 package io.sandstore.backup.internal.restore;
 
+import io.sandstore.task.internal.TaskGroup;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.Progress;
-import io.sandstore.backup.internal.Background;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
@@ -114,7 +114,7 @@ public final class TreeRestore implements Closeable {
   private final ExistingEntries existing;
   private final TreeWriter writer;
   private final RestoreLog log;
-  private final int parallel;
+  private final Parallel parallel;
   private final Progress progress;
   private final SharedRanges shared;
   private final FileData data;
@@ -132,7 +132,7 @@ public final class TreeRestore implements Closeable {
       RestoredDirectory top,
       ExistingEntries existing,
       RestoreLog log,
-      int parallel,
+      Parallel parallel,
       Progress progress)
       throws IOException {
     this.client = client;
@@ -150,7 +150,7 @@ public final class TreeRestore implements Closeable {
 
   public void run(Manifest manifest, RestoreListener listener)
       throws IOException, InterruptedException {
-    try (Background background = new Background(parallel)) {
+    try (TaskGroup background = parallel.background()) {
       Survey survey = new Survey(listener);
       manifest.walk(repository, top, survey);
       progress.begins(survey.totalBytes, survey.totalFiles);
@@ -217,11 +217,11 @@ public final class TreeRestore implements Closeable {
 
   private final class Creation implements Manifest.Visitor<Planned> {
     private final DirectoryBatches directories;
-    private final Background background;
+    private final TaskGroup background;
     private final List<Visited> visited = new ArrayList<>();
     private long weight;
 
-    Creation(RestoreListener listener, Background background) {
+    Creation(RestoreListener listener, TaskGroup background) {
       this.directories = new DirectoryBatches(client, existing, log, listener);
       this.background = background;
     }
@@ -274,7 +274,7 @@ public final class TreeRestore implements Closeable {
 
     void finish() throws IOException, InterruptedException {
       Window last = takeWindow();
-      background.await();
+      background.awaitAll();
       restore(last);
     }
   }
@@ -296,16 +296,16 @@ public final class TreeRestore implements Closeable {
         restore(file);
       }
     }
-    Parallel.untilFailure(parallel, remaining, this::restore);
+    parallel.untilFailure(remaining, this::restore);
     for (File file : window.linked.values()) {
       linked.set(linked.find(file.entry.inode(), 0), 0, file.inode);
     }
-    Parallel.untilFailure(parallel, window.finished, this::finishDirectory);
+    parallel.untilFailure(window.finished, this::finishDirectory);
   }
 
   private void createInBatches(List<File> small) throws IOException, InterruptedException {
     boolean needsLookups = small.stream().anyMatch(file -> !file.location().parent().wasEmpty());
-    Parallel.untilFailure(needsLookups ? parallel : 1, small, this::checkName);
+    (needsLookups ? parallel : parallel.atMost(1)).untilFailure(small, this::checkName);
     batches.create(small.stream().filter(file -> file.allowsBatch).toList());
   }
 
