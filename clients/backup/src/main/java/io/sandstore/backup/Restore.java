@@ -1,7 +1,5 @@
 package io.sandstore.backup;
 
-import io.sandstore.task.internal.Parallel;
-import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
@@ -29,8 +27,10 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -337,7 +337,14 @@ public final class Restore {
     }
     QuotaRestore quotas = new QuotaRestore(client, manifest, log);
     try (TreeRestore tree =
-        new TreeRestore(client, place, top, existing, log, new Parallel(client.parts().host().threads(), parallel), job.progress)) {
+        new TreeRestore(
+            client,
+            place,
+            top,
+            existing,
+            log,
+            new Parallel(client.parts().host().threads(), parallel),
+            job.progress)) {
       InventoryRestore inventory = new InventoryRestore(client, manifest, accounts, log);
       tree.run(manifest, inventory.after(new Bindings(quotas, accounts)));
       quotas.finishDirectories();

@@ -1,6 +1,5 @@
 package io.sandstore.client;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.io.BufferReclaimer;
 import io.sandstore.client.internal.io.ClosedFileReporter;
 import io.sandstore.client.internal.io.FileFences;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Errno;
@@ -96,7 +96,8 @@ final class OpenFileTable implements BufferReclaimer {
    * @param name identifies the file in error messages
    * @throws PosixException EMFILE if {@link HandoverState#OPEN_MAX} files are open
    */
-  SandFile open(MetadataClient metadata, String name, Set<OpenFlag> flags, IoCall<FileStat> resolver)
+  SandFile open(
+      MetadataClient metadata, String name, Set<OpenFlag> flags, IoCall<FileStat> resolver)
       throws IOException {
     if (!permits.tryAcquire()) {
       throw new PosixException(

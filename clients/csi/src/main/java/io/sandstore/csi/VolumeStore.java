@@ -1,6 +1,5 @@
 package io.sandstore.csi;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.grpc.Status.Code;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
@@ -10,6 +9,7 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.TreeDelete;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;

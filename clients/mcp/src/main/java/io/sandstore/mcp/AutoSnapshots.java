@@ -1,6 +1,5 @@
 package io.sandstore.mcp;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
@@ -8,6 +7,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.SnapshotPurpose;

@@ -1,9 +1,9 @@
 package io.sandstore.mcp;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.IgnoreRules;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;
@@ -64,7 +64,8 @@ final class IgnoredPaths {
   boolean contains(String path, FileStat stat) throws IOException {
     return rules != null
         && !path.isEmpty()
-        && (isInDotGit(path) || rules.isIgnored(ClusterPaths.join(prefix, path), stat.isDirectory()));
+        && (isInDotGit(path)
+            || rules.isIgnored(ClusterPaths.join(prefix, path), stat.isDirectory()));
   }
 
   /** Like {@link #contains}, but false if the rules for the path have not been read. */

@@ -1,9 +1,9 @@
 package io.sandstore.mcp;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.IOException;
 import java.util.List;
 

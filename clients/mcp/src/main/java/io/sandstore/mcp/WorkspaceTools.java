@@ -1,6 +1,5 @@
 package io.sandstore.mcp;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

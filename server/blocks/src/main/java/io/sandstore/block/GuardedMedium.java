@@ -1,10 +1,10 @@
 package io.sandstore.block;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.component.BlockMedium;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;

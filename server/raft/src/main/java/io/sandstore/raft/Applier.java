@@ -1,12 +1,12 @@
 package io.sandstore.raft;
 
-import io.sandstore.host.internal.BlockingTask;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.host.internal.BlockingTask;
 import io.sandstore.replication.CorruptLogException;
 import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;

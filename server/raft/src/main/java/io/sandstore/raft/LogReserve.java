@@ -1,11 +1,11 @@
 package io.sandstore.raft;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.host.internal.IoCall;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;

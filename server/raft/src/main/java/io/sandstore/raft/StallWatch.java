@@ -1,10 +1,10 @@
 package io.sandstore.raft;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
+import io.sandstore.host.internal.IoTask;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;

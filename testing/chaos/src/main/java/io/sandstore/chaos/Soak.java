@@ -1,11 +1,11 @@
 package io.sandstore.chaos;
 
-import io.sandstore.host.internal.IoTask;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.testkit.faults.Shell;

@@ -1,10 +1,10 @@
 package io.sandstore.sim;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.sandstore.sim;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -8,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.config.Squash;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Discovery;
 import io.sandstore.node.Inspection;

@@ -1,6 +1,5 @@
 package io.sandstore.sim;
 
-import io.sandstore.host.internal.IoTask;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.DirectoryPage;
@@ -12,6 +11,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.host.Frame;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;

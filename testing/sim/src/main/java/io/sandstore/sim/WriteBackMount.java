@@ -1,6 +1,5 @@
 package io.sandstore.sim;
 
-import io.sandstore.host.internal.IoTask;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.AttributeChange;
@@ -12,6 +11,7 @@ import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.WriteBackHistory.File;
 import io.sandstore.wire.Errno;

@@ -1,11 +1,11 @@
 package io.sandstore.cli;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.transfer.CopyProgress;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.internal.ErrorText;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.copy.Copier;
 import io.sandstore.trees.copy.CopyEntry;
 import io.sandstore.trees.copy.CopyOptions;

@@ -1,6 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.AttributeChange;
@@ -13,6 +12,7 @@ import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.StepBatch;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.write.Existing;
 import io.sandstore.trees.write.NewEntry;
 import io.sandstore.trees.write.TreeBatch;

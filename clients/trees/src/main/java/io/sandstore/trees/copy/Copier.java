@@ -1,6 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
@@ -8,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.write.FileBatches;
 import java.io.IOException;
 import java.io.InputStream;

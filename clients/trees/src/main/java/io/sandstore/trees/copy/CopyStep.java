@@ -1,9 +1,9 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.internal.tree.ModeLimits;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.DataInput;
 import java.io.DataOutput;
 import java.io.IOException;

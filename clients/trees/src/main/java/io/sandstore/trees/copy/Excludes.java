@@ -1,7 +1,7 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.text.internal.ShellPattern;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,11 +1,11 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.copy.CopyStep.Kind;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

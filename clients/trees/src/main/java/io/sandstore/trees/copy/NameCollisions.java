@@ -1,9 +1,9 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.util.Objects.requireNonNull;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -91,7 +91,8 @@ class NameCollisions implements Closeable {
       String path = ClusterPaths.prefix(key) + key.substring(split + 1);
       Name name =
           new Name(
-              ORIGINS[key.charAt(split) - '0'], LocalSource.path(ClusterPaths.join(root.to(), path)));
+              ORIGINS[key.charAt(split) - '0'],
+              LocalSource.path(ClusterPaths.join(root.to(), path)));
       Optional<String> other =
           name.isNew()
               ? rival(path, name.local, similar, targetExists && name.origin != Origin.INSIDE_NEW)

@@ -1,7 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.host.internal.BlockingCall;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
@@ -12,7 +10,9 @@ import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;

@@ -1,10 +1,10 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,7 +1,5 @@
 package io.sandstore.trees.history;
 
-import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;
@@ -17,7 +15,9 @@ import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.text.internal.ShellSyntax;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.write.NewEntry;
 import io.sandstore.trees.write.TreeWriter;
@@ -178,7 +178,9 @@ public final class Restoration {
   private int hiddenBits(String source, String target) throws IOException {
     Set<Guard> present = guardsAbove(Version.withRealParent(client, target));
     boolean covered = present.containsAll(guardsAbove(source));
-    return covered && !DefaultMode.sharesNothing(client.stat(ClusterPaths.absoluteParent(target))) ? 0 : 077;
+    return covered && !DefaultMode.sharesNothing(client.stat(ClusterPaths.absoluteParent(target)))
+        ? 0
+        : 077;
   }
 
   /** A directory that not everyone may search. */

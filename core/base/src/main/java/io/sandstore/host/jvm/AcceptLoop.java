@@ -1,9 +1,9 @@
 package io.sandstore.host.jvm;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.Failures;
 import io.sandstore.host.LogLimit;
 import io.sandstore.host.Logs;
+import io.sandstore.host.internal.IoCall;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;

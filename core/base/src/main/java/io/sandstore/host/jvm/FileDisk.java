@@ -1,12 +1,12 @@
 package io.sandstore.host.jvm;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Logs;
 import io.sandstore.host.NoRoomException;
 import io.sandstore.host.internal.DiskCalls;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.internal.SystemError;
 import java.io.File;
 import java.io.IOException;

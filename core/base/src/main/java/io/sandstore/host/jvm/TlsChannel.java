@@ -1,8 +1,8 @@
 package io.sandstore.host.jvm;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Proof;
+import io.sandstore.host.internal.IoCall;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;

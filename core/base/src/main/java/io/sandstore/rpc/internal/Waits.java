@@ -1,9 +1,9 @@
 package io.sandstore.rpc.internal;
 
-import io.sandstore.host.internal.BlockingCall;
-import io.sandstore.host.Threads;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
+import io.sandstore.host.Threads;
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -52,16 +52,15 @@ public final class Waits {
   public static <T> CompletableFuture<T> start(
       Threads threads, String name, BlockingCall<T> action) {
     CompletableFuture<T> done = new CompletableFuture<>();
-    threads
-        .start(
-            name,
-            () -> {
-              try {
-                done.complete(action.run());
-              } catch (IOException | InterruptedException | RuntimeException | Error e) {
-                done.completeExceptionally(e);
-              }
-            });
+    threads.start(
+        name,
+        () -> {
+          try {
+            done.complete(action.run());
+          } catch (IOException | InterruptedException | RuntimeException | Error e) {
+            done.completeExceptionally(e);
+          }
+        });
     return done;
   }
 

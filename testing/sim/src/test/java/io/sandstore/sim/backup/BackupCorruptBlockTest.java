@@ -89,7 +89,9 @@ class BackupCorruptBlockTest {
   }
 
   private List<Restore.Failure> restore() throws Exception {
-    return new Restore(cluster.client, place, 1).run("", "/r", Set.of(), Progress.NONE).failures();
+    return new Restore(cluster.client, place, BackupTest.PARALLEL)
+        .run("", "/r", Set.of(), Progress.NONE)
+        .failures();
   }
 
   private void assertRestoresAllBut(List<Integer> lost) throws Exception {

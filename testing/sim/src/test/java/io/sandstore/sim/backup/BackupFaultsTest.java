@@ -66,7 +66,7 @@ class BackupFaultsTest {
   }
 
   private void restore(SandstoreClient client, String path, boolean overwrite) throws Exception {
-    new Restore(client, place, 1).run("", path, overwrite, Progress.NONE);
+    new Restore(client, place, BackupTest.PARALLEL).run("", path, overwrite, Progress.NONE);
   }
 
   private static SandFile open(SandstoreClient client, String path) throws IOException {
@@ -245,7 +245,7 @@ class BackupFaultsTest {
           backup(client);
           corrupt("FILE-2");
           assertThat(
-                  new Restore(client, place, 1)
+                  new Restore(client, place, BackupTest.PARALLEL)
                       .run("", "/after", Set.of(), Progress.NONE)
                       .failures())
               .extracting(Restore.Failure::what)
@@ -328,7 +328,8 @@ class BackupFaultsTest {
     Simulated.cluster(
         (host, client) -> {
           Restore.Report report =
-              new Restore(client, place, 1).run("", "/back", Set.of(), Progress.NONE);
+              new Restore(client, place, BackupTest.PARALLEL)
+                  .run("", "/back", Set.of(), Progress.NONE);
           assertThat(report.warnings()).hasSameSizeAs(warnings);
           assertThat(written).isNotEmpty();
           for (int i : written) {
@@ -543,7 +544,9 @@ class BackupFaultsTest {
           create(client, "tree", "/back/" + "\u00e4".repeat(127), "old");
           backup(client);
           Set<Restore.Option> exact = Set.of(Restore.Option.OVERWRITE, Restore.Option.EXACT_MODES);
-          new Restore(client, place, 1).run("", "/back", exact, Progress.NONE).requireComplete();
+          new Restore(client, place, BackupTest.PARALLEL)
+              .run("", "/back", exact, Progress.NONE)
+              .requireComplete();
           NavigableMap<String, String> restored = all(client, "/back");
           List<String> kept =
               restored.keySet().stream().filter(n -> n.matches(".*\\.displaced-.*/inner")).toList();
@@ -583,7 +586,7 @@ class BackupFaultsTest {
           client.setattr("/back/foreign", AttributeChange.NONE.withOwner(0, 0));
           backup(client);
           Restore.Report report =
-              new Restore(ann, place, 1)
+              new Restore(ann, place, BackupTest.PARALLEL)
                   .run("", "/back", Set.of(Restore.Option.OVERWRITE), Progress.NONE);
           assertThat(report.failures())
               .extracting(Restore.Failure::what)

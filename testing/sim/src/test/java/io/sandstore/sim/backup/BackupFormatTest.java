@@ -76,7 +76,7 @@ class BackupFormatTest {
     assertThat(Backups.list(fixture)).extracting(Backups.Summary::names).containsOnly(6L);
     Simulated.cluster(
         (host, client) -> {
-          new Restore(client, fixture, 1).run("", "/top", false, Progress.NONE);
+          new Restore(client, fixture, BackupTest.PARALLEL).run("", "/top", false, Progress.NONE);
           assertThat(client.readAll("/top/symlink")).asString().isEqualTo("content");
           assertThat(client.readAll("/top/truncated")).asString().isEqualTo("kept");
           assertThat(client.readAll("/top/copy")).asString().isEqualTo("\0\0tent");
@@ -88,7 +88,7 @@ class BackupFormatTest {
               .extracting(Quotas.Quota::filesMax)
               .isEqualTo(name.startsWith("backup-v1") ? List.of() : List.of(100L));
           if (!name.equals("backup-v1")) {
-            new Restore(client, fixture, 1)
+            new Restore(client, fixture, BackupTest.PARALLEL)
                 .run("", "/accounts", Set.of(Restore.Option.ACCOUNTS), Progress.NONE);
             Account ann = new AccountBook(client).list(Account.KindCase.USER).getFirst();
             assertThat(ann.getUser().getTrees(0).getPath()).isEqualTo("/accounts/dir");
@@ -110,7 +110,7 @@ class BackupFormatTest {
           place.files.keySet().removeIf(name -> name.endsWith(first) || name.contains("pages/"));
           client.truncate("/data/b", 100);
           assertThat(backup(client).bytes()).isZero();
-          new Restore(client, place, 1).run("", "/back", false, Progress.NONE);
+          new Restore(client, place, BackupTest.PARALLEL).run("", "/back", false, Progress.NONE);
           assertThat(all(client, "/back")).isEqualTo(all(client, "/data"));
           assertThat(Backups.verify(place, Progress.NONE).restorable()).isEqualTo(2);
         });
@@ -132,7 +132,8 @@ class BackupFormatTest {
           assertThat(place.files.values())
               .noneMatch(file -> new String(file, ISO_8859_1).contains("SECRET"));
           assertThat(Backups.check(encrypted, Progress.NONE)).isEmpty();
-          new Restore(client, encrypted, 1).run("", "/back", false, Progress.NONE);
+          new Restore(client, encrypted, BackupTest.PARALLEL)
+              .run("", "/back", false, Progress.NONE);
           assertThat(all(client, "/back")).isEqualTo(all(client, "/data"));
         });
   }
@@ -170,7 +171,9 @@ class BackupFormatTest {
             defect.accept(tree);
             place.files.put(place.files.lastKey(), BackupTest.file(tree.build()));
             assertThatThrownBy(
-                    () -> new Restore(client, place, 1).run("", "/b", false, Progress.NONE))
+                    () ->
+                        new Restore(client, place, BackupTest.PARALLEL)
+                            .run("", "/b", false, Progress.NONE))
                 .isInstanceOf(DamagedBackupException.class);
             assertThat(Backups.check(place, Progress.NONE)).hasSize(1);
           }
@@ -213,7 +216,7 @@ class BackupFormatTest {
     assertThat(latestManifest().getSnapshot().getName().isEmpty()).isEqualTo(!labelled);
     Simulated.cluster(
         (host, client) -> {
-          Restore restore = new Restore(client, place, 1);
+          Restore restore = new Restore(client, place, BackupTest.PARALLEL);
           assertThat(restore.run("", "/top", Set.of(), Progress.NONE).warnings())
               .anyMatch(warning -> warning.contains("monday"));
           assertThat(client.readAll("/top/kept")).asString().isEqualTo("content");

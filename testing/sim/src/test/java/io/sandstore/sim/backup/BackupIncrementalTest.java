@@ -61,7 +61,7 @@ public class BackupIncrementalTest {
 
   private void assertLatestIsRestored(SandstoreClient client) throws Exception {
     String target = "/back" + now.incrementAndGet();
-    new Restore(client, place, 1).run("", target, false, Progress.NONE);
+    new Restore(client, place, BackupTest.PARALLEL).run("", target, false, Progress.NONE);
     assertThat(all(client, target)).isEqualTo(all(client, "/d"));
   }
 
@@ -175,7 +175,8 @@ public class BackupIncrementalTest {
           assertThat(Backups.check(place, Progress.NONE)).isEmpty();
           for (var backup : expected.entrySet()) {
             String target = "/" + backup.getKey();
-            new Restore(client, place, 1).run(backup.getKey(), target, false, Progress.NONE);
+            new Restore(client, place, BackupTest.PARALLEL)
+                .run(backup.getKey(), target, false, Progress.NONE);
             assertThat(all(client, target)).isEqualTo(backup.getValue());
           }
         });
@@ -379,7 +380,7 @@ public class BackupIncrementalTest {
                 client.rename("/back/limited", "/back/moved");
                 client.symlink("/other", "/back/limited");
               };
-          new Restore(client, place, 1).run("", "/back", false, Progress.NONE);
+          new Restore(client, place, BackupTest.PARALLEL).run("", "/back", false, Progress.NONE);
           assertThat(quotas.at("/other")).isEmpty();
           assertThat(quotas.at("/back/moved").getFirst().bytesMax()).isEqualTo(1000);
         });
@@ -397,7 +398,7 @@ public class BackupIncrementalTest {
           InstantSource clock = InstantSource.fixed(Instant.EPOCH);
           new Backup(client, place, new Backup.Settings(1, 99, false, false, clock, new Random(1)))
               .run("/d/.snapshots/monday/a", Progress.NONE);
-          new Restore(client, place, 1)
+          new Restore(client, place, BackupTest.PARALLEL)
               .run("", "/back", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)
               .requireComplete();
           assertThat(all(client, "/back")).isEqualTo(expected);
@@ -417,13 +418,16 @@ public class BackupIncrementalTest {
           String pages = place.list("pages").firstKey();
           intact.get(pages)[5] ^= 1; // the page of /d/a
           Restore.Report report =
-              new Restore(client, place, 1).run("", "/1", Set.of(), Progress.NONE);
+              new Restore(client, place, BackupTest.PARALLEL)
+                  .run("", "/1", Set.of(), Progress.NONE);
           assertThat(report.warnings()).singleElement().asString().contains(pages, "spare");
           assertThat(all(client, "/1")).isEqualTo(all(client, "/d"));
 
           intact.get("spare-" + pages)[5] ^= 1;
           assertThat(
-                  new Restore(client, place, 1).run("", "/2", Set.of(), Progress.NONE).failures())
+                  new Restore(client, place, BackupTest.PARALLEL)
+                      .run("", "/2", Set.of(), Progress.NONE)
+                      .failures())
               .extracting(Restore.Failure::what)
               .containsExactly("some entries of /2/a");
           assertThat(client.readAll("/2/b/f")).asString().isEqualTo("/d/b");
@@ -454,7 +458,7 @@ public class BackupIncrementalTest {
             }
           }
           assertThat(backup(client).done().bytes()).isEqualTo(60_000);
-          new Restore(client, place, 1).run("", "/back", false, Progress.NONE);
+          new Restore(client, place, BackupTest.PARALLEL).run("", "/back", false, Progress.NONE);
           assertThat(client.stat("/back/y").inode()).isEqualTo(client.stat("/back/a").inode());
           assertThat(client.readAll("/back/z")).isEqualTo(client.readAll("/d/z"));
           assertThat(BackupFaultsTest.blockBytes(client, "/back")).isEqualTo(60_000);
@@ -483,7 +487,7 @@ public class BackupIncrementalTest {
           Backup.Report report = new Backup(client, place, settings).run("/d", Set.of(), changing);
           assertThat(report.incomplete()).isEmpty();
           assertThat(report.warnings()).singleElement().asString().contains("live tree");
-          new Restore(client, place, 1).run("", "/back", false, Progress.NONE);
+          new Restore(client, place, BackupTest.PARALLEL).run("", "/back", false, Progress.NONE);
           assertThat(client.readAll("/back/changed")).isEqualTo(bytes(3, 40_000));
           assertThat(client.readdir("/back/gone")).isEmpty();
         });

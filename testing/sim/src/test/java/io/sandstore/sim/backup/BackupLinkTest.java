@@ -106,7 +106,7 @@ class BackupLinkTest {
                   commands.add(sent.header());
                 }
               });
-          new Restore(cluster.client, place, 1)
+          new Restore(cluster.client, place, BackupTest.PARALLEL)
               .runPath("", "top", "/back", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)
               .requireComplete();
           assertThat(commands.size()).isLessThan(DIRECTORIES / 10);
@@ -163,7 +163,8 @@ class BackupLinkTest {
           assertThat(new Snapshots(cluster.client).list("/d")).isEmpty();
 
           Restore restore =
-              new Restore(cluster.client, place, 1).waitingForCluster(limit, notices::add);
+              new Restore(cluster.client, place, BackupTest.PARALLEL)
+                  .waitingForCluster(limit, notices::add);
           Predicate<Header> midway =
               h -> duringData ? h.hasWriteBlock() : h.getMutate().getCommand().hasCompound();
           outageAt(midway);
@@ -198,7 +199,8 @@ class BackupLinkTest {
                 }
               };
           Restore restore =
-              new Restore(cluster.client, place, 1).waitingForCluster(Duration.ofMinutes(10), save);
+              new Restore(cluster.client, place, BackupTest.PARALLEL)
+                  .waitingForCluster(Duration.ofMinutes(10), save);
           outageAt(h -> h.getMutate().getCommand().hasSetAttributes());
           Restore.Report report =
               onePath

@@ -52,6 +52,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Trees go to a place of backups as they were at one moment, and come back as they were. */
 public class BackupTest {
 
+  /** The default of {@code --parallel}. */
+  public static final int PARALLEL = 16;
+
   private static final int PACK_BYTES = 100_000;
 
   /** A place in memory that counts, and fails where that is wanted. */
@@ -125,7 +128,7 @@ public class BackupTest {
   }
 
   private void restore(SandstoreClient client, String path) throws Exception {
-    new Restore(client, place, 1).run("", path, false, Progress.NONE);
+    new Restore(client, place, PARALLEL).run("", path, false, Progress.NONE);
   }
 
   /** Its disk is not mounted, for instance. */
@@ -272,7 +275,7 @@ public class BackupTest {
     chain.inClient(
         () -> {
           try {
-            new Restore(chain.client, place, 1)
+            new Restore(chain.client, place, PARALLEL)
                 .run("", "/", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)
                 .requireComplete();
             assertThat(all(chain.client, "/")).isEqualTo(before);
@@ -412,7 +415,7 @@ public class BackupTest {
           client.setattr("/data/private", AttributeChange.NONE.withMode(0600));
           write(client, "/data/sub/large", bytes(1, 300_000));
           backup(client, "/data");
-          Restore restore = new Restore(client, place, 1);
+          Restore restore = new Restore(client, place, PARALLEL);
           Set<Restore.Option> options = overwrite ? Set.of(Restore.Option.OVERWRITE) : Set.of();
           place.beforeReadingData =
               () -> {
@@ -491,7 +494,7 @@ public class BackupTest {
             }
           }
           assertThatThrownBy(
-                  () -> new Restore(client, place, 1).run("", "/data", true, Progress.NONE))
+                  () -> new Restore(client, place, PARALLEL).run("", "/data", true, Progress.NONE))
               .isInstanceOf(DamagedBackupException.class);
           assertThat(client.readAll("/data/large")).asString().isEqualTo("new and large");
           assertThat(client.readAll("/data/small")).asString().isEqualTo("new");

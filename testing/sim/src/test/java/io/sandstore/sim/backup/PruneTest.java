@@ -130,7 +130,8 @@ class PruneTest {
 
   private void assertRestores(SandstoreClient client, String backup) throws Exception {
     String target = "/restored" + ++counter;
-    String name = new Restore(client, place, 1).run(backup, target, false, Progress.NONE);
+    String name =
+        new Restore(client, place, BackupTest.PARALLEL).run(backup, target, false, Progress.NONE);
     for (Map.Entry<String, Integer> file : models.get(name).entrySet()) {
       assertThat(client.readAll(target + file.getKey()))
           .isEqualTo(bytes(file.getValue(), FILE_BYTES));
@@ -217,7 +218,8 @@ class PruneTest {
           }
           assertIntact();
           for (Map.Entry<String, Map<String, Integer>> kept : models.entrySet()) {
-            new Restore(client, place, 1).run(kept.getKey(), "/back", true, Progress.NONE);
+            new Restore(client, place, BackupTest.PARALLEL)
+                .run(kept.getKey(), "/back", true, Progress.NONE);
             ByteBuffer expected = ByteBuffer.allocate(pages * PAGE_BYTES);
             for (int page = 0; page < pages; page++) {
               expected.put(bytes(kept.getValue().get("page " + page), PAGE_BYTES));
@@ -415,7 +417,7 @@ class PruneTest {
           Backups.contents(place, "", "0", item -> lines.add(item.path()), lines::add);
           assertThat(lines).containsExactly("/0", "/0/0", "/0/2", "/0/3");
           client.mkdir("/to", 0700);
-          Restore restore = new Restore(client, place, 1);
+          Restore restore = new Restore(client, place, BackupTest.PARALLEL);
           assertThat(restore.runPath("", "/0/2", "/to", false, Progress.NONE).files()).isOne();
           assertThat(client.readAll("/to/2")).isEqualTo(client.readAll("/d/0/2"));
           assertThat(restore.runPath("", "0", "/to", false, Progress.NONE).files()).isEqualTo(3);
@@ -444,7 +446,8 @@ class PruneTest {
           history(client);
           assertThat(prune(LAST).freedBytes()).isPositive();
           assertIntact();
-          new Restore(client, place, 1).runPath(name, "dir", "/old", false, Progress.NONE);
+          new Restore(client, place, BackupTest.PARALLEL)
+              .runPath(name, "dir", "/old", false, Progress.NONE);
           assertThat(client.readAll("/old/dir/file")).asString().isEqualTo("content");
         });
   }
@@ -475,7 +478,8 @@ class PruneTest {
           backup(client);
           assertThat(prune(LAST).freedBytes()).isGreaterThan(4L * FILE_BYTES);
           assertThat(Backups.list(place)).hasSize(1);
-          new Restore(client, place, 1).runPath("", "0/1", "/to", false, Progress.NONE);
+          new Restore(client, place, BackupTest.PARALLEL)
+              .runPath("", "0/1", "/to", false, Progress.NONE);
           assertThat(client.readAll("/to/1")).isEqualTo(client.readAll("/d/0/1"));
           assertThat(place.list("locks")).isEmpty();
           assertIntact();

@@ -33,7 +33,7 @@ class RestoreChoiceTest {
             var settings = new Backup.Settings(1, 1000, false, false, clock, new Random(1));
             names.add(new Backup(client, place, settings).run(source, Progress.NONE).name());
           }
-          Restore restore = new Restore(client, place, 1);
+          Restore restore = new Restore(client, place, BackupTest.PARALLEL);
           assertThat(restore.run("", "/a", true, Progress.NONE)).isEqualTo(names.getFirst());
           assertThat(restore.run("1970", "/a", true, Progress.NONE)).isEqualTo(names.getFirst());
           assertThat(client.readdir("/a")).hasSize(1);

@@ -236,7 +236,7 @@ class TreeWriterTest {
   }
 
   private void restore(SandstoreClient caller) throws Exception {
-    new Restore(caller, place, 1).run("", "/d/to", Set.of(), Progress.NONE);
+    new Restore(caller, place, BackupTest.PARALLEL).run("", "/d/to", Set.of(), Progress.NONE);
   }
 
   /** The target is not the original path, so the client copies the entries. */

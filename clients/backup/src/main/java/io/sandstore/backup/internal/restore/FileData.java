@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.restore;
 
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.internal.format.Entry;
@@ -8,6 +7,7 @@ import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.task.internal.Parallel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -51,7 +51,8 @@ final class FileData {
       }
     }
     Map<StoredRange, byte[]> read = new ConcurrentHashMap<>();
-    parallel.untilFailure(SuspectPacks.spans(ranges), span -> read.putAll(repository.readSpan(span)));
+    parallel.untilFailure(
+        SuspectPacks.spans(ranges), span -> read.putAll(repository.readSpan(span)));
     return read;
   }
 

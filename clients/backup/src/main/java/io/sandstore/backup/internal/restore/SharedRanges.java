@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.restore;
 
-import io.sandstore.task.internal.Parallel;
 import static io.sandstore.backup.internal.ScratchTable.NONE;
 import static io.sandstore.backup.internal.ScratchTable.high;
 import static io.sandstore.backup.internal.ScratchTable.pair;
@@ -17,6 +16,7 @@ import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;

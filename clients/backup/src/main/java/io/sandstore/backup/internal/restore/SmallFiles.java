@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.restore;
 
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.StoredRange;
@@ -8,6 +7,7 @@ import io.sandstore.backup.internal.restore.RestoredDirectory.Name;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.NewAttributes;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.trees.write.FileBatches;
 import io.sandstore.trees.write.NewEntry;
 import io.sandstore.wire.Attributes;
@@ -100,7 +100,8 @@ final class SmallFiles {
   private Map<StoredRange, byte[]> readAhead(List<Item> group) throws IOException {
     try {
       return data.readAhead(
-          group.stream().map(Item::entry).toList(), parallel.atMost(Math.ceilDiv(parallel.limit(), BATCHES_IN_FLIGHT)));
+          group.stream().map(Item::entry).toList(),
+          parallel.atMost(Math.ceilDiv(parallel.limit(), BATCHES_IN_FLIGHT)));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("the restore was interrupted");

@@ -1,7 +1,5 @@
 package io.sandstore.backup.internal.restore;
 
-import io.sandstore.task.internal.TaskGroup;
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.Progress;
@@ -18,6 +16,8 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Parallel;
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.trees.write.Existing;
 import io.sandstore.trees.write.NewEntry;
 import io.sandstore.trees.write.TreeWriter;

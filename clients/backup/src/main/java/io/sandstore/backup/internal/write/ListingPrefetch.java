@@ -1,8 +1,8 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.client.FrozenTree;
 import io.sandstore.client.SandFile;
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.FileType;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.task.internal.OrderedTasks;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
@@ -9,6 +8,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.FileBytes;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;

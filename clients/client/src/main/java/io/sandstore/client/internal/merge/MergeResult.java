@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import io.sandstore.client.MergePlan;
@@ -12,6 +11,7 @@ import io.sandstore.client.internal.merge.PathOutcome.KeepTheirs;
 import io.sandstore.client.internal.merge.PathOutcome.Remove;
 import io.sandstore.client.internal.merge.PathOutcome.TakeOurs;
 import io.sandstore.client.internal.merge.PathOutcome.Write;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.CloneChange;
 import java.util.ArrayList;
 import java.util.Collections;

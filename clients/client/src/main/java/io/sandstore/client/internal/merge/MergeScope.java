@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.CloneChange;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.TreeDiff;
@@ -12,6 +11,7 @@ import io.sandstore.client.internal.merge.PathOutcome.Write;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.Differences;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.PathDifference;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import com.google.protobuf.ByteString;
@@ -12,6 +11,7 @@ import io.sandstore.client.internal.merge.PathOutcome.KeepTheirs;
 import io.sandstore.client.internal.merge.PathOutcome.Write;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ChangeDigest;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;

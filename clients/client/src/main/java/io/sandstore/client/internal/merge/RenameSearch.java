@@ -1,11 +1,11 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.toCollection;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -1,10 +1,10 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.toSet;
 
 import io.sandstore.client.FileStat;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.Collections;
@@ -60,7 +60,8 @@ final class Renames {
                   RenameOrder.sort(files, changedByOther, allExtended),
                   file ->
                       changedByOther.contains(file.path())
-                          || ClusterPaths.ancestors(file.path()).stream().anyMatch(removed::contains),
+                          || ClusterPaths.ancestors(file.path()).stream()
+                              .anyMatch(removed::contains),
                   removedDirectories(side, paths),
                   contents);
           contents.request(search.inputs());

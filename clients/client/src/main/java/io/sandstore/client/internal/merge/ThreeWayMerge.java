@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.merge.DirectoryMerge.isDirectory;
 import static io.sandstore.client.internal.merge.FileMerge.conflict;
 import static java.util.Objects.requireNonNull;
@@ -15,6 +14,7 @@ import io.sandstore.client.internal.merge.PathOutcome.TakeOurs;
 import io.sandstore.client.internal.merge.PathOutcome.Write;
 import io.sandstore.client.internal.merge.PathVersions.Attributes;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.metadata;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
 import java.io.IOException;

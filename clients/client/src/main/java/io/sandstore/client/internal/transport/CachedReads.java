@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.transport;
 
-import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.client.internal.disk.BlockCache;
 import io.sandstore.client.internal.disk.BlockCache.Found;
 import io.sandstore.client.internal.disk.BlockRange;
@@ -9,6 +8,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.host.internal.Digests;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.internal.Waits;

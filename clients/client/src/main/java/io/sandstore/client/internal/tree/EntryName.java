@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Location;
 
 /**

@@ -1,12 +1,12 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Identity;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Ancestors.Directory;
 import io.sandstore.host.internal.Platform;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -1,11 +1,11 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.SnapshotPurpose;
 import java.io.IOException;

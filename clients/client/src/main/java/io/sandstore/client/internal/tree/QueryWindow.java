@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.JournalEntry;

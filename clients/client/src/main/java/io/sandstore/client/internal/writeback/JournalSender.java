@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.commit.CompoundPacker;
@@ -8,6 +7,7 @@ import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;

@@ -1,10 +1,10 @@
 package io.sandstore.mount.internal.files;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.sandstore.s3.internal.object;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.s3.internal.bucket.BucketPolicy.Action;
 import io.sandstore.s3.internal.bucket.BucketSettings;
@@ -16,6 +15,7 @@ import io.sandstore.s3.internal.protocol.Target;
 import io.sandstore.s3.internal.store.Errnos;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.tree.internal.NewModes;
 import java.io.IOException;
 import java.util.Map;
@@ -123,7 +123,8 @@ public final class PublicReads {
   private Optional<FileStat> findOpen(ObjectStore store, String path) throws IOException {
     Optional<FileStat> found = Errnos.MISSING.get(() -> store.client().stat(path));
     boolean isBucket = ClusterPaths.parent(path).length() < store.path("").length();
-    return found.isEmpty() || (!isBucket && hides(found.get(), directories.load(ClusterPaths.parent(path))))
+    return found.isEmpty()
+            || (!isBucket && hides(found.get(), directories.load(ClusterPaths.parent(path))))
         ? Optional.empty()
         : found;
   }

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.snapshot;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import com.google.protobuf.ByteString;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.BoundedWalk;
@@ -12,6 +11,7 @@ import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.tree.internal.ChangeDigest;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
 import java.util.ArrayDeque;

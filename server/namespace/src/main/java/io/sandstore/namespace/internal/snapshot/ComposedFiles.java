@@ -1,12 +1,12 @@
 package io.sandstore.namespace.internal.snapshot;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.namespace.internal.effect.BoundedWalk;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.MergeDirective;
 import java.util.Objects;
@@ -55,9 +55,7 @@ record ComposedFiles(NamespaceState state, TreeSync sync, Inode workspace, Inode
   }
 
   private Inode directoryOf(String path) {
-    return path.contains("/")
-        ? find(workspace, ClusterPaths.parent(path))
-        : workspace;
+    return path.contains("/") ? find(workspace, ClusterPaths.parent(path)) : workspace;
   }
 
   /** Follows no symbolic links. */

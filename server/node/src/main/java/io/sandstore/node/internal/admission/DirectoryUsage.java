@@ -1,10 +1,10 @@
 package io.sandstore.node.internal.admission;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
+import io.sandstore.host.internal.IoTask;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

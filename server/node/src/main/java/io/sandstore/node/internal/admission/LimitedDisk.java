@@ -1,11 +1,11 @@
 package io.sandstore.node.internal.admission;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.config.SpaceLimits;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Failures;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.wire.DiskShare;
 import io.sandstore.wire.NodeStatus;

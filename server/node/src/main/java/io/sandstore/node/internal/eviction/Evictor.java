@@ -1,10 +1,10 @@
 package io.sandstore.node.internal.eviction;
 
-import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.component.EvictionPolicy;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.namespace.CacheFiles;
 import io.sandstore.namespace.CacheFiles.CacheFile;
 import io.sandstore.namespace.CommandCheck;

@@ -1,6 +1,5 @@
 package io.sandstore.node.internal.peer;
 
-import io.sandstore.host.internal.BlockingTask;
 import com.google.protobuf.ByteString;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
@@ -8,6 +7,7 @@ import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
+import io.sandstore.host.internal.BlockingTask;
 import io.sandstore.replication.Traffic;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.RpcClient;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -12,6 +11,7 @@ import io.sandstore.client.internal.merge.PathOutcome.Remove;
 import io.sandstore.client.internal.merge.PathOutcome.TakeOurs;
 import io.sandstore.client.internal.merge.PathOutcome.Write;
 import io.sandstore.client.internal.merge.PathVersions.Attributes;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

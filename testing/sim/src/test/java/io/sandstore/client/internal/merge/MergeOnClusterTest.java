@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -15,6 +14,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Workspaces;
 import io.sandstore.sim.Simulated;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -96,7 +96,8 @@ class MergeOnClusterTest {
     SortedMap<String, Node> wanted = MemoryMerge.withDirectories(after);
     Map<String, String> parked = new HashMap<>();
     for (String to : wanted.keySet()) {
-      boolean comesWithDirectory = ClusterPaths.ancestors(to).stream().anyMatch(parked::containsKey);
+      boolean comesWithDirectory =
+          ClusterPaths.ancestors(to).stream().anyMatch(parked::containsKey);
       for (String from : List.copyOf(now.keySet())) {
         if (!comesWithDirectory
             && !wanted.containsKey(from)

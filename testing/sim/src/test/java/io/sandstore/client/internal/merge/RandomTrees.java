@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat.Type;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -1,12 +1,12 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Sharing;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.connection;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.ErrorText;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.wire.Errno;

@@ -1,12 +1,12 @@
 package io.sandstore.cli.internal.connection;
 
-import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.text.internal.ShellPattern;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.wire.Errno;

@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -9,6 +8,7 @@ import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.internal.tree.Placement;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.io.IOException;
 import java.text.Normalizer;
 import java.util.ArrayList;

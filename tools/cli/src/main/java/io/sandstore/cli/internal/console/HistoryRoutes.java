@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.history.FileHistory;
 import io.sandstore.trees.history.Restoration;

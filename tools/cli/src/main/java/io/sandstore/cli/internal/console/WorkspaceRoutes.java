@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.file.Patches;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
 import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
@@ -8,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.AttributeChange;
@@ -10,6 +9,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -87,7 +87,8 @@ public final class MakeCommands {
       }
       // Beside, then renamed: at every moment there is the old one or the new.
       String beside =
-          ClusterPaths.join(ClusterPaths.absoluteParent(path),
+          ClusterPaths.join(
+              ClusterPaths.absoluteParent(path),
               ".sandstore-ln-%016x".formatted(ThreadLocalRandom.current().nextLong()));
       name(client, beside);
       try {

@@ -1,7 +1,5 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.cli.internal.file.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -15,7 +13,9 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.FileBytes;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.text.Escapes;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.ByteArrayOutputStream;

@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.LineBuffer;
 import io.sandstore.cli.internal.output.Text;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.internal.ShellPattern;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.OriginOptions;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
@@ -9,6 +8,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.s3.Attachment;
 import io.sandstore.s3.BucketImport;
 import io.sandstore.s3.Origin;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.copy.Copier;
 import io.sandstore.trees.copy.CopyPlan;
 import io.sandstore.trees.copy.Entries;

@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.file.FilePatch;
 import io.sandstore.cli.internal.output.Text;
 import io.sandstore.cli.internal.output.VisibleText;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;

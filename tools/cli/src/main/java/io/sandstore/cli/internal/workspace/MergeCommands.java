@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
 import io.sandstore.cli.internal.connection.Location;
@@ -18,6 +17,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,7 +1,5 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.cli.internal.admin.Grants;
 import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.client.AccountBook;
@@ -16,6 +14,8 @@ import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;

@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.admin.WorkspaceUsers;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.client.internal.WorkspaceHome;
+import io.sandstore.tree.internal.ClusterPaths;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
