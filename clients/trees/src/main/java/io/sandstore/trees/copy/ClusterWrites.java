@@ -150,7 +150,7 @@ final class ClusterWrites {
       ResumableUpload.Rest rest =
           (out, start) ->
               context.transfer(
-                  source, file.from(), in, SparseCopy.to(client.parts(), out), start, reached);
+                  source, file.from(), in, new ClusterOutput(client.parts(), out), start, reached);
       AtomicFile.Content content =
           in instanceof ClusterSource.OpenFile shared
               ? out -> out.copyFrom(shared.file())

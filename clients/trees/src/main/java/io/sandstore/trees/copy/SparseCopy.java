@@ -1,7 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.client.SandFile;
-import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.tree.FileBytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -38,27 +36,6 @@ final class SparseCopy {
   }
 
   private SparseCopy() {}
-
-  static Output to(ClientParts client, SandFile file) {
-    return new Output() {
-      @Override
-      public boolean isStartOf(FileBytes.Input other) throws IOException {
-        file.fsync();
-        long size = file.stat().size();
-        return PartialFiles.verifiedLength(client, file.inode(), other, size) == size;
-      }
-
-      @Override
-      public void write(ByteBuffer from, long offset) throws IOException {
-        file.write(from, offset);
-      }
-
-      @Override
-      public void setSize(long size) throws IOException {
-        file.truncate(size);
-      }
-    };
-  }
 
   static Output to(FileChannel file, boolean regular) {
     return new Output() {
