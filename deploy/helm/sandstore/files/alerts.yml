@@ -136,6 +136,12 @@ groups:
         annotations:
           summary: "{{ $labels.node }} may have blocks that were not verified for 30 days."
           action: "Keep the node running until it catches up. Unset SANDSTORE_SCRUB_MS if it is set."
+      - alert: SandstoreFeatureLevelStuck
+        expr: sandstore:health_condition{code="level_stuck"}
+        for: 1h
+        annotations:
+          summary: "The feature level cannot rise, so the upgrade is not finished."
+          action: "Run sandstore status, which names the member. Upgrade, start or remove it, then run sandstore finalize."
       - alert: SandstoreScheduledSnapshotFails
         expr: sandstore:health_condition{code="schedule_failing"}
         annotations:

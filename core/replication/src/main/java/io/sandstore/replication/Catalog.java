@@ -56,7 +56,7 @@ public interface Catalog {
     return false;
   }
 
-  /** Returns true if the feature level has the command {@code RecordLoss}. */
+  /** Returns true if the catalog accepts the command {@code RecordLoss}. */
   default boolean recordsLoss() {
     return false;
   }

@@ -79,7 +79,7 @@ final class LostBlocks {
     suspects.remove(block);
   }
 
-  /** Returns true for a loss that is confirmed but not recorded, as below feature level 11. */
+  /** Returns true for a loss that is confirmed but not recorded yet. */
   synchronized boolean isUnrecorded(long block) {
     Suspect suspect = suspects.get(block);
     return suspect != null && suspect.confirmed;

@@ -136,7 +136,7 @@ final class CommandExecutor {
   private Outcome execute(Command command) {
     Operation<?> operation = Operations.of(command);
     operation.validate();
-    if (!state.level.carriesOut(operation.level())) {
+    if (!state.semantics().applies(operation.level())) {
       throw Refused.levelTooLow(state.level, operation.level());
     }
     state.caller = Callers.identify(state, command.hasCredentials(), command.getCredentials());

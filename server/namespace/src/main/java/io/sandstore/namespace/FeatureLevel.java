@@ -12,6 +12,8 @@ import java.util.Optional;
  * refused by all, and a new field is acted upon only from its level on. A member that meets a
  * command that it does not know ends itself: to refuse it here while others carry it out would make
  * replicas differ.
+ *
+ * <p>{@code CommandLevels} has the level of each command, and {@code Semantics} that of each rule.
  */
 public enum FeatureLevel {
   /**
@@ -88,6 +90,11 @@ public enum FeatureLevel {
     return ordinal();
   }
 
+  /** Returns the level of a log whose founders recorded none. */
+  public static FeatureLevel oldest() {
+    return BEFORE_LEVELS;
+  }
+
   /** The highest that this release knows. */
   public static FeatureLevel newest() {
     return values()[values().length - 1];
@@ -103,11 +110,6 @@ public enum FeatureLevel {
   /** True if what came with the other one may be used at this one. */
   public boolean includes(FeatureLevel other) {
     return compareTo(other) >= 0;
-  }
-
-  /** True if a log may hold what came with the other one while the cluster is at this one. */
-  boolean carriesOut(FeatureLevel other) {
-    return includes(other) || (this == BEFORE_LEVELS && MERGE.includes(other));
   }
 
   /**

@@ -114,7 +114,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
    * @param whereabouts interprets the block locations of the block plane behind the sink
    */
   public Namespace(BlockSink sink, Whereabouts whereabouts) {
-    this(sink, whereabouts, FeatureLevel.newest(), FeatureLevel.BEFORE_LEVELS, Optional.empty());
+    this(sink, whereabouts, FeatureLevel.newest(), FeatureLevel.oldest(), Optional.empty());
   }
 
   /**
@@ -146,7 +146,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
       Optional<SortedStore> store) {
     this.lacksSnapshot =
         store.isPresent() && !Format.NAMESPACE_ON_DISK.isAllowedAt(founded.number());
-    FeatureLevel initial = lacksSnapshot ? FeatureLevel.RELEASE_0_3 : founded;
+    FeatureLevel initial = lacksSnapshot ? Semantics.FIRST_ON_DISK : founded;
     this.disk = store.map(DiskTables::new);
     this.state =
         new NamespaceState(
@@ -658,7 +658,7 @@ public final class Namespace implements StateMachine, Catalog, ExpiryView {
 
   @Override
   public boolean recordsLoss() {
-    return state.level.includes(FeatureLevel.RELEASE_0_4);
+    return true;
   }
 
   @Override

@@ -16,7 +16,6 @@ import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Link;
-import io.sandstore.wire.ListXattrs;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Member;
@@ -339,15 +338,12 @@ class FeatureLevelTest {
   }
 
   @Test
-  void belowPosixItsCommandsAndQueriesAreRefused() {
+  void belowPosixItsCommandsAreRefused() {
     Namespace namespace = before();
     Command link =
         Command.newBuilder().setLink(Link.newBuilder().setInode(2).setTo(at("/other"))).build();
     assertThat(namespace.admission().tooEarly(link)).isPresent();
     assertThat(errno(namespace, link)).isEqualTo(Errno.EPROTO);
-    ListXattrs list = ListXattrs.newBuilder().setInode(2).build();
-    assertThat(namespace.ask(Query.newBuilder().setListXattrs(list).build()).getFault().getErrno())
-        .isEqualTo(Errno.EPROTO);
     apply(namespace, raise(3, 7L, 8L));
     assertThat(namespace.admission().tooEarly(link)).isEmpty();
     assertThat(errno(namespace, link)).isEqualTo(Errno.OK);

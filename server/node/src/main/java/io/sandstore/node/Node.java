@@ -7,7 +7,6 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.NoRoomException;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.admission.Admission;
 import io.sandstore.node.internal.admission.Budget;
@@ -95,9 +94,6 @@ public final class Node implements Closeable {
   private static final int SAFE_REPLICAS = 3;
   private static final Duration HAND_OVER_LIMIT = Duration.ofSeconds(5);
   private static final Duration ANSWER_LIMIT = Duration.ofSeconds(5);
-
-  /** Members of releases before it may vote while a primary's promise lasts. */
-  private static final FeatureLevel LEASES_FROM = FeatureLevel.DEADLOCKS;
 
   private final Host host;
   private final Disk disk;
@@ -273,7 +269,7 @@ public final class Node implements Closeable {
   private void serve(CommandLog commands, Namespace namespace, BlockPlane blocks) {
     BlockHolds holds = new BlockHolds(clock());
     CacheUses uses = new CacheUses(clock());
-    Leases leases = new Leases(host, commands, namespace.leases(), LEASES_FROM);
+    Leases leases = new Leases(host, commands, namespace.leases());
     FullMembers full = new FullMembers(clock(), commands::coordinates, status::ofOthers);
     Budget budget =
         new Budget(

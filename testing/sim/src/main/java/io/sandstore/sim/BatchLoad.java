@@ -7,7 +7,6 @@ import io.sandstore.client.BatchWriter;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -47,9 +46,7 @@ final class BatchLoad extends Load {
           verify();
         }
       } catch (PosixException e) {
-        if (e.errno() != Errno.EPROTO) {
-          RegisterWriter.requireUnknown(e);
-        }
+        RegisterWriter.requireUnknown(e);
       }
     }
     if (acknowledged > 0) {

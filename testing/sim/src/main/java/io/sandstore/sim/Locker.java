@@ -109,8 +109,7 @@ final class Locker extends Load {
       return true;
     } catch (PosixException e) {
       return switch (e.errno()) {
-        // EPROTO: the cluster is below the level of locks, as far as who says so knows.
-        case ETIMEDOUT, EAGAIN, EIO, ENOSPC, ENOLCK, EDEADLK, SESSION_EXPIRED, EPROTO -> false;
+        case ETIMEDOUT, EAGAIN, EIO, ENOSPC, ENOLCK, EDEADLK, SESSION_EXPIRED -> false;
         case ESTALE -> {
           if (!wasSilent && e.fault().getMessage().contains(Session.lost().fault().getMessage())) {
             throw simulation.violation(

@@ -2,12 +2,12 @@ package io.sandstore.sim;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.sandstore.host.NoRoomException;
+import io.sandstore.namespace.CommandLevels;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Inspection;
 import io.sandstore.node.internal.membership.MembershipLoop;
 import io.sandstore.replication.LeftOutException;
 import io.sandstore.wire.Batch;
-import io.sandstore.wire.Command;
 import io.sandstore.wire.Identity;
 import io.sandstore.wire.LogEntry;
 import io.sandstore.wire.RaftMessage;
@@ -83,7 +83,7 @@ final class MemberInvariants {
   private final Map<String, Long> ledTerms = new HashMap<>();
   private final List<Piece> pieces = new ArrayList<>();
   private long furthestApplied;
-  private FeatureLevel level = FeatureLevel.BEFORE_LEVELS;
+  private FeatureLevel level = FeatureLevel.FLOOR;
 
   MemberInvariants(Simulation simulation) {
     this.simulation = simulation;
@@ -287,9 +287,9 @@ final class MemberInvariants {
       }
       try {
         if (Batch.parseFrom(entry.getData()).getCommandsList().stream()
-            .anyMatch(Command::hasMerge)) {
+            .anyMatch(command -> !level.includes(CommandLevels.of(command)))) {
           simulation.seen(
-              "NothingAboveTheLevel: entry %d has a Merge while the cluster is at level %s"
+              "NothingAboveTheLevel: entry %d has a command of a higher level than %s"
                   .formatted(entry.getIndex(), level));
         }
       } catch (InvalidProtocolBufferException e) {
@@ -332,7 +332,7 @@ final class MemberInvariants {
   void sent(SimNetwork.Sent sent) {
     boolean answer = pieces.removeIf(piece -> piece.isAnsweredBy(sent));
     RaftMessage message = SimNetwork.message(sent.header());
-    if (!level.includes(FeatureLevel.MERGE)) {
+    if (!level.includes(FeatureLevel.newest())) {
       nothingAboveTheLevel(message);
     }
     if (message.getType() == RaftMessage.Type.APPEND_REPLY && message.getFlag()) {

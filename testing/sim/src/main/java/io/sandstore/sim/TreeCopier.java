@@ -47,7 +47,7 @@ final class TreeCopier extends Load {
     } catch (PosixException e) {
       switch (e.errno()) {
         case ENOSPC -> simulation.fault("tree copy refused");
-        case ETIMEDOUT, EAGAIN, EIO, EPROTO, SESSION_EXPIRED -> {}
+        case ETIMEDOUT, EAGAIN, EIO, SESSION_EXPIRED -> {}
         default -> throw e;
       }
       return false;

@@ -8,7 +8,6 @@ import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
@@ -230,13 +229,11 @@ final class Workload extends Load {
       read(anyName());
       return;
     }
-    // A cluster below the level refuses what came with it: now and then that is tried, too.
-    boolean posix = simulation.level().includes(FeatureLevel.POSIX) || random.nextInt(10) == 0;
     String name = anyName();
-    if (++steps % STRANGER_EVERY == 0 && simulation.level().includes(FeatureLevel.POSIX)) {
+    if (++steps % STRANGER_EVERY == 0) {
       intrude(name);
     }
-    if (steps % FREEZE_EVERY == 0 && simulation.level().includes(FeatureLevel.TREE_COPIES)) {
+    if (steps % FREEZE_EVERY == 0) {
       freeze(name);
     }
     // What it reads now, it must not take for the truth when something has changed.
@@ -244,7 +241,7 @@ final class Workload extends Load {
     if (holds) {
       readHeld(holder.get(), name);
     }
-    change(name, random.nextInt(posix ? 18 : 11));
+    change(name, random.nextInt(18));
     if (holds) {
       readHeld(holder.get(), name);
     }
@@ -878,11 +875,8 @@ final class Workload extends Load {
     try (SandFile file = open.get()) {
       int links = file.stat().links();
       NavigableMap<String, String> attributes = new TreeMap<>();
-      if (simulation.level().includes(FeatureLevel.POSIX)) {
-        for (String attribute : file.xattrs().list()) {
-          attributes.put(
-              attribute, new String(file.xattrs().get(attribute), StandardCharsets.UTF_8));
-        }
+      for (String attribute : file.xattrs().list()) {
+        attributes.put(attribute, new String(file.xattrs().get(attribute), StandardCharsets.UTF_8));
       }
       // Of what does not change meanwhile, a question by name is as good.
       boolean byName = simulation.readsEverywhere() && steps % 2 == 0;

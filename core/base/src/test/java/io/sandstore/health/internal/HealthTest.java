@@ -68,6 +68,37 @@ class HealthTest {
   }
 
   @Test
+  void stuckLevelNamesTheMemberThatBlocksItAndTheRemedy() {
+    onAll(node -> node.setFeatureLevel(12).setKnownLevel(12).setVotersWanted(3));
+    assertThat(codes()).isEmpty();
+    node(1).setKnownLevel(13);
+    node(2).setKnownLevel(13);
+    Condition older = only(Code.LEVEL_STUCK);
+    assertThat(older.node()).isEqualTo("n-0");
+    assertThat(older.summary()).contains("from 12 to 13 while n-0 runs an older release");
+    assertThat(older.help()).contains("restart it with the new release");
+
+    node(0).setKnownLevel(13);
+    assertThat(codes()).isEmpty();
+    node(2).setMemberId(7);
+    assertThat(only(Code.LEVEL_STUCK).summary()).contains("n-2 is rejoining");
+    cluster.getNodesBuilder(2).clearStatus();
+    assertThat(codes()).containsExactly(Code.NODE_DOWN, Code.LEVEL_STUCK);
+    assertThat(health().conditions().getLast().help()).endsWith("sandstore node remove n-2");
+
+    node(0).setFeatureLevel(13);
+    assertThat(codes()).containsExactly(Code.NODE_DOWN);
+  }
+
+  @Test
+  void levelThatNoMemberBlocksIsStuckAfterThreeHours() {
+    onAll(node -> node.setFeatureLevel(12).setKnownLevel(13).setUptimeMs(3 * 3_600_000L));
+    assertThat(only(Code.LEVEL_STUCK).help()).isEqualTo("sandstore finalize");
+    node(1).setUptimeMs(60_000);
+    assertThat(codes()).isEmpty();
+  }
+
+  @Test
   void heapWarnsAt80PercentAndIsCriticalWhenWritesNoLongerFit() {
     node(1).setHeapUsedBytes(80 * MIB - 1);
     assertThat(codes()).isEmpty();

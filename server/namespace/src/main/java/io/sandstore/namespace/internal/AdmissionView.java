@@ -96,7 +96,7 @@ public final class AdmissionView {
    * #affectedBytes}.
    */
   public Cost cost(Command command) {
-    if (command.hasCreateSnapshot() && state.semantics().copiesOnWrite()) {
+    if (command.hasCreateSnapshot()) {
       return costOfCopyOnWrite(command);
     }
     if (command.hasRunSchedule()) {

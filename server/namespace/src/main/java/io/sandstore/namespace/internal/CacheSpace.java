@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal;
 
 import io.sandstore.namespace.CacheFiles;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.checkpoint.DiskTable;
 import io.sandstore.namespace.internal.command.Operations;
 import io.sandstore.namespace.internal.effect.CacheDirectories;
@@ -92,9 +91,9 @@ public final class CacheSpace {
     hasQuotaAndCache = state.quotas.isEnforced() && !state.xattrs.marked.isEmpty();
   }
 
-  /** Returns true if the feature level allows eviction, and any inode has a cache mark. */
+  /** Returns true if any inode has a cache mark. */
   public boolean hasCache() {
-    return state.level.includes(FeatureLevel.CACHE) && !reading(state.xattrs.marked::isEmpty);
+    return !reading(state.xattrs.marked::isEmpty);
   }
 
   /**

@@ -7,8 +7,6 @@ import java.util.List;
 /** The part of the namespace that the housekeeping job reads. Thread-safe. */
 public interface ExpiryView {
 
-  int featureLevel();
-
   boolean isOnDisk();
 
   long ageMs();

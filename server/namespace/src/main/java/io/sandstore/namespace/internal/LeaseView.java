@@ -2,7 +2,6 @@ package io.sandstore.namespace.internal;
 
 import io.sandstore.lock.internal.FileLocks.Delegation;
 import io.sandstore.namespace.CacheStates;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.command.Operations;
@@ -44,10 +43,6 @@ public final class LeaseView {
     this.queries = queries;
     this.lockWaits = lockWaits;
     this.readLock = readLock;
-  }
-
-  public FeatureLevel level() {
-    return state.level;
   }
 
   /** Runs a query on the local state. */

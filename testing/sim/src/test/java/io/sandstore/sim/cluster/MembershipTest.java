@@ -9,8 +9,6 @@ import io.sandstore.client.SandFile;
 import io.sandstore.config.MemberSettings;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.node.Identities;
 import io.sandstore.replication.Configurations;
 import io.sandstore.replication.Profile;
@@ -521,29 +519,6 @@ class MembershipTest {
           pause(15);
           writeFiles();
           assertThat(primary()).isNotEqualTo(full);
-        });
-  }
-
-  @Test
-  void membershipIsFixedBelowItsFeatureLevel() {
-    cluster.build = new Build(FeatureLevel.ACCOUNTS, Duration.ofSeconds(1));
-    run(
-        () -> {
-          write(0);
-          cluster.add("n-3");
-          pause(10);
-          assertThat(cluster.node("n-3").status().ofThis().getNotReady(0))
-              .contains("feature level 10");
-          assertRejected(Errno.EOPNOTSUPP, "feature level 10", () -> admin().setVoters(3));
-          assertThat(member("n-1").getAllFields().keySet())
-              .extracting(field -> field.getName())
-              .containsExactly("id", "name", "slot");
-          cluster.build = new Build(FeatureLevel.RELEASE_0_3, Duration.ofSeconds(1));
-          names(0, 4).forEach(name -> cluster.restart(name, false));
-          pause(30);
-          assertThat(admin().list())
-              .hasSize(4)
-              .allMatch(member -> member.getMember().getWeight() > 0);
         });
   }
 

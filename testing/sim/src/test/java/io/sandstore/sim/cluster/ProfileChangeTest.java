@@ -393,10 +393,9 @@ class ProfileChangeTest {
               "the level rises",
               () -> status("n-0").getFeatureLevel() == FeatureLevel.newest().number());
           fill();
-          assertThat(status(status("n-0").getPrimary()).getFirstIndex()).isEqualTo(1);
           prepare();
           profiles.put("n-3", target);
-          cluster.add("n-3"); // Under a heap primary that had the whole log.
+          cluster.add("n-3"); // Under a heap primary whose log began below the floor.
           await("n-3 is ready", () -> status("n-3").getReady());
           SimCluster.NAMES.forEach(this::convert);
           cluster.kill("n-1");

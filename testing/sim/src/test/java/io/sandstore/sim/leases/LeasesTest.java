@@ -22,7 +22,6 @@ import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
-import io.sandstore.wire.KeepLeases;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Query;
@@ -640,29 +639,6 @@ class LeasesTest {
             assertThat(cache.leased(inode, Duration.ZERO)).isPresent();
             write(writer, "/f", "again");
             assertThat(read(file)).isEqualTo("again");
-          }
-        });
-  }
-
-  @Test
-  void fileLeasesOfOlderClientsAreDeclined() throws Exception {
-    with(
-        (host, reader, writer) -> {
-          Lookup.Builder op = Lookup.newBuilder().setLocation(Location.newBuilder().setPath("/f"));
-          Ask.Builder ask =
-              Ask.newBuilder().setQuery(Query.newBuilder().setLookup(op)).setKeeper(1);
-          KeepLeases.Builder keep = KeepLeases.newBuilder().setKeeper(1).setGrant(3);
-          Deadline deadline = host.clock().deadline(Duration.ofSeconds(10));
-          for (String name : cluster.names()) {
-            try (RpcClient old = new RpcClient(host, name + ":9070", Hello::getDefaultInstance);
-                Frame answer = old.call(Header.newBuilder().setAsk(ask), deadline);
-                Frame renewed = old.call(Header.newBuilder().setKeepLeases(keep), deadline)) {
-              assertThat(old.greeting().getGivesLeases()).isFalse();
-              assertThat(answer.header().getAnswer().getAttributes().getSize()).isEqualTo(5);
-              assertThat(answer.header().getAnswer().hasLease()).isFalse();
-              assertThat(renewed.header().hasKeepLeasesReply()).isTrue();
-              assertThat(renewed.header().getKeepLeasesReply().getGrant()).isZero();
-            }
           }
         });
   }

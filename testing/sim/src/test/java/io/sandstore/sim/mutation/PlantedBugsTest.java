@@ -87,12 +87,6 @@ class PlantedBugsTest {
             "namespace/internal/command/WorkspaceOperations",
             "TreeOperation.peakBytes(op.getBytesMax())",
             "0")),
-    MERGE_PROPOSED_BELOW_ITS_LEVEL(
-        edit(
-            "node/internal/extent/ExtentRewriter",
-            "active.getAsBoolean() && extents.supports(FeatureLevel.MERGE)",
-            "active.getAsBoolean()"),
-        edit("node/internal/request/Router", "if (tooEarly.isPresent()) {", "if (log == null) {")),
     UNKNOWN_COMMAND_REFUSED_HERE_ONLY(
         edit("namespace/Namespace", "    commands.requireKnown(index, batch);\n", ""),
         edit(

@@ -267,6 +267,15 @@ class PlantedInTestsTest {
         "raft.MemberCrashTest",
         edit("raft/Recovery", "    if (missing > 0) {", "    if (missing > 1L << 62) {"),
         edit("raft/Recovery", "if (beginsBehind > base.getIndex()) {", "if (beginsBehind < 0) {")),
+    A_COMMAND_IS_PROPOSED_BELOW_ITS_LEVEL(
+        "sim.cluster.FeatureLevelTest#rejectionSaysWhenTheLevelRisesAndFinalizingRaisesItNow",
+        edit("node/internal/request/Router", "if (tooEarly.isPresent()) {", "if (log == null) {")),
+    OLDER_MEMBERS_COMMIT_THE_FLOOR(
+        "sim.cluster.FloorTest#olderMembersThatReturnDoNotFormTheMajorityOfTheRaise",
+        edit(
+            "node/internal/maintenance/FloorRaise",
+            "survey.anyOlderThan(floor) || !survey.majoritySupports(floor)",
+            "floor < 0")),
     THE_LEVEL_RISES_OVER_AN_OLDER_MEMBER(
         "sim.cluster.FeatureLevelTest",
         edit(

@@ -83,7 +83,7 @@ public final class Readers {
   /** True if a node said that it lets clients keep answers while it orders commands. */
   static boolean givesLeases(RpcClient peer) {
     HelloReply greeting = peer.greeting();
-    return greeting != null && (greeting.getNarrowLeases() || greeting.getGivesLeases());
+    return greeting != null && greeting.getNarrowLeases();
   }
 
   public static String name(RpcClient peer) {

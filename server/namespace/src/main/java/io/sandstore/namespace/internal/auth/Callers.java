@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.auth;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -31,10 +30,10 @@ public final class Callers {
    * @throws Refused EACCES if the user may not access files, EINVAL if the credentials are invalid
    */
   public static Access identify(NamespaceState state, boolean named, Credentials credentials) {
-    if (!credentials.getUser().isEmpty() && state.level.includes(FeatureLevel.ACCOUNTS)) {
+    if (!credentials.getUser().isEmpty() && state.semantics().confinesUsers()) {
       return Confined.of(state, credentials);
     }
-    return named && state.isPosix() ? Access.of(credentials) : Access.unchecked();
+    return named && state.semantics().isPosix() ? Access.of(credentials) : Access.unchecked();
   }
 
   /** Returns the uid and groups that apply to a caller, or empty if it is unchecked or refused. */

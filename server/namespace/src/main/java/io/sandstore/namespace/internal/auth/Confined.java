@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.auth;
 
 import io.sandstore.host.Subject.Role;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -211,7 +210,7 @@ public final class Confined implements Access {
 
   /** Rejects an option that only a gateway may set on a user's behalf. */
   public void requireGateway(Credentials credentials) {
-    if (credentials.getItself() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+    if (credentials.getItself() && namespace.semantics().reservesGatewayOptions()) {
       throw notForUsers();
     }
   }

@@ -76,11 +76,6 @@ public final class HeapTables {
         default -> key + bytes.length;
       };
     }
-
-    @Override
-    public long unpackedWeight(Saved.Key key, Object value) {
-      return Weights.saved(key, value);
-    }
   }
 
   private static final class IndexCodec implements PackedTable.Codec<Saved.Indexed, Boolean> {
@@ -102,11 +97,6 @@ public final class HeapTables {
     @Override
     public long weight(Row row) {
       return keyWeight(row.key());
-    }
-
-    @Override
-    public long unpackedWeight(Saved.Indexed key, Boolean value) {
-      return Weights.INDEXED;
     }
   }
 }

@@ -121,7 +121,7 @@ public final class NamespaceSnapshot implements StateMachine.Frozen {
 
   /** Inodes are read before the names that share their keys. */
   private static List<Part<?, ?>> parts(NamespaceState namespace) {
-    boolean posix = namespace.isPosix();
+    boolean posix = namespace.semantics().isPosix();
     return List.of(
         new Part<>(
             NamespaceFrame.INODES,

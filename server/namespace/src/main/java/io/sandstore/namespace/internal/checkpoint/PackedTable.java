@@ -35,8 +35,6 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
 
     /** Estimates the heap bytes of a row. All members must agree, whatever their pages are. */
     long weight(Row row);
-
-    long unpackedWeight(K key, V value);
   }
 
   private record Unpacked(PackedPage page, List<Row> rows) {}
@@ -53,7 +51,6 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
   private final Watchers<K, V> watchers = new Watchers<>();
   private Observer<V> observer = (_, _) -> {};
   private long size;
-  private long unpackedBytes;
 
   /** Newest first. Concurrent readers may lose each other's additions. */
   private volatile List<Unpacked> cached = List.of();
@@ -148,13 +145,11 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
     int at = rank(rows, key);
     if (old != null) {
       weight -= codec.weight(rows.remove(at));
-      unpackedBytes -= codec.unpackedWeight(key, old);
       size--;
     }
     if (value != null) {
       rows.add(at, codec.pack(key, value));
       weight += codec.weight(rows.get(at));
-      unpackedBytes += codec.unpackedWeight(key, value);
       size++;
     }
     Map.Entry<K, PackedPage> next =
@@ -285,7 +280,6 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
     changed.clear();
     cached = List.of();
     size = 0;
-    unpackedBytes = 0;
   }
 
   @Override
@@ -301,11 +295,6 @@ final class PackedTable<K extends Comparable<K>, V> implements HeapTable<K, V> {
   @Override
   public long liveBytes() {
     return pages.liveBytes();
-  }
-
-  @Override
-  public long savedBytes() {
-    return unpackedBytes - liveBytes();
   }
 
   @Override

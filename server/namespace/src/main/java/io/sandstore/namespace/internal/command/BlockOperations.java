@@ -6,7 +6,6 @@ import static io.sandstore.namespace.internal.table.Limits.checkCount;
 import static io.sandstore.namespace.internal.table.Limits.checkRange;
 
 import io.sandstore.host.Frame;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.effect.Outcomes;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -37,7 +36,7 @@ final class BlockOperations {
     private static final int ALLOCATED_MAX = 1 << 20;
 
     AllocateBlocksOp(Command command, AllocateBlocks op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS);
+      super(command, op);
     }
 
     @Override
@@ -53,7 +52,7 @@ final class BlockOperations {
 
   static final class RaiseBlockFloorOp extends NodeOperation.Bookkeeping<RaiseBlockFloor> {
     RaiseBlockFloorOp(Command command, RaiseBlockFloor op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS);
+      super(command, op);
     }
 
     @Override
@@ -70,7 +69,7 @@ final class BlockOperations {
 
   static final class AddHolderOp extends NodeOperation.Bookkeeping<AddHolder> {
     AddHolderOp(Command command, AddHolder op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS);
+      super(command, op);
     }
 
     @Override
@@ -87,7 +86,7 @@ final class BlockOperations {
 
   static final class MoveHolderOp extends NodeOperation.Bookkeeping<MoveHolder> {
     MoveHolderOp(Command command, MoveHolder op) {
-      super(command, op, FeatureLevel.RELEASE_0_3);
+      super(command, op);
     }
 
     @Override
@@ -104,7 +103,7 @@ final class BlockOperations {
 
   static final class RecordLossOp extends NodeOperation.Bookkeeping<RecordLoss> {
     RecordLossOp(Command command, RecordLoss op) {
-      super(command, op, FeatureLevel.RELEASE_0_4);
+      super(command, op);
     }
 
     @Override
@@ -122,7 +121,7 @@ final class BlockOperations {
   static final class MergeOp extends NodeOperation<Merge> {
     MergeOp(Command command, Merge op) {
       Charge cost = adjusts(2L * Weights.EXTENT * op.getPiecesCount());
-      super(command, op, FeatureLevel.MERGE, cost, Trait.INVISIBLE, Trait.LOADS_ROWS);
+      super(command, op, cost, Trait.INVISIBLE, Trait.LOADS_ROWS);
     }
 
     @Override
@@ -175,7 +174,7 @@ final class BlockOperations {
 
   static final class CompactOp extends NodeOperation<Compact> {
     CompactOp(Command command, Compact op) {
-      super(command, op, FeatureLevel.RELEASE_0_3, adjusts(0), Trait.INVISIBLE);
+      super(command, op, adjusts(0), Trait.INVISIBLE);
     }
 
     @Override

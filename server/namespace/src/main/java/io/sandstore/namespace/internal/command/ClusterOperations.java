@@ -32,7 +32,7 @@ final class ClusterOperations {
   static final class SetAccountOp extends Operation<SetAccount> {
     SetAccountOp(Command command, SetAccount op) {
       Charge cost = op.getRevoke() ? FREES : adjusts(Weights.account("", op.getAccount()));
-      super(command, op, FeatureLevel.ACCOUNTS, ADMINS, cost, Trait.GLOBAL);
+      super(command, op, ADMINS, cost, Trait.GLOBAL);
     }
 
     @Override
@@ -58,7 +58,7 @@ final class ClusterOperations {
 
   static final class EvictOp extends NodeOperation<Evict> {
     EvictOp(Command command, Evict op) {
-      super(command, op, FeatureLevel.CACHE, FREES);
+      super(command, op, FREES);
     }
 
     @Override
@@ -89,7 +89,7 @@ final class ClusterOperations {
     private static final int LEVEL_MAX = 1 << 16;
 
     RaiseLevelOp(Command command, RaiseLevel op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS, FREES, Trait.GLOBAL);
+      super(command, op, FREES, Trait.GLOBAL);
     }
 
     @Override
@@ -137,7 +137,7 @@ final class ClusterOperations {
   /** An empty command, or one of a later release. */
   static final class UnknownOp extends Operation<Command> {
     UnknownOp(Command command) {
-      super(command, command, FeatureLevel.BEFORE_LEVELS, WRITERS, FREES);
+      super(command, command, WRITERS, FREES);
     }
 
     @Override

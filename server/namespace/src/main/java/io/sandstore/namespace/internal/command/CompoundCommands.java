@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.command;
 
 import io.sandstore.lock.internal.FileLocks;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Steps;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
@@ -62,7 +61,7 @@ public record CompoundCommands(
     long end = first + op.getCount();
     int owner = Callers.sessionOwner(state, command);
     state.journals.end(op.getEndsJournal(), owner);
-    if (op.getForJournal() && state.level.includes(FeatureLevel.RELEASE_0_5)) {
+    if (op.getForJournal() && state.semantics().hasJournals()) {
       state.journals.add(
           JournalRow.newBuilder()
               .setId(first)
@@ -81,7 +80,7 @@ public record CompoundCommands(
   public Outcome apply(Command command) {
     Compound op = command.getCompound();
     JournalRow.Builder journal =
-        op.getJournal() != 0 && state.level.includes(FeatureLevel.RELEASE_0_5)
+        op.getJournal() != 0 && state.semantics().hasJournals()
             ? state
                 .journals
                 .require(op.getJournal(), Callers.sessionOwner(state, command))
@@ -116,9 +115,8 @@ public record CompoundCommands(
     for (int i = 0; i < op.getStepsCount(); i++) {
       Publish step = op.getSteps(i).getPublish();
       try {
-        boolean checksOtherName =
-            step.hasUnlessFile() && state.level.includes(FeatureLevel.RELEASE_0_4);
-        if (checksOtherName && !state.level.includes(FeatureLevel.RELEASE_0_5)) {
+        boolean checksOtherName = step.hasUnlessFile() && state.semantics().checksOtherName();
+        if (checksOtherName && !state.semantics().checksOtherNameInBatches()) {
           throw new Refused(Errno.EINVAL, Reason.BATCH_DEPENDENCY);
         }
         Tree.Place place = names.placeToPublish(step);
@@ -290,7 +288,7 @@ public record CompoundCommands(
    * @return false for an append that follows such a change
    */
   private boolean checkPrecondition(Command command, Compound.Step step) {
-    if (!step.hasPrecondition() || !state.level.includes(FeatureLevel.RELEASE_0_4)) {
+    if (!step.hasPrecondition() || !state.semantics().checksPreconditions()) {
       return true;
     }
     Inode file = state.tree.inodes.get(step.hasRename() ? step.getReplaced() : inode(step));
@@ -355,7 +353,7 @@ public record CompoundCommands(
   }
 
   private int joinedOverwrites(Compound.Step step) {
-    return state.level.includes(FeatureLevel.RELEASE_0_5)
+    return state.semantics().joinsOverwrites()
         ? Math.clamp(Integer.toUnsignedLong(step.getJoinedOverwrites()), 0, JOINED_MAX)
         : 0;
   }
@@ -372,7 +370,7 @@ public record CompoundCommands(
     if (step.hasMtimeMs()) {
       file = file.withTimes(file.atimeMs(), 0, step.getMtimeMs(), step.getMtimeNs());
     }
-    if (step.hasAtimeMs() && state.level.includes(FeatureLevel.RELEASE_0_4)) {
+    if (step.hasAtimeMs() && state.semantics().setsAtimeInSteps()) {
       // Not validated, because a primary of an earlier release would accept any value.
       int nanos = Math.clamp(step.getAtimeNs(), 0, 999_999);
       file = file.withTimes(step.getAtimeMs(), nanos, file.mtimeMs(), file.mtimeNs());

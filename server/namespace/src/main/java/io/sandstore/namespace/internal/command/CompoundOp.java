@@ -5,7 +5,6 @@ import static io.sandstore.namespace.internal.command.Checks.checkId;
 import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 import static io.sandstore.namespace.internal.table.Limits.checkCount;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Steps;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.fault.Reason;
@@ -26,9 +25,7 @@ final class CompoundOp extends Operation<Compound> {
   private final Function<Command, Operation<?>> operations;
 
   CompoundOp(Command command, Function<Command, Operation<?>> operations) {
-    boolean links = command.getCompound().getStepsList().stream().anyMatch(Compound.Step::hasLink);
-    FeatureLevel level = links ? FeatureLevel.RELEASE_0_5 : FeatureLevel.RELEASE_0_3;
-    super(command, command.getCompound(), level, WRITERS, FREES, Trait.UNAUDITED);
+    super(command, command.getCompound(), WRITERS, FREES, Trait.UNAUDITED);
     this.operations = operations;
   }
 

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.command;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.snapshot.CloneBases;
 import io.sandstore.namespace.internal.snapshot.SteppedClones;
@@ -11,7 +10,7 @@ import io.sandstore.wire.Outcome;
 /** Copies a part of a large clone, gives it its name, or abandons it. */
 final class ContinueCloneOp extends Operation<ContinueClone> {
   ContinueCloneOp(Command command, ContinueClone op) {
-    super(command, op, FeatureLevel.RELEASE_0_4, WRITERS, costOf(op), Trait.LOADS_ROWS);
+    super(command, op, WRITERS, costOf(op), Trait.LOADS_ROWS);
   }
 
   private static Charge costOf(ContinueClone op) {

@@ -5,7 +5,6 @@ import static io.sandstore.namespace.internal.command.Checks.checkId;
 import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 import static io.sandstore.namespace.internal.table.Limits.checkCount;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.PartialUploads;
 import io.sandstore.namespace.internal.fault.Reason;
@@ -48,14 +47,8 @@ final class DirectoryOperations {
   abstract static class OnNames<T> extends Operation<T> {
     final List<Location> names;
 
-    OnNames(
-        Command command,
-        T op,
-        FeatureLevel level,
-        List<Location> names,
-        Charge cost,
-        Trait... traits) {
-      super(command, op, level, WRITERS, cost, traits);
+    OnNames(Command command, T op, List<Location> names, Charge cost, Trait... traits) {
+      super(command, op, WRITERS, cost, traits);
       this.names = names;
     }
 
@@ -75,8 +68,8 @@ final class DirectoryOperations {
 
   /** A command that creates an empty file, and never replaces one. */
   abstract static class Creating<T> extends OnNames<T> {
-    Creating(Command command, T op, FeatureLevel level, Location name, Charge cost) {
-      super(command, op, level, List.of(name), cost);
+    Creating(Command command, T op, Location name, Charge cost) {
+      super(command, op, List.of(name), cost);
     }
 
     @Override
@@ -93,7 +86,7 @@ final class DirectoryOperations {
   static final class CreateOp extends Creating<Create> {
     CreateOp(Command command, Create op) {
       Charge cost = op.getNoCreate() ? FREES : grows(0);
-      super(command, op, FeatureLevel.BEFORE_LEVELS, op.getLocation(), cost);
+      super(command, op, op.getLocation(), cost);
     }
 
     @Override
@@ -128,11 +121,7 @@ final class DirectoryOperations {
   static final class CreateUnnamedOp extends Operation<CreateUnnamed> {
     CreateUnnamedOp(Command command, CreateUnnamed op) {
       super(
-          command,
-          op,
-          FeatureLevel.POSIX,
-          WRITERS,
-          grows(op.getResumeKey().isEmpty() ? 0 : PartialUploads.MARK_BYTES));
+          command, op, WRITERS, grows(op.getResumeKey().isEmpty() ? 0 : PartialUploads.MARK_BYTES));
     }
 
     @Override
@@ -165,7 +154,7 @@ final class DirectoryOperations {
   static final class MkdirOp extends Creating<Mkdir> {
     MkdirOp(Command command, Mkdir op) {
       Charge cost = grows((op.getImplicit() ? 2L * XATTR_BYTES : 0) + (op.getForParts() ? 512 : 0));
-      super(command, op, FeatureLevel.BEFORE_LEVELS, op.getLocation(), cost);
+      super(command, op, op.getLocation(), cost);
     }
 
     @Override
@@ -185,7 +174,7 @@ final class DirectoryOperations {
     private static final int TARGET_BYTES_MAX = 4095;
 
     SymlinkOp(Command command, Symlink op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS, op.getLocation(), grows(0));
+      super(command, op, op.getLocation(), grows(0));
     }
 
     @Override
@@ -208,7 +197,7 @@ final class DirectoryOperations {
 
   static final class MakeNodeOp extends Creating<MakeNode> {
     MakeNodeOp(Command command, MakeNode op) {
-      super(command, op, FeatureLevel.POSIX, op.getLocation(), grows(0));
+      super(command, op, op.getLocation(), grows(0));
     }
 
     @Override
@@ -232,7 +221,7 @@ final class DirectoryOperations {
 
   static final class LinkOp extends Operation<Link> {
     LinkOp(Command command, Link op) {
-      super(command, op, FeatureLevel.POSIX, WRITERS, grows(0));
+      super(command, op, WRITERS, grows(0));
     }
 
     @Override
@@ -263,7 +252,7 @@ final class DirectoryOperations {
   static final class PublishOp extends Operation<Publish> {
     PublishOp(Command command, Publish op) {
       Charge cost = grows((long) XATTR_BYTES * op.getXattrsCount());
-      super(command, op, FeatureLevel.OBJECTS, WRITERS, cost);
+      super(command, op, WRITERS, cost);
     }
 
     @Override
@@ -333,8 +322,7 @@ final class DirectoryOperations {
 
   static final class UnlinkOp extends OnNames<Unlink> {
     UnlinkOp(Command command, Unlink op) {
-      FeatureLevel level = op.hasExpected() ? FeatureLevel.OBJECTS : FeatureLevel.BEFORE_LEVELS;
-      super(command, op, level, List.of(op.getLocation()), FREES);
+      super(command, op, List.of(op.getLocation()), FREES);
     }
 
     @Override
@@ -351,7 +339,7 @@ final class DirectoryOperations {
 
   static final class RmdirOp extends OnNames<Rmdir> {
     RmdirOp(Command command, Rmdir op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS, List.of(op.getLocation()), FREES);
+      super(command, op, List.of(op.getLocation()), FREES);
     }
 
     @Override
@@ -368,7 +356,7 @@ final class DirectoryOperations {
   static final class RenameOp extends OnNames<Rename> {
     RenameOp(Command command, Rename op) {
       List<Location> paths = List.of(op.getFrom(), op.getTo());
-      super(command, op, FeatureLevel.BEFORE_LEVELS, paths, adjusts(0), Trait.MOVES_NAMES);
+      super(command, op, paths, adjusts(0), Trait.MOVES_NAMES);
     }
 
     @Override
@@ -390,7 +378,7 @@ final class DirectoryOperations {
   static final class ExchangeOp extends OnNames<Exchange> {
     ExchangeOp(Command command, Exchange op) {
       List<Location> paths = List.of(op.getFirst(), op.getSecond());
-      super(command, op, FeatureLevel.POSIX, paths, adjusts(0), Trait.MOVES_NAMES);
+      super(command, op, paths, adjusts(0), Trait.MOVES_NAMES);
     }
 
     @Override

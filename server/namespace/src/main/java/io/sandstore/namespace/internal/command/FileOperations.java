@@ -6,7 +6,6 @@ import static io.sandstore.namespace.internal.command.Checks.checkId;
 import static io.sandstore.namespace.internal.table.Limits.checkCount;
 import static io.sandstore.namespace.internal.table.Limits.checkRange;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Outcomes;
 import io.sandstore.namespace.internal.effect.PartialUploads;
@@ -43,8 +42,8 @@ final class FileOperations {
   abstract static class OnData<T> extends Operation<T> {
     private final long inode;
 
-    OnData(Command command, T op, FeatureLevel level, long inode, Charge cost) {
-      super(command, op, level, WRITERS, cost);
+    OnData(Command command, T op, long inode, Charge cost) {
+      super(command, op, WRITERS, cost);
       this.inode = inode;
     }
 
@@ -75,16 +74,7 @@ final class FileOperations {
     private static final int WRITTEN_BYTES = 296;
 
     WriteOp(Command command, Write op) {
-      super(command, op, level(op), op.getInode(), grows((long) WRITTEN_BYTES * extents(op)));
-    }
-
-    private static FeatureLevel level(Write op) {
-      boolean scatters =
-          op.getInlineRangesCount() > 0
-              || op.getExtentsList().stream().anyMatch(block -> block.getRangesCount() > 0);
-      return scatters || op.getTimeMs() != 0
-          ? FeatureLevel.RELEASE_0_4
-          : FeatureLevel.BEFORE_LEVELS;
+      super(command, op, op.getInode(), grows((long) WRITTEN_BYTES * extents(op)));
     }
 
     private static int extents(Write op) {
@@ -166,7 +156,7 @@ final class FileOperations {
 
   static final class AllocateOp extends OnData<Allocate> {
     AllocateOp(Command command, Allocate op) {
-      super(command, op, FeatureLevel.POSIX, op.getInode(), adjusts(0));
+      super(command, op, op.getInode(), adjusts(0));
     }
 
     @Override
@@ -205,7 +195,7 @@ final class FileOperations {
     CopyRangeOp(Command command, CopyRange op) {
       long extents = Math.clamp(op.getLength(), 0, Limits.COPIED_EXTENTS_MAX);
       Charge cost = grows(extents * Weights.EXTENT);
-      super(command, op, FeatureLevel.POSIX, WRITERS, cost, Trait.LOADS_ROWS);
+      super(command, op, WRITERS, cost, Trait.LOADS_ROWS);
     }
 
     @Override
@@ -250,7 +240,7 @@ final class FileOperations {
 
   static final class SetAttributesOp extends Operation<SetAttributes> {
     SetAttributesOp(Command command, SetAttributes op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS, WRITERS, FREES);
+      super(command, op, WRITERS, FREES);
     }
 
     @Override
@@ -308,7 +298,7 @@ final class FileOperations {
 
   static final class SetXattrOp extends Operation<SetXattr> {
     SetXattrOp(Command command, SetXattr op) {
-      super(command, op, FeatureLevel.POSIX, WRITERS, op.getRemove() ? FREES : grows(0));
+      super(command, op, WRITERS, op.getRemove() ? FREES : grows(0));
     }
 
     @Override
@@ -333,8 +323,8 @@ final class FileOperations {
     @Override
     public Outcome apply(Effects effects) {
       NamespaceState state = effects.state();
-      boolean caches = state.level.includes(FeatureLevel.CACHE);
-      boolean sidecars = state.level.includes(FeatureLevel.RELEASE_0_5);
+      boolean caches = state.semantics().marksCaches();
+      boolean sidecars = state.semantics().allowsSidecarsOnReadOnlyFiles();
       Inode changed = state.xattrs.set(op, state.time.dateMs(), state.caller, caches, sidecars);
       PartialUploads.xattrChanged(state, changed.id(), op.getName());
       state.changes.xattr(changed, op.getName(), op.getRemove());

@@ -1,13 +1,12 @@
 package io.sandstore.namespace.internal.command;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.wire.Command;
 
 /** A command that nodes propose by themselves, and never on behalf of a client. */
 abstract class NodeOperation<T> extends Operation<T> {
-  NodeOperation(Command command, T op, FeatureLevel level, Charge cost, Trait... traits) {
-    super(command, op, level, NODES, cost, traits);
+  NodeOperation(Command command, T op, Charge cost, Trait... traits) {
+    super(command, op, NODES, cost, traits);
   }
 
   @Override
@@ -17,8 +16,8 @@ abstract class NodeOperation<T> extends Operation<T> {
 
   /** A command that neither grows the state nor changes a file that has a name. */
   abstract static class Bookkeeping<T> extends NodeOperation<T> {
-    Bookkeeping(Command command, T op, FeatureLevel level) {
-      super(command, op, level, FREES);
+    Bookkeeping(Command command, T op) {
+      super(command, op, FREES);
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.command;
 
 import io.sandstore.host.Subject.Role;
+import io.sandstore.namespace.CommandLevels;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.auth.Confined;
@@ -21,9 +22,9 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * The definition of one replicated command. A subclass must give the command's feature level, roles
- * and cost to the constructor, and implement its validation, scope, footprint and effect. The other
- * methods have defaults that suit most commands.
+ * The definition of one replicated command. A subclass must give the command's roles and cost to
+ * the constructor, and implement its validation, scope, footprint and effect. The other methods
+ * have defaults that suit most commands.
  *
  * <p>Immutable. Methods that receive the state, or a view of it, need the namespace's lock.
  *
@@ -44,18 +45,15 @@ public abstract class Operation<T> {
 
   final Command command;
   final T op;
-  private final FeatureLevel level;
   private final Set<Role> roles;
   private final List<Trait> traits;
 
   /** How the command grows the state, and the heap that it takes beyond that of any request. */
   final Charge extra;
 
-  Operation(
-      Command command, T op, FeatureLevel level, Set<Role> roles, Charge extra, Trait... traits) {
+  Operation(Command command, T op, Set<Role> roles, Charge extra, Trait... traits) {
     this.command = command;
     this.op = op;
-    this.level = level;
     this.roles = roles;
     this.extra = extra;
     this.traits = List.of(traits);
@@ -67,7 +65,7 @@ public abstract class Operation<T> {
 
   /** Returns the feature level that introduced the command. */
   public final FeatureLevel level() {
-    return level;
+    return CommandLevels.of(command);
   }
 
   /** Returns the roles that may send the command. */
@@ -107,7 +105,7 @@ public abstract class Operation<T> {
 
   /** Returns the number of the level that a node must support, or else stop at this command. */
   public int levelToSupport(NamespaceState state) {
-    return level.number();
+    return level().number();
   }
 
   // --- Leases ---

@@ -3,7 +3,6 @@ package io.sandstore.namespace.internal.command;
 import static io.sandstore.namespace.internal.command.Checks.checkId;
 import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.ProjectWalk;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
@@ -22,7 +21,7 @@ final class QuotaOperations {
 
     ReserveQuotaOp(Command command, ReserveQuota op) {
       Charge cost = op.getDirectory() == 0 ? FREES : grows(RESERVATION_BYTES);
-      super(command, op, FeatureLevel.RELEASE_0_4, WRITERS, cost);
+      super(command, op, WRITERS, cost);
     }
 
     @Override
@@ -45,7 +44,7 @@ final class QuotaOperations {
   static final class AdvanceQuotasOp extends Operation<AdvanceQuotas> {
     AdvanceQuotasOp(Command command, AdvanceQuotas op) {
       Charge cost = adjusts(ProjectWalk.STEP_BYTES);
-      super(command, op, FeatureLevel.RELEASE_0_4, ADMINS, cost, Trait.INVISIBLE, Trait.UNAUDITED);
+      super(command, op, ADMINS, cost, Trait.INVISIBLE, Trait.UNAUDITED);
     }
 
     @Override

@@ -3,7 +3,6 @@ package io.sandstore.namespace.internal.command;
 import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 
 import io.sandstore.host.Subject.Role;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -33,7 +32,7 @@ final class ScheduleOperations {
      */
     Taking(Command command, T op, Set<Role> roles, Location directory, Location checked) {
       Charge cost = grows(copies(command).heapBytes() + ScheduleCommands.EXTRA_HEAP_BYTES);
-      super(command, op, FeatureLevel.RELEASE_0_4, roles, cost, List.of(checked));
+      super(command, op, roles, cost, List.of(checked));
       this.directory = directory;
     }
 
@@ -105,7 +104,7 @@ final class ScheduleOperations {
 
   static final class RemoveScheduleOp extends Operation<RemoveSchedule> {
     RemoveScheduleOp(Command command, RemoveSchedule op) {
-      super(command, op, FeatureLevel.RELEASE_0_4, WRITERS, FREES);
+      super(command, op, WRITERS, FREES);
     }
 
     @Override

@@ -7,7 +7,6 @@ import static io.sandstore.namespace.internal.table.Limits.checkCount;
 import io.sandstore.host.Subject.Role;
 import io.sandstore.lock.internal.FileLocks.Delegation;
 import io.sandstore.lock.internal.LockMessages;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Outcomes;
@@ -42,8 +41,8 @@ final class SessionOperations {
 
   /** A client's command that changes what it holds, but no file that has a name. */
   abstract static class OnSession<T> extends Operation<T> {
-    OnSession(Command command, T op, FeatureLevel level, Set<Role> roles, Charge cost) {
-      super(command, op, level, roles, cost, Trait.UNAUDITED);
+    OnSession(Command command, T op, Set<Role> roles, Charge cost) {
+      super(command, op, roles, cost, Trait.UNAUDITED);
     }
 
     @Override
@@ -55,7 +54,7 @@ final class SessionOperations {
 
   static final class OpenSessionOp extends OnSession<OpenSession> {
     OpenSessionOp(Command command, OpenSession op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS, READERS, FREES);
+      super(command, op, READERS, FREES);
     }
 
     @Override
@@ -72,7 +71,7 @@ final class SessionOperations {
       NamespaceState state = effects.state();
       int owner = Callers.sessionOwner(state, command);
       int limit =
-          state.level.includes(FeatureLevel.RELEASE_0_5)
+          state.semantics().allowsMoreSessions()
               ? Sessions.OF_ONE_MAX
               : Sessions.OF_ONE_MAX_BEFORE_0_5;
       long session = state.sessions.open(op.getNonce(), owner, limit, state.time.ageMs());
@@ -83,7 +82,7 @@ final class SessionOperations {
 
   static final class KeepSessionOp extends OnSession<KeepSession> {
     KeepSessionOp(Command command, KeepSession op) {
-      super(command, op, FeatureLevel.LOCKS, READERS, FREES);
+      super(command, op, READERS, FREES);
     }
 
     @Override
@@ -99,7 +98,7 @@ final class SessionOperations {
 
   static final class CloseSessionOp extends OnSession<CloseSession> {
     CloseSessionOp(Command command, CloseSession op) {
-      super(command, op, FeatureLevel.BASE, READERS, FREES);
+      super(command, op, READERS, FREES);
     }
 
     @Override
@@ -116,7 +115,7 @@ final class SessionOperations {
 
   static final class ExpireSessionsOp extends NodeOperation.Bookkeeping<ExpireSessions> {
     ExpireSessionsOp(Command command, ExpireSessions op) {
-      super(command, op, FeatureLevel.BEFORE_LEVELS);
+      super(command, op);
     }
 
     @Override
@@ -136,7 +135,7 @@ final class SessionOperations {
     private static final int RESERVED_MAX = 4096;
 
     ReserveInodesOp(Command command, ReserveInodes op) {
-      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, grows(0));
+      super(command, op, WRITERS, grows(0));
     }
 
     @Override
@@ -153,7 +152,7 @@ final class SessionOperations {
 
   static final class LockFileOp extends OnSession<LockFile> {
     LockFileOp(Command command, LockFile op) {
-      super(command, op, FeatureLevel.LOCKS, rolesFor(op), costOf(op));
+      super(command, op, rolesFor(op), costOf(op));
     }
 
     @Override
@@ -206,7 +205,7 @@ final class SessionOperations {
 
   static final class CancelLockOp extends OnSession<CancelLock> {
     CancelLockOp(Command command, CancelLock op) {
-      super(command, op, FeatureLevel.LOCKS, READERS, FREES);
+      super(command, op, READERS, FREES);
     }
 
     @Override
@@ -230,7 +229,6 @@ final class SessionOperations {
       super(
           command,
           op,
-          FeatureLevel.RELEASE_0_4,
           op.getShared() ? READERS : WRITERS,
           grows(Weights.DELEGATION + OUTCOME_BYTES));
     }
@@ -256,7 +254,7 @@ final class SessionOperations {
   /** Frees heap, because a delegation's weight includes the locks that may replace it. */
   static final class ReturnLocksOp extends OnSession<ReturnLocks> {
     ReturnLocksOp(Command command, ReturnLocks op) {
-      super(command, op, FeatureLevel.RELEASE_0_4, READERS, FREES);
+      super(command, op, READERS, FREES);
     }
 
     @Override
@@ -280,7 +278,7 @@ final class SessionOperations {
 
   static final class ExpireLocksOp extends NodeOperation.Bookkeeping<ExpireLocks> {
     ExpireLocksOp(Command command, ExpireLocks op) {
-      super(command, op, FeatureLevel.LOCKS);
+      super(command, op);
     }
 
     @Override
@@ -300,7 +298,7 @@ final class SessionOperations {
 
     RetainOrphansOp(Command command, RetainOrphans op) {
       Set<Role> roles = op.getLowestBlock() == 0 ? READERS : WRITERS;
-      super(command, op, FeatureLevel.BEFORE_LEVELS, roles, FREES);
+      super(command, op, roles, FREES);
     }
 
     @Override
@@ -324,14 +322,7 @@ final class SessionOperations {
     private static final int SMALL_TRIMMED_ROWS_MAX = 256;
 
     ReapOrphansOp(Command command, ReapOrphans op) {
-      super(command, op, levelOf(op));
-    }
-
-    private static FeatureLevel levelOf(ReapOrphans op) {
-      if (op.getPartialUploadsCount() > 0 || op.getSmallStep()) {
-        return FeatureLevel.RELEASE_0_5;
-      }
-      return op.getSnapshots() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.BEFORE_LEVELS;
+      super(command, op);
     }
 
     @Override

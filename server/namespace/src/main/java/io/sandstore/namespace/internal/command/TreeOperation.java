@@ -3,7 +3,6 @@ package io.sandstore.namespace.internal.command;
 import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 
 import io.sandstore.host.Subject.Role;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.command.Charge.Growth;
@@ -31,14 +30,8 @@ abstract class TreeOperation<T> extends Operation<T> {
   final List<Location> trees;
 
   TreeOperation(
-      Command command,
-      T op,
-      FeatureLevel level,
-      Set<Role> roles,
-      Charge cost,
-      List<Location> trees,
-      Trait... traits) {
-    super(command, op, level, roles, cost, traits);
+      Command command, T op, Set<Role> roles, Charge cost, List<Location> trees, Trait... traits) {
+    super(command, op, roles, cost, traits);
     this.trees = trees;
   }
 
@@ -110,12 +103,11 @@ abstract class TreeOperation<T> extends Operation<T> {
     Replacing(
         Command command,
         T op,
-        FeatureLevel level,
         Set<Role> roles,
         Charge cost,
         List<Location> trees,
         Trait... traits) {
-      super(command, op, level, roles, cost, trees, traits);
+      super(command, op, roles, cost, trees, traits);
     }
 
     @Override

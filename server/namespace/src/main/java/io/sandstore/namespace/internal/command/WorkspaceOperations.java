@@ -3,7 +3,6 @@ package io.sandstore.namespace.internal.command;
 import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.BoundedWalk;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
@@ -54,7 +53,7 @@ final class WorkspaceOperations {
     CreateSnapshotOp(Command command, CreateSnapshot op) {
       Charge cost = copies(command);
       List<Location> trees = List.of(op.getDirectory());
-      super(command, op, FeatureLevel.RELEASE_0_3, WRITERS, cost, trees);
+      super(command, op, WRITERS, cost, trees);
     }
 
     @Override
@@ -86,9 +85,7 @@ final class WorkspaceOperations {
 
   static final class DeleteSnapshotOp extends TreeOperation<DeleteSnapshot> {
     DeleteSnapshotOp(Command command, DeleteSnapshot op) {
-      boolean keeps = op.getKeepAsBase() || op.getKeepForMs() != 0;
-      FeatureLevel level = keeps ? FeatureLevel.RELEASE_0_5 : FeatureLevel.RELEASE_0_3;
-      super(command, op, level, WRITERS, FREES, List.of());
+      super(command, op, WRITERS, FREES, List.of());
     }
 
     @Override
@@ -114,14 +111,7 @@ final class WorkspaceOperations {
     RestoreSnapshotOp(Command command, RestoreSnapshot op) {
       Charge cost = copies(command);
       List<Location> trees = List.of(op.getDirectory());
-      FeatureLevel level = op.hasAfter() ? FeatureLevel.RELEASE_0_4 : FeatureLevel.RELEASE_0_3;
-      if (op.hasUndelete() || op.getAwaitDeletion()) {
-        level = FeatureLevel.RELEASE_0_5;
-      }
-      if (!op.getSaveAs().isEmpty()) {
-        level = FeatureLevel.RELEASE_0_6;
-      }
-      super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
+      super(command, op, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
     @Override
@@ -209,8 +199,7 @@ final class WorkspaceOperations {
 
   static final class CloneTreeOp extends TreeOperation<CloneTree> {
     CloneTreeOp(Command command, CloneTree op) {
-      FeatureLevel level = op.getKeepBase() ? FeatureLevel.RELEASE_0_5 : FeatureLevel.RELEASE_0_3;
-      super(command, op, level, WRITERS, copies(command), List.of(op.getSource()));
+      super(command, op, WRITERS, copies(command), List.of(op.getSource()));
     }
 
     @Override
@@ -239,20 +228,7 @@ final class WorkspaceOperations {
     PromoteCloneOp(Command command, PromoteClone op) {
       Charge cost = copies(command);
       List<Location> trees = List.of(op.getWorkspace(), op.getSource());
-      FeatureLevel level =
-          op.getMerge() || op.hasPrepare() || op.hasPrepared()
-              ? FeatureLevel.RELEASE_0_4
-              : FeatureLevel.RELEASE_0_3;
-      if (op.getUndoable()
-          || op.getOnlyUndoably()
-          || !op.getChangesDigest().isEmpty()
-          || op.getDirectivesCount() > 0) {
-        level = FeatureLevel.RELEASE_0_5;
-      }
-      if (op.getWithoutSnapshot() || op.getWorkspaceInode() != 0) {
-        level = FeatureLevel.RELEASE_0_6;
-      }
-      super(command, op, level, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
+      super(command, op, WRITERS, cost, trees, Trait.COPIES_PERMISSIONS);
     }
 
     @Override
@@ -298,9 +274,7 @@ final class WorkspaceOperations {
 
   static final class DiscardCloneOp extends TreeOperation.Replacing<DiscardClone> {
     DiscardCloneOp(Command command, DiscardClone op) {
-      FeatureLevel level =
-          op.getPurge() || op.getInode() != 0 ? FeatureLevel.RELEASE_0_6 : FeatureLevel.RELEASE_0_3;
-      super(command, op, level, WRITERS, FREES, List.of(op.getWorkspace()));
+      super(command, op, WRITERS, FREES, List.of(op.getWorkspace()));
     }
 
     @Override
@@ -330,8 +304,7 @@ final class WorkspaceOperations {
     private static final int DETACHED_BYTES = 512;
 
     DeleteTreeOp(Command command, DeleteTree op) {
-      FeatureLevel level = op.getPurge() ? FeatureLevel.RELEASE_0_6 : FeatureLevel.RELEASE_0_5;
-      super(command, op, level, WRITERS, FREES, List.of(op.getLocation()));
+      super(command, op, WRITERS, FREES, List.of(op.getLocation()));
     }
 
     @Override
@@ -375,7 +348,7 @@ final class WorkspaceOperations {
     SetQuotaOp(Command command, SetQuota op) {
       // For a user's quota, the directory is the root.
       List<Location> trees = List.of(op.getDirectory());
-      super(command, op, FeatureLevel.RELEASE_0_3, ADMINS, adjusts(0), trees, Trait.SETS_QUOTA);
+      super(command, op, ADMINS, adjusts(0), trees, Trait.SETS_QUOTA);
     }
 
     @Override
@@ -409,7 +382,7 @@ final class WorkspaceOperations {
   static final class CopyTreeOp extends Operation<CopyTree> {
     CopyTreeOp(Command command, CopyTree op) {
       Charge cost = grows(TreeOperation.peakBytes(op.getBytesMax()));
-      super(command, op, FeatureLevel.TREE_COPIES, ADMINS, cost, Trait.GLOBAL);
+      super(command, op, ADMINS, cost, Trait.GLOBAL);
     }
 
     @Override

@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
 import io.sandstore.namespace.internal.table.Inode;
@@ -25,9 +24,7 @@ public final class Arrivals {
 
   /** Returns the inode to store after a command has given it a name or set its mtime. */
   public static Inode record(NamespaceState state, Inode inode) {
-    return state.level.includes(FeatureLevel.RELEASE_0_4)
-        ? inode.arrived(state.time.dateMs())
-        : inode;
+    return state.semantics().recordsArrivals() ? inode.arrived(state.time.dateMs()) : inode;
   }
 
   /**

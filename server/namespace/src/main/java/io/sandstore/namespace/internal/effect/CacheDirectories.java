@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
@@ -41,7 +40,7 @@ public final class CacheDirectories {
   }
 
   public boolean mayRemove(Inode directory) {
-    return state.level.includes(FeatureLevel.RELEASE_0_4)
+    return state.semantics().evictsDirectories()
         && directory.isDirectory()
         && !directory.has(Inode.EXEMPT)
         && state.tree.isEmpty(directory)

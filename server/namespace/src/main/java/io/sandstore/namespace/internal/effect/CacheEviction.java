@@ -4,7 +4,6 @@ import io.sandstore.namespace.CacheFiles;
 import io.sandstore.namespace.CacheFiles.CacheFile;
 import io.sandstore.namespace.CacheFiles.Page;
 import io.sandstore.namespace.CacheFiles.Position;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.namespace.internal.table.CacheMark;
@@ -154,7 +153,7 @@ public record CacheEviction(NamespaceState namespace, Names names) {
       return false;
     }
     CacheMark mark =
-        namespace.level.includes(FeatureLevel.RELEASE_0_3)
+        namespace.semantics().checksCacheOwners()
             ? rules.of(inode, directory)
             : rules.beforeLevel10(inode, directory);
     return expired ? mark.isOver(inode.ctimeMs(), namespace.time.dateMs()) : mark.evictable();

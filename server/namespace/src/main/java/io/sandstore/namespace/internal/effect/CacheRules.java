@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -109,7 +108,7 @@ final class CacheRules {
   }
 
   private boolean isRevoked(int uid) {
-    return state.level.includes(FeatureLevel.RELEASE_0_6) && state.accounts.wasGivenOut(uid);
+    return state.semantics().remembersRevokedUsers() && state.accounts.wasGivenOut(uid);
   }
 
   private Map<Integer, List<Account>> usersByUid() {

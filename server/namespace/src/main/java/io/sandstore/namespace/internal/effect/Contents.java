@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -61,7 +60,7 @@ public final class Contents {
       caller.require(inode, Access.WRITE, place.name());
     }
     inode.requireWritable();
-    if (namespace.isPosix()) {
+    if (namespace.semantics().isPosix()) {
       checkAttributes(op, inode);
       requireChange(op, inode, place.name());
     }
@@ -69,14 +68,12 @@ public final class Contents {
       inode = resize(inode, op.getSize());
     }
     boolean owner = op.hasUid() || op.hasGid();
-    if (owner && namespace.isPosix()) {
+    if (owner && namespace.semantics().isPosix()) {
       inode = withoutPrivileges(inode, caller.modeOfGiven(inode));
     }
     int uid = op.hasUid() ? op.getUid() : inode.uid();
     int gid = op.hasGid() ? op.getGid() : inode.gid();
-    if (uid != inode.uid()
-        && inode.uid() != 0
-        && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+    if (uid != inode.uid() && inode.uid() != 0 && namespace.semantics().checksCacheOwners()) {
       // A mark acts with its owner's rights, and the user who set it lacks those of the new owner.
       namespace.xattrs.disableCacheMark(inode.id());
     }
@@ -88,7 +85,7 @@ public final class Contents {
             op.hasAtimeMs() ? nanos(op.getAtimeNs()) : inode.atimeNs(),
             op.hasMtimeMs() ? op.getMtimeMs() : inode.mtimeMs(),
             op.hasMtimeMs() ? nanos(op.getMtimeNs()) : inode.mtimeNs());
-    if (namespace.isPosix()) {
+    if (namespace.semantics().isPosix()) {
       changed = changed.dated(op.getNowAtime(), op.getNowMtime(), namespace.time.dateMs());
     }
     if (op.hasMtimeMs() && changed.isRegular()) {
@@ -129,7 +126,7 @@ public final class Contents {
   }
 
   private int nanos(int nanos) {
-    return namespace.isPosix() ? nanos : 0;
+    return namespace.semantics().isPosix() ? nanos : 0;
   }
 
   /**
@@ -155,13 +152,13 @@ public final class Contents {
 
   private Inode changed(Inode inode, long from, long size, long timeMs) {
     Inode changed = resized(inode, size, timeMs);
-    if (from < inode.size() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+    if (from < inode.size() && namespace.semantics().countsOverwrites()) {
       changed = changed.overwritten(1);
     }
-    if (namespace.isPosix()) {
+    if (namespace.semantics().isPosix()) {
       changed = withoutPrivileges(changed, namespace.caller.modeOfWritten(inode));
     }
-    if (namespace.level.includes(FeatureLevel.OBJECTS)) {
+    if (namespace.semantics().dropsStaleChecksums()) {
       namespace.xattrs.values.remove(new Keys.Xattr(inode.id(), Xattrs.SUMS));
     }
     namespace.tree.inodes.put(inode.id(), changed);

@@ -1,9 +1,9 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.namespace.Semantics;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.state.Access;
-import io.sandstore.namespace.internal.state.TreeSemantics;
 import io.sandstore.namespace.internal.state.Xattrs;
 import io.sandstore.namespace.internal.table.CacheMark;
 import io.sandstore.namespace.internal.table.Inode;
@@ -60,14 +60,14 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top, boolean c
     return caller.isRoot() ? PRESERVE : new CopyRules(Owner.USER, Callers.ids(caller));
   }
 
-  public static CopyRules ofClone(TreeSemantics semantics, CloneTree op, Access caller) {
+  public static CopyRules ofClone(Semantics semantics, CloneTree op, Access caller) {
     return op.hasUid()
         ? new CopyRules(Owner.USER, new Access.Checked(op.getUid(), op.getGid(), List.of()))
         : of(caller).forClone(semantics);
   }
 
   /** A clone is no cache, and its promotion leaves the marks of the source as they are. */
-  public CopyRules forClone(TreeSemantics semantics) {
+  public CopyRules forClone(Semantics semantics) {
     return preserves() && semantics.narrowsCopies() ? new CopyRules(owner, user, top, false) : this;
   }
 
@@ -76,17 +76,17 @@ public record CopyRules(Owner owner, Access.Checked user, boolean top, boolean c
     return xattr.startsWith("system.") || xattr.equals(Keys.CACHE_MARK);
   }
 
-  public static CopyRules ofRestore(TreeSemantics semantics, Access caller) {
+  public static CopyRules ofRestore(Semantics semantics, Access caller) {
     return replacing(semantics, caller, Owner.RESTORER);
   }
 
-  public static CopyRules ofPromotion(TreeSemantics semantics, Access caller, TreeRecord clone) {
+  public static CopyRules ofPromotion(Semantics semantics, Access caller, TreeRecord clone) {
     return caller.isRoot() && clone.getReowned()
         ? ADOPT
         : replacing(semantics, caller, Owner.PROMOTER).forClone(semantics);
   }
 
-  private static CopyRules replacing(TreeSemantics semantics, Access caller, Owner owner) {
+  private static CopyRules replacing(Semantics semantics, Access caller, Owner owner) {
     return caller.isRoot() || !semantics.distinguishesReplacements()
         ? of(caller)
         : new CopyRules(owner, Callers.ids(caller));

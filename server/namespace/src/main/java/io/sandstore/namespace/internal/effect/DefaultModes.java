@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
@@ -22,7 +21,7 @@ final class DefaultModes {
 
   private boolean decides(int requested) {
     return (requested & NewModes.BY_DIRECTORY) != 0
-        && state.level.includes(FeatureLevel.RELEASE_0_6);
+        && state.semantics().derivesModesFromDirectories();
   }
 
   private boolean makesPrivate(int requested, Inode parent) {

@@ -7,7 +7,6 @@ import io.sandstore.lock.internal.FileLocks.Lapsed;
 import io.sandstore.lock.internal.FileLocks.Owner;
 import io.sandstore.lock.internal.FileLocks.Waiter;
 import io.sandstore.lock.internal.LockMessages;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Locks;
@@ -55,7 +54,7 @@ public record LockCommands(NamespaceState namespace) {
   }
 
   private LockState lock(LockFile op, Held lock) {
-    boolean deadlocks = namespace.level.includes(FeatureLevel.DEADLOCKS);
+    boolean deadlocks = namespace.semantics().detectsDeadlocks();
     Held wanted = deadlocks ? LockMessages.inParty(lock, op.getParty()) : lock;
     Locks locks = namespace.locks;
     return switch (op.getHow()) {
@@ -137,7 +136,7 @@ public record LockCommands(NamespaceState namespace) {
             nonces.put(id, session.nonce());
           }
         });
-    if (namespace.level.includes(FeatureLevel.RELEASE_0_5)) {
+    if (namespace.semantics().reclaimsLapsedLocks()) {
       nonces.forEach((id, nonce) -> namespace.locks.lapsed.lapse(id, nonce, this::ctimeOf));
     }
     namespace.sessions.expire(op.getUnusedSinceMs(), nonces::containsKey);

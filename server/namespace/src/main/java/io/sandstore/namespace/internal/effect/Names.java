@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -116,7 +115,7 @@ public final class Names {
 
   /** Nothing is there only if something may be made there. */
   private Tree.Place placeToOpen(Create op) {
-    boolean follow = !op.getExclusive() && !(op.getNoFollow() && namespace.isPosix());
+    boolean follow = !op.getExclusive() && !(op.getNoFollow() && namespace.semantics().isPosix());
     if (op.getNoCreate()) {
       Tree.Place place = tree.look(op.getLocation(), follow, namespace.caller);
       place.require();
@@ -146,7 +145,7 @@ public final class Names {
   }
 
   public Outcome mkdir(Mkdir op) {
-    int mode = namespace.isPosix() ? op.getMode() & MKDIR_MASK : op.getMode();
+    int mode = namespace.semantics().isPosix() ? op.getMode() & MKDIR_MASK : op.getMode();
     Tree.Place place = free(op.getLocation(), true);
     Inode charged =
         op.getQuotaOf() != 0 && objects.inForce() ? tree.open(op.getQuotaOf()) : place.directory();
@@ -161,7 +160,7 @@ public final class Names {
                 : created,
             op.getForParts()
                 && op.getQuotaOf() != 0
-                && namespace.level.includes(FeatureLevel.RELEASE_0_4));
+                && namespace.semantics().chargesPartsToTheirTarget());
     if (!op.getImplicit() || !objects.inForce()) {
       return made;
     }
@@ -173,7 +172,9 @@ public final class Names {
   public Outcome symlink(Symlink op) {
     String target = op.getTarget();
     int size =
-        namespace.isPosix() ? target.getBytes(StandardCharsets.UTF_8).length : target.length();
+        namespace.semantics().isPosix()
+            ? target.getBytes(StandardCharsets.UTF_8).length
+            : target.length();
     return make(
         op.getLocation(),
         new Inode.Draft(FileType.SYMLINK, 0777, op.getUid(), op.getGid(), target, size, 0));
@@ -237,7 +238,7 @@ public final class Names {
     }
     Inode.Draft draft = new Inode.Draft(FileType.REGULAR, op.getMode(), op.getUid(), op.getGid());
     Inode inode = draft(directory, draft).withLinks(0, nowMs());
-    if (!op.getResumeKey().isEmpty() && namespace.level.includes(FeatureLevel.RELEASE_0_5)) {
+    if (!op.getResumeKey().isEmpty() && namespace.semantics().keepsPartialUploads()) {
       return new PartialUploads(namespace).add(inode, op);
     }
     namespace.requireQuota(null, inode);
@@ -306,7 +307,7 @@ public final class Names {
   }
 
   private Inode published(Publish op, Inode file, Tree.Place place) {
-    boolean touches = op.getTouch() && namespace.level.includes(FeatureLevel.RELEASE_0_4);
+    boolean touches = op.getTouch() && namespace.semantics().touchesPublishedFiles();
     Inode dated = touches && file.links() == 0 ? file.withContent(file.size(), nowMs()) : file;
     Inode named = movedTo(withAnotherName(dated, place), place);
     return op.hasKeep() && objects.inForce() && file.links() == 0
@@ -351,13 +352,13 @@ public final class Names {
     int project = file.links() > 0 ? file.project() : place.directory().project();
     Inode named =
         file.withLinks(file.links() + 1, nowMs()).tagged(file.bits() & Inode.CLONED, project);
-    boolean moves = file.links() == 0 && namespace.level.includes(FeatureLevel.ACCOUNTS);
+    boolean moves = file.links() == 0 && namespace.semantics().tracksParentsOfFiles();
     return moves ? named.movedTo(place.directory().id(), nowMs()) : named;
   }
 
   /** Replaces a file with its successor that has one more name. */
   private void addName(Inode file, Inode named, Tree.Place place) {
-    if (namespace.level.includes(FeatureLevel.ACCOUNTS)) {
+    if (namespace.semantics().tracksParentsOfFiles()) {
       namespace.linked.follow(file);
     }
     tree.inodes.put(file.id(), named);
@@ -397,7 +398,7 @@ public final class Names {
    * @param inode 0 requires nothing
    */
   private void requireLinked(long inode) {
-    if (inode != 0 && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+    if (inode != 0 && namespace.semantics().checksLinkedInodes()) {
       Inode found = tree.inodes.get(inode);
       if (found == null || found.links() == 0) {
         throw new Refused(Errno.ESTALE, Reason.PUBLISH_REMOVED, inode);
@@ -418,10 +419,10 @@ public final class Names {
             && found.size() == expected.getSize()
             && found.mtimeMs() == expected.getMtimeMs()
             && found.mtimeNs() == expected.getMtimeNs();
-    if (expected.hasOverwrites() && namespace.level.includes(FeatureLevel.RELEASE_0_3)) {
+    if (expected.hasOverwrites() && namespace.semantics().countsOverwrites()) {
       same &= found.overwrites() == expected.getOverwrites();
     }
-    if (expected.getNoXattrs() && namespace.level.includes(FeatureLevel.RELEASE_0_5)) {
+    if (expected.getNoXattrs() && namespace.semantics().expectsNoXattrs()) {
       same &= !namespace.xattrs.hasAny(found.id());
     }
     if (!same) {
@@ -574,7 +575,7 @@ public final class Names {
 
   public Outcome rename(Rename op) {
     Tree.Place from = tree.resolve(op.getFrom(), false, namespace.caller);
-    if (!namespace.isPosix()) {
+    if (!namespace.semantics().isPosix()) {
       from.require();
     }
     Tree.Place to = tree.resolve(op.getTo(), false, namespace.caller);
@@ -584,7 +585,7 @@ public final class Names {
     if (onlyFile && !moved.isRegular()) {
       throw new Refused(Errno.EEXIST, Reason.NAME_NOT_REGULAR, from.name());
     }
-    if (namespace.isPosix()) {
+    if (namespace.semantics().isPosix()) {
       checkRename(op, from, moved, to);
     } else {
       checkNotInto(moved, to);

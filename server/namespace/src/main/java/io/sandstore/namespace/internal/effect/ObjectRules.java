@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
@@ -35,7 +34,7 @@ public final class ObjectRules {
   }
 
   boolean inForce() {
-    return state.level.includes(FeatureLevel.RELEASE_0_3);
+    return state.semantics().hasObjectRules();
   }
 
   /** Tells the client that its request took effect. */
@@ -52,7 +51,7 @@ public final class ObjectRules {
     Access caller = state.caller;
     Optional<Inode> replaced = replaced(place, keep);
     boolean replacesLink =
-        state.level.includes(FeatureLevel.RELEASE_0_6)
+        state.semantics().keepsPermissionsThroughLinks()
             && place.inode().filter(Inode::isSymlink).isPresent();
     if (replacesLink) {
       try {
@@ -94,7 +93,7 @@ public final class ObjectRules {
 
   /** Pins a file that has no cache mark if it replaces a pinned one, so that it is not evicted. */
   void keepPin(Inode file, Tree.Place place, KeepPermissions keep) {
-    if (state.level.includes(FeatureLevel.RELEASE_0_4)
+    if (state.semantics().keepsPins()
         && !state.xattrs.marked.isEmpty()
         && state.xattrs.cacheMark(file.id()).isEmpty()
         && replaced(place, keep)
@@ -115,7 +114,7 @@ public final class ObjectRules {
   /** Checks {@code Publish.unless_file}, which keeps an object from getting a file at each name. */
   void requireNoOtherFile(Publish op) {
     if (op.hasUnlessFile()
-        && state.level.includes(FeatureLevel.RELEASE_0_4)
+        && state.semantics().checksOtherName()
         && leadsToFile(op.getUnlessFile())) {
       throw new Refused(Errno.EEXIST, Reason.PUBLISH_OTHER_NAME);
     }
@@ -149,8 +148,8 @@ public final class ObjectRules {
 
   /** Only an empty directory can be removed, so the accounts are not searched for any other. */
   private boolean wouldLoseGrant(Inode directory) {
-    return state.level.includes(FeatureLevel.RELEASE_0_4)
-        && (state.level.includes(FeatureLevel.RELEASE_0_5)
+    return state.semantics().keepsGrantedDirectories()
+        && (state.semantics().ignoresSnapshotsOfEmptyDirectories()
             ? BoundedWalk.count(state.tree, directory, 0) == 0 // Snapshots may go with it.
             : state.tree.isEmpty(directory))
         && new Bindings(state).isGranted(directory.id());

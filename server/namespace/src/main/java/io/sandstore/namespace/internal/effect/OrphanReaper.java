@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.state.Tree;
@@ -44,7 +43,7 @@ public final class OrphanReaper {
 
   /** Postpones the deletion of open files, which count toward quotas until they are closed. */
   public void retain(RetainOrphans op) {
-    boolean quotas = state.level.includes(FeatureLevel.RELEASE_0_3);
+    boolean quotas = state.semantics().chargesOpenOrphans();
     for (long id : op.getInodesList()) {
       deletedTreeOf(id)
           .filter(_ -> !op.getClosed() && mayRetain(tree.inode(id)))
@@ -98,7 +97,7 @@ public final class OrphanReaper {
       if (found != null && found.isDirectory()) {
         budget -= removeEntries(found, budget) + 1;
       } else {
-        if (state.isPosix()) {
+        if (state.semantics().isPosix()) {
           state.remove(inode); // First, so that a partly deleted file cannot be reopened.
         }
         budget -= state.extents.removeSome(inode, budget) + 1;
@@ -121,7 +120,7 @@ public final class OrphanReaper {
   }
 
   private int attributeWork(long inode) {
-    return state.level.includes(FeatureLevel.RELEASE_0_4) ? state.xattrs.of(inode).size() : 0;
+    return state.semantics().countsReapedXattrs() ? state.xattrs.of(inode).size() : 0;
   }
 
   /**

@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.NamespaceState;
 import io.sandstore.namespace.internal.table.Inode;
 import io.sandstore.namespace.internal.table.Keys;
@@ -153,9 +152,7 @@ public final class PartialUploads {
 
   private boolean isKept(long inode) {
     Long usedMs = state.orphans.get(inode);
-    return usedMs != null
-        && usedMs > state.time.ageMs()
-        && state.level.includes(FeatureLevel.RELEASE_0_5);
+    return usedMs != null && usedMs > state.time.ageMs() && state.semantics().keepsPartialUploads();
   }
 
   private ByteString markOf(long inode) {

@@ -1,7 +1,6 @@
 package io.sandstore.namespace.internal.effect;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.Changes;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -36,7 +35,7 @@ final class PrefixRules {
   }
 
   boolean inForce() {
-    return state.level.includes(FeatureLevel.RELEASE_0_5);
+    return state.semantics().hasPrefixRules();
   }
 
   /**
@@ -159,7 +158,7 @@ final class PrefixRules {
    * directory withholds. In a shared parent, the first writer owns a prefix.
    */
   private boolean keepsOutWriters(Inode directory, Inode parent) {
-    if (!state.level.includes(FeatureLevel.RELEASE_0_6)) {
+    if (!state.semantics().guardsClosedPrefixes()) {
       return false;
     }
     if (!isShared(parent)) {

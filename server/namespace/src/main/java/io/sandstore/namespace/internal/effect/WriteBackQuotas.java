@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.effect;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -52,9 +51,6 @@ public record WriteBackQuotas(NamespaceState state) {
       return Optional.empty();
     }
     boolean limited = !state.quotas.limits(directory.project(), uid).isEmpty();
-    if (limited && !state.level.includes(FeatureLevel.RELEASE_0_4)) {
-      return Optional.empty();
-    }
     return Optional.of(
         WriteBackTerms.newBuilder()
             .setProject(state.quotas.undissolved(directory.project()))

@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.fault;
 
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Semantics;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Outcome;
@@ -140,14 +141,14 @@ public final class StoredFaults {
 
   /** Returns the outcome of a command that was just applied, as a session stores it. */
   public static Outcome toStored(Outcome coded, FeatureLevel level) {
-    return level.includes(FeatureLevel.RELEASE_0_4)
+    return Semantics.of(level).storesFaultCodes()
         ? coded
         : convert(toResponse(coded, level), StoredFaults::toStoredText);
   }
 
   /** Returns the outcome of a command that was just applied, as a client receives it. */
   public static Outcome toResponse(Outcome coded, FeatureLevel level) {
-    return level.includes(FeatureLevel.RELEASE_0_4)
+    return Semantics.of(level).storesFaultCodes()
         ? fromStored(coded)
         : convert(coded, fault -> Reason.describe(fault, reason -> reason.first));
   }

@@ -58,9 +58,7 @@ final class AttributeDiff {
       if (!caller.isRoot() && (caller.owns(oldTop) || caller.may(oldTop, Access.WRITE))) {
         promotions.add(CopyRules.ofPromotion(state.semantics(), caller, clone));
       }
-      if (state.semantics().recordsOwners()) {
-        promotions.forEach(rules -> owners.put(rules, new PromotedOwners(state, clone, rules)));
-      }
+      promotions.forEach(rules -> owners.put(rules, new PromotedOwners(state, clone, rules)));
     }
   }
 
@@ -80,7 +78,7 @@ final class AttributeDiff {
   /** Compares the top directories, if a restore would change them. */
   Set<String> ofTops() {
     Set<String> found = new TreeSet<>();
-    if (history && state.semantics().restoresTop()) {
+    if (history) {
       CopyRules rules = CopyRules.PRESERVE.forTop();
       addPermissions(found, oldTop, newTop);
       addXattrs(found, rules.xattrs(state.xattrs, oldTop), rules.xattrs(state.xattrs, newTop));

@@ -2,7 +2,6 @@ package io.sandstore.namespace.internal.query;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.namespace.CacheStates;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
@@ -117,13 +116,12 @@ public final class CacheStateQuery {
       allowed |= caller.may(inode, bit) ? bit : 0;
     }
     allowed &= inode.has(Inode.READ_ONLY) ? ~Access.WRITE : allowed;
-    // A confined caller needs capabilities, which older nodes issue only for a layout query.
+    // A confined caller needs capabilities, which it gets only for a file that it may read.
     boolean readable = (allowed & Access.READ) != 0;
-    boolean getsCapabilities = readable && state.level.includes(FeatureLevel.RELEASE_0_5);
     boolean hasXattrs = state.xattrs.hasAny(inode.id());
     boolean hasLayout =
         inode.isRegular()
-            && (getsCapabilities || !(caller instanceof Confined))
+            && (readable || !(caller instanceof Confined))
             && Table.head(state.extents.of(inode.id()), EXTENTS_MAX + 1).size() <= EXTENTS_MAX;
     Answer.Builder answer =
         hasLayout

@@ -1,6 +1,5 @@
 package io.sandstore.namespace.internal.query;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.auth.Confined;
 import io.sandstore.namespace.internal.effect.Arrivals;
@@ -57,19 +56,13 @@ public final class Queries {
         case LOOKUP_RANGES -> lookupRanges(query.getLookupRanges(), caller);
         case READ_DIRECTORY ->
             new DirectoryQueries(namespace, caller).answer(query.getReadDirectory());
-        case READ_TREE -> {
-          requireLevel(FeatureLevel.RELEASE_0_5);
-          yield new DirectoryQueries(namespace, caller).answer(query.getReadTree());
-        }
+        case READ_TREE -> new DirectoryQueries(namespace, caller).answer(query.getReadTree());
         case CHECK_DELETION -> {
-          requireLevel(FeatureLevel.RELEASE_0_5);
           RecursiveDelete delete = new RecursiveDelete(namespace, caller, query.getCheckDeletion());
           yield Answer.newBuilder().setDeletion(delete.check()).build();
         }
-        case LIST_CLONE_CHANGES -> {
-          requireLevel(FeatureLevel.RELEASE_0_5);
-          yield CloneChangesQuery.answer(namespace, query.getListCloneChanges(), caller);
-        }
+        case LIST_CLONE_CHANGES ->
+            CloneChangesQuery.answer(namespace, query.getListCloneChanges(), caller);
         case LAYOUT -> withHoles(ask, layout(query.getLayout()));
         case READ_LINK -> readLink(query.getReadLink(), caller);
         case STAT_FS -> statFs(query.getStatFs(), caller);
@@ -132,7 +125,6 @@ public final class Queries {
   }
 
   private Answer lookupRanges(LookupRanges op, Access caller) {
-    requireLevel(FeatureLevel.RELEASE_0_3);
     Limits.checkCount("ranges", op.getRangesCount(), 1, Limits.LOOKUP_RANGES_MAX);
     Answer.Builder answer = Answer.newBuilder();
     for (LookupRanges.Range range : op.getRangesList()) {
@@ -194,20 +186,12 @@ public final class Queries {
     return Answer.newBuilder().setAttributes(inode.attributes()).setTarget(inode.target()).build();
   }
 
-  private void requireLevel(FeatureLevel needed) {
-    if (!namespace.level.includes(needed)) {
-      throw Refused.levelTooLow(namespace.level, needed);
-    }
-  }
-
   private Answer getXattr(GetXattr op, Access caller) {
-    requireLevel(FeatureLevel.POSIX);
     Inode inode = namespace.tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
     return Answer.newBuilder().setValue(namespace.xattrs.get(inode, op.getName(), caller)).build();
   }
 
   private Answer listXattrs(ListXattrs op, Access caller) {
-    requireLevel(FeatureLevel.POSIX);
     Inode inode = namespace.tree.find(op.getInode(), op.getLocation(), !op.getNoFollow(), caller);
     return Answer.newBuilder().addAllNames(namespace.xattrs.names(inode.id(), caller)).build();
   }

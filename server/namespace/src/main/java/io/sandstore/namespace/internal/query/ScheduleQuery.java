@@ -1,9 +1,7 @@
 package io.sandstore.namespace.internal.query;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.auth.Callers;
 import io.sandstore.namespace.internal.effect.BoundedWalk;
-import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.DirectoryPaths;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -29,9 +27,6 @@ final class ScheduleQuery {
   private ScheduleQuery() {}
 
   static Answer answer(NamespaceState state, ListSchedules op, Access caller) {
-    if (!state.level.includes(FeatureLevel.RELEASE_0_4)) {
-      throw Refused.levelTooLow(state.level, FeatureLevel.RELEASE_0_4);
-    }
     List<ScheduleRecord> page =
         state
             .schedules

@@ -1,11 +1,9 @@
 package io.sandstore.namespace.internal.query;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.effect.BoundedWalk;
 import io.sandstore.namespace.internal.effect.QuotaCommands;
 import io.sandstore.namespace.internal.effect.SnapshotDirectories;
 import io.sandstore.namespace.internal.effect.TreeVersion;
-import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.state.Access;
 import io.sandstore.namespace.internal.state.DirectoryPaths;
 import io.sandstore.namespace.internal.state.NamespaceState;
@@ -28,9 +26,6 @@ public final class TreeQueries {
 
   public static Answer answer(
       NamespaceState state, SnapshotSizes sizes, Query query, Access caller) {
-    if (!state.level.includes(FeatureLevel.RELEASE_0_3)) {
-      throw Refused.levelTooLow(state.level, FeatureLevel.RELEASE_0_3);
-    }
     return switch (query.getOpCase()) {
       case LIST_SNAPSHOTS -> listSnapshots(state, sizes, query.getListSnapshots(), caller);
       case DESCRIBE_TREE -> describe(state, query.getDescribeTree(), caller);

@@ -103,7 +103,9 @@ final class TreeCopies {
   private Inode make(Plan plan) {
     int[] links = new int[plan.found.size()]; // names elsewhere are not copied
     plan.names.forEach(name -> links[name.inode]++);
-    int flags = namespace.semantics().unnamedCopyFlags();
+    int flags =
+        (namespace.semantics().exemptsUnnamedCopies() ? Inode.EXEMPT : 0)
+            | (namespace.semantics().protectsUnnamedCopies() ? Inode.READ_ONLY : 0);
     long first = tree.nextInode;
     tree.nextInode += plan.found.size();
     for (int number = 0; number < plan.found.size(); number++) {

@@ -3,6 +3,7 @@ package io.sandstore.namespace.internal.state;
 import io.sandstore.host.Subject;
 import io.sandstore.host.Subject.Role;
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Semantics;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.table.FrozenMap;
@@ -124,7 +125,7 @@ public final class Accounts {
   }
 
   public Outcome set(SetAccount op, FeatureLevel level) {
-    boolean skipUsed = level.includes(FeatureLevel.RELEASE_0_3);
+    boolean skipUsed = Semantics.of(level).skipsUsedIds();
     Optional<Account> former = find(op.getAccount().getKindCase(), op.getAccount().getName());
     if (op.getRevoke()) {
       revoke(known(op.getAccount().getKindCase(), op.getAccount().getName()));
@@ -138,7 +139,7 @@ public final class Accounts {
     if (op.getRevoke()
         && uid != 0
         && !wasGivenOut(uid)
-        && level.includes(FeatureLevel.RELEASE_0_6)) {
+        && Semantics.of(level).remembersRevokedUsers()) {
       revokedUids.add(uid);
     }
     return Outcome.getDefaultInstance();

@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.state;
 
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Semantics;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.table.FrozenMap;
@@ -68,7 +69,7 @@ public final class Blocks {
   }
 
   public boolean canMove(FeatureLevel level) {
-    return whereabouts.movesBlocks() && level.includes(FeatureLevel.RELEASE_0_3);
+    return whereabouts.movesBlocks() && Semantics.of(level).movesBlocks();
   }
 
   /**

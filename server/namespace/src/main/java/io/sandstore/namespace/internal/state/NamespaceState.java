@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.state;
 
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Semantics;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
 import io.sandstore.namespace.internal.table.FrozenMap;
@@ -74,32 +75,27 @@ public final class NamespaceState {
     this.xattrs = new Xattrs(history.tables, tree);
     this.known = known;
     this.level = founded;
-    var generations =
-        new ExtentGenerations(history, () -> level.includes(FeatureLevel.RELEASE_0_5));
+    var generations = new ExtentGenerations(history, () -> semantics().mergesSharedExtents());
     this.extents = new Extents(history.tables, blocks, generations);
     tree.inodes.observe(this::inodeChanged);
     copies.observe(copyIndex::changed);
     blocks.spent.setLevel(founded);
     tree.format();
-    tree.setPosix(isPosix());
+    tree.setPosix(semantics().isPosix());
   }
 
   private void inodeChanged(@Nullable Inode before, @Nullable Inode after) {
     quotas.inodeChanged(before, after);
-    if (after != null && level.includes(FeatureLevel.RELEASE_0_4)) {
+    if (after != null && semantics().notesOwners()) {
       // A restored or copied file may belong to an account of another cluster.
       accounts.noteOwner(after.uid());
       accounts.noteOwner(after.gid());
     }
   }
 
-  /** Returns true if the features of {@link FeatureLevel#POSIX} are enabled. */
-  public boolean isPosix() {
-    return level.includes(FeatureLevel.POSIX);
-  }
-
-  public TreeSemantics semantics() {
-    return TreeSemantics.of(level);
+  /** Returns the rules by which commands apply at the current level. */
+  public Semantics semantics() {
+    return Semantics.of(level);
   }
 
   public void advanceTime(Batch batch) {
@@ -111,7 +107,7 @@ public final class NamespaceState {
   public void setLevel(FeatureLevel newLevel) {
     level = newLevel;
     blocks.spent.setLevel(newLevel);
-    tree.setPosix(isPosix());
+    tree.setPosix(semantics().isPosix());
   }
 
   /**
@@ -133,7 +129,7 @@ public final class NamespaceState {
 
   /** Returns true if the inode has no directory entry and its removal has not started. */
   public boolean isKeptOrphan(long inode) {
-    if (!isPosix()) {
+    if (!semantics().isPosix()) {
       return orphans.get(inode) != null;
     }
     Inode found = tree.inodes.get(inode);
@@ -244,17 +240,6 @@ public final class NamespaceState {
         + size.applyAsLong(linked.names)
         + size.applyAsLong(blocks.spent.ids)
         + size.applyAsLong(blocks.spent.bitmaps)
-        + size.applyAsLong(xattrs.values)
-        + extraOfEarlierReleases();
-  }
-
-  /** The state must also fit into the heap of a member that runs the release of its level. */
-  private long extraOfEarlierReleases() {
-    if (level.includes(FeatureLevel.RELEASE_0_5)) {
-      return 0;
-    }
-    return history.saved.rows.savedBytes()
-        + history.saved.index.savedBytes()
-        + (level.includes(FeatureLevel.RELEASE_0_4) ? 0 : xattrs.values.stored().savedBytes());
+        + size.applyAsLong(xattrs.values);
   }
 }

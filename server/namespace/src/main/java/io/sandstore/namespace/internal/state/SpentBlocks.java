@@ -1,6 +1,7 @@
 package io.sandstore.namespace.internal.state;
 
 import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Semantics;
 import io.sandstore.namespace.internal.table.FrozenMap;
 import io.sandstore.namespace.internal.table.Weights;
 import java.util.List;
@@ -23,7 +24,7 @@ public final class SpentBlocks {
   private boolean usesBitmaps;
 
   void setLevel(FeatureLevel level) {
-    usesBitmaps = level.includes(FeatureLevel.RELEASE_0_5);
+    usesBitmaps = Semantics.of(level).packsSpentBlocks();
   }
 
   public void add(long id) {

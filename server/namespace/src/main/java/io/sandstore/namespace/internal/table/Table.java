@@ -87,11 +87,6 @@ public interface Table<K extends Comparable<K>, V> {
   /** Returns what a row adds to {@link #liveBytes}. */
   long weight(K key, V value);
 
-  /** Returns how much more heap the rows take in a release that does not pack them. */
-  default long savedBytes() {
-    return 0;
-  }
-
   /** Copies the first rows of a range. A stream would count all of them first. */
   static <K, V> List<Map.Entry<K, V>> head(Map<K, V> range, int atMost) {
     List<Map.Entry<K, V>> head = new ArrayList<>();

@@ -15,13 +15,6 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
 
   private final Watchers<Keys.Xattr, ByteString> watchers = new Watchers<>();
   private Observer<ByteString> observer = (_, _) -> {};
-  private long savedBytes;
-
-  /** Returns how much more heap these attributes take in release 0.3.0. */
-  @Override
-  public long savedBytes() {
-    return savedBytes;
-  }
 
   @Override
   public @Nullable ByteString get(Keys.Xattr key) {
@@ -34,7 +27,6 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
     ByteString old = take(key); // The map would keep the old row as the key.
     XattrRow row = XattrRow.of(key, value);
     rows.put(row, row);
-    savedBytes += Weights.xattr(key, value) - row.weight();
     watchers.changed(key, old, value);
     observer.changed(old, value);
   }
@@ -49,12 +41,7 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
 
   private @Nullable ByteString take(Keys.Xattr key) {
     XattrRow row = rows.remove(XattrRow.at(key));
-    if (row == null) {
-      return null;
-    }
-    ByteString value = row.value();
-    savedBytes -= Weights.xattr(key, value) - row.weight();
-    return value;
+    return row == null ? null : row.value();
   }
 
   @Override
@@ -139,7 +126,6 @@ public final class XattrTable implements HeapTable<Keys.Xattr, ByteString> {
   @Override
   public void clear() {
     rows.clear();
-    savedBytes = 0;
   }
 
   @Override

@@ -50,7 +50,7 @@ class PackedTableTest {
       change(2000, 90);
       var expected = Table.head(model.all(), Integer.MAX_VALUE);
       assertThat(Table.head(table.all(), Integer.MAX_VALUE)).isEqualTo(expected);
-      assertThat(table.liveBytes() + table.savedBytes()).isEqualTo(model.liveBytes());
+      assertThat(table.liveBytes()).isPositive().isLessThan(model.liveBytes());
       table.freeze();
       List<Map.Entry<Saved.Key, Object>> frozen = new ArrayList<>();
       while (frozen.addAll(table.nextSlice(50))) {

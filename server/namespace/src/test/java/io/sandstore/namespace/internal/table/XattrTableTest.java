@@ -59,10 +59,10 @@ class XattrTableTest {
       assertThat(read).isEqualTo(frozen);
       change(model, random);
       assertThat(table.all()).containsExactlyEntriesOf(model);
-      assertThat(table.bytes() + table.savedBytes())
+      assertThat(table.bytes())
           .isEqualTo(
               model.entrySet().stream()
-                  .mapToLong(row -> Weights.xattr(row.getKey(), row.getValue()))
+                  .mapToLong(row -> XattrRow.of(row.getKey(), row.getValue()).weight())
                   .sum());
     }
   }

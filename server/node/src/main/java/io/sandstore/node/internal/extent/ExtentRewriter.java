@@ -1,7 +1,6 @@
 package io.sandstore.node.internal.extent;
 
 import io.sandstore.host.Clock;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.internal.maintenance.PeriodicJob;
 import io.sandstore.replication.BackgroundBudget;
 import io.sandstore.replication.BackgroundBudget.Work;
@@ -88,7 +87,7 @@ public final class ExtentRewriter extends PeriodicJob {
   protected void step() throws InterruptedException {
     boolean failed = false;
     try {
-      if (active.getAsBoolean() && extents.supports(FeatureLevel.MERGE)) {
+      if (active.getAsBoolean()) {
         merges.step();
       }
     } catch (IOException | RuntimeException | Error e) {
@@ -96,10 +95,10 @@ public final class ExtentRewriter extends PeriodicJob {
       failed = true;
     }
     // Also after a failure: on a full disk, only compaction can free space.
-    if (active.getAsBoolean() && extents.supports(FeatureLevel.RELEASE_0_3)) {
+    if (active.getAsBoolean()) {
       compactions.step();
     }
-    if (active.getAsBoolean() && extents.supports(FeatureLevel.RELEASE_0_4)) {
+    if (active.getAsBoolean()) {
       packs.step();
     }
     if (failed) {

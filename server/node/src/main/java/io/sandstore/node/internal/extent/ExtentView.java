@@ -1,11 +1,9 @@
 package io.sandstore.node.internal.extent;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Namespace.BlockUse;
 import io.sandstore.namespace.Namespace.Piece;
 import io.sandstore.namespace.internal.check.SharingView;
-import io.sandstore.namespace.internal.state.ExtentGenerations;
 import io.sandstore.namespace.internal.state.Moments;
 import io.sandstore.namespace.internal.table.Keys;
 import io.sandstore.replication.BlockPlane;
@@ -26,10 +24,6 @@ public final class ExtentView {
   public ExtentView(Namespace namespace) {
     this.namespace = namespace;
     this.sharing = namespace.scans().sharing();
-  }
-
-  boolean supports(FeatureLevel level) {
-    return namespace.level().includes(level);
   }
 
   /** Returns true if a block with these holders has all its replicas. */
@@ -90,12 +84,9 @@ public final class ExtentView {
             .anyMatch(use -> use.references() > block.extents());
   }
 
-  /** Returns an extent's generation, or {@link PiecesToMerge#FIXED} if a merge would save it. */
+  /** Returns an extent's generation, which limits the extents that it may be merged with. */
   long generation(Piece piece) {
-    long generation = sharing.generation(new Keys.Offset(piece.inode(), piece.offset()));
-    return generation == ExtentGenerations.PRIVATE || supports(FeatureLevel.RELEASE_0_5)
-        ? generation
-        : PiecesToMerge.FIXED;
+    return sharing.generation(new Keys.Offset(piece.inode(), piece.offset()));
   }
 
   boolean mayBeCopied(Piece piece) {

@@ -3,7 +3,6 @@ package io.sandstore.node.internal.lease;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.namespace.CacheStates;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.LeaseView;
 import io.sandstore.rpc.internal.Waits;
@@ -153,10 +152,6 @@ public final class CacheLeases {
         .build();
   }
 
-  private boolean acceptsCompounds() {
-    return namespace.level().includes(FeatureLevel.RELEASE_0_3);
-  }
-
   private static boolean isOneName(Location location) {
     return location.getBase() != 0
         && !location.getPath().isEmpty()
@@ -227,7 +222,7 @@ public final class CacheLeases {
   }
 
   private Header.Builder with(Header.Builder response, Optional<CacheUpdate.Builder> update) {
-    update.ifPresent(present -> response.setCacheUpdate(present.setCompounds(acceptsCompounds())));
+    update.ifPresent(present -> response.setCacheUpdate(present.setCompounds(true)));
     return response;
   }
 }

@@ -2,7 +2,6 @@ package io.sandstore.node.internal.lease;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.LeaseView;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Ask;
@@ -74,7 +73,6 @@ record ExclusiveGrants(Clock clock, LeaseView namespace, Leases leases, boolean 
   private boolean isPossible(Ask ask) {
     return ask.getCache().getExclusive()
         && answersAllQueries
-        && namespace.level().includes(FeatureLevel.RELEASE_0_3)
         && ask.hasCredentials()
         && ask.getQuery().getAccess().getMask() == WRITE_AND_SEARCH;
   }

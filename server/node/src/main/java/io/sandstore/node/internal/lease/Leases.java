@@ -3,7 +3,6 @@ package io.sandstore.node.internal.lease;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.LeaseView;
 import io.sandstore.namespace.internal.command.Operations;
@@ -63,7 +62,6 @@ public final class Leases {
   private final Clock clock;
   private final CommandLog log;
   private final LeaseView namespace;
-  private final FeatureLevel firstLevel;
   private final CacheLeaseTable cacheTable;
 
   /** Commands are looked at. */
@@ -110,15 +108,11 @@ public final class Leases {
   private boolean awaited;
   private CompletableFuture<Boolean> moved = new CompletableFuture<>();
 
-  /**
-   * @param firstLevel the feature level from which on clients may keep something
-   */
-  public Leases(Host host, CommandLog log, LeaseView namespace, FeatureLevel firstLevel) {
+  public Leases(Host host, CommandLog log, LeaseView namespace) {
     this.host = host;
     this.clock = host.clock();
     this.log = log;
     this.namespace = namespace;
-    this.firstLevel = firstLevel;
     this.cacheTable = new CacheLeaseTable(namespace::scopes, () -> host.random().nextLong());
   }
 
@@ -441,8 +435,7 @@ public final class Leases {
    * leased. From now on every command passes through the {@link #cacheTable}.
    */
   Optional<CacheLeaseTable.Ticket> ticket() {
-    OptionalLong until =
-        namespace.level().includes(firstLevel) ? log.promise() : OptionalLong.empty();
+    OptionalLong until = log.promise();
     if (until.isEmpty()) {
       return Optional.empty();
     }

@@ -3,7 +3,6 @@ package io.sandstore.node.internal.maintenance;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.namespace.internal.state.Sessions;
 import io.sandstore.replication.Cluster;
@@ -209,11 +208,7 @@ public final class Housekeeping extends PeriodicJob {
   }
 
   private ReapOrphans.Builder reapStep(Deadline smallUntil) {
-    return ReapOrphans.newBuilder()
-        .setSmallStep(
-            namespace.isOnDisk()
-                && namespace.featureLevel() >= FeatureLevel.RELEASE_0_5.number()
-                && !smallUntil.passed());
+    return ReapOrphans.newBuilder().setSmallStep(namespace.isOnDisk() && !smallUntil.passed());
   }
 
   private void expireSessions() throws IOException, InterruptedException {

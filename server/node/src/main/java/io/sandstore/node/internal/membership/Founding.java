@@ -478,7 +478,7 @@ public final class Founding {
         replies.stream().mapToInt(ProbeReply::getKnownLevel).reduce(known.number(), Math::min);
     Configuration founders =
         Configurations.founders(members).toBuilder().setLevel(Math.max(0, level)).build();
-    if (profile.isResizable() && level >= FeatureLevel.RELEASE_0_3.number()) {
+    if (profile.isResizable()) {
       founders = VoterRules.bootstrap(described(founders, replies));
     }
     String clusterId;

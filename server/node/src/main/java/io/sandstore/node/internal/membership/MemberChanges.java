@@ -37,9 +37,9 @@ public record MemberChanges(
     BlockPlane blocks,
     StatusPoll<List<NodeStatus>> allNodes) {
 
-  /** Returns true if both the profile and the feature level allow nodes to come and go. */
+  /** Returns true if the profile allows nodes to come and go. */
   public boolean isResizable() {
-    return config.profile().isResizable() && namespace.level().includes(FeatureLevel.RELEASE_0_3);
+    return config.profile().isResizable();
   }
 
   /**
@@ -64,8 +64,8 @@ public record MemberChanges(
       peers.call(name, forward, deadline);
       return;
     }
-    if (config.profile().isResizable()) {
-      commands.readBarrier(deadline); // The level may have risen in entries not applied yet.
+    if (isResizable()) {
+      commands.readBarrier(deadline); // The census below must be current.
     }
     if (listed && !isResizable() && !join.getUpdate()) {
       commands.join(join.getName(), join.getMemberId(), deadline);
@@ -143,8 +143,7 @@ public record MemberChanges(
       commands.readBarrier(deadline);
       MemberControl control = control();
       if (request.getAction() == ChangeMembers.Action.CHANGE_PROFILE) {
-        ProfileRules rules =
-            new ProfileRules(config.profile(), namespace.level(), allNodes.get(deadline));
+        ProfileRules rules = new ProfileRules(config.profile(), allNodes.get(deadline));
         control.change(roster -> rules.apply(roster.members(), request), deadline);
         return;
       }
@@ -166,15 +165,9 @@ public record MemberChanges(
   }
 
   private MemberControl control() throws PosixException {
-    if (!config.profile().isResizable()) {
-      throw new PosixException(
-          Errno.EOPNOTSUPP, "profile " + config.profile().name() + " has a fixed membership");
-    }
     if (!isResizable()) {
       throw new PosixException(
-          Errno.EOPNOTSUPP,
-          "changing the members needs feature level %d, but the cluster is at %d: finish the upgrade first"
-              .formatted(FeatureLevel.RELEASE_0_3.number(), namespace.level().number()));
+          Errno.EOPNOTSUPP, "profile " + config.profile().name() + " has a fixed membership");
     }
     return commands.memberControl().orElseThrow();
   }

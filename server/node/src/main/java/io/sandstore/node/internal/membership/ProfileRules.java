@@ -1,7 +1,5 @@
 package io.sandstore.node.internal.membership;
 
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.replication.Format;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.ChangeMembers;
@@ -23,7 +21,7 @@ import java.util.TreeSet;
  * @param running this node's profile
  * @param nodes the status of the nodes that responded
  */
-public record ProfileRules(Profile running, FeatureLevel level, List<NodeStatus> nodes) {
+public record ProfileRules(Profile running, List<NodeStatus> nodes) {
 
   /** What the JVM (276 MiB) and RocksDB (192 MiB) take outside the heap with default settings. */
   static final long SPARE_MEMORY_BYTES = 468L << 20;
@@ -63,12 +61,6 @@ public record ProfileRules(Profile running, FeatureLevel level, List<NodeStatus>
           Errno.EPERM,
           "cannot change to profile %s: a cluster changes its profile only once, and this one chose %s"
               .formatted(target.id(), recorded));
-    }
-    if (!Format.IDENTITY_V2.isAllowedAt(level.number())) {
-      throw new PosixException(
-          Errno.EOPNOTSUPP,
-          "changing the profile needs feature level %d, but the cluster is at %d: finish the upgrade first (sandstore finalize)"
-              .formatted(FeatureLevel.RELEASE_0_4.number(), level.number()));
     }
     requireConvertible(target);
     List<NodeStatus> all = new ArrayList<>();

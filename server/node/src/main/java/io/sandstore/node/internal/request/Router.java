@@ -4,7 +4,6 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.command.Operation;
@@ -180,7 +179,7 @@ public final class Router implements Cluster {
     Supplier<Header.Builder> forward =
         () -> {
           Ask.Builder on = ask.toBuilder().setForwarded(true);
-          return Header.newBuilder().setAsk(leased ? on : on.clearFirstBytes().clearKeeper());
+          return Header.newBuilder().setAsk(leased ? on : on.clearFirstBytes());
         };
     Deadline limit =
         othersAnswer && !ask.getQuery().hasWatch()
@@ -280,7 +279,7 @@ public final class Router implements Cluster {
               .build();
     }
     locks.recallFor(command, deadline);
-    proposed = withCaller(toppedUp(proposed, deadline), mutate, deadline);
+    proposed = withCaller(toppedUp(proposed, deadline), mutate);
     AtomicReference<Touched> touched = new AtomicReference<>(Touched.NOTHING);
     Admission.Proposer recalling =
         admitted -> leases.propose(admitted, mutate, deadline, touched::set);
@@ -311,16 +310,8 @@ public final class Router implements Cluster {
     }
   }
 
-  /** Below the level the log must not hold what members of an older release do not know. */
-  private Command withCaller(Command command, Mutate mutate, Deadline deadline)
-      throws IOException, InterruptedException {
-    if (!mutate.hasCredentials()) {
-      return command;
-    }
-    if (!namespace.level().includes(FeatureLevel.POSIX)) {
-      log.readBarrier(deadline); // it may have risen in a part of the log that is not applied yet
-    }
-    return namespace.level().includes(FeatureLevel.POSIX)
+  private static Command withCaller(Command command, Mutate mutate) {
+    return mutate.hasCredentials()
         ? command.toBuilder().setCredentials(mutate.getCredentials()).build()
         : command;
   }

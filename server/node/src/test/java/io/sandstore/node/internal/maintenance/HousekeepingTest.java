@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.Clock;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.internal.ExpiryView;
 import io.sandstore.node.Build;
 import io.sandstore.replication.Catalog;
@@ -20,7 +19,6 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The size of trimming and reaping steps, each of which takes one virtual second here. */
@@ -29,7 +27,6 @@ class HousekeepingTest {
       Map.of("SANDSTORE_NAME", "a", "SANDSTORE_MEMBERS", "a=h:1", "SANDSTORE_DATA_DIR", "/d");
 
   private final List<Boolean> small = new ArrayList<>();
-  private FeatureLevel level = FeatureLevel.RELEASE_0_5;
   private boolean onDisk = true;
   private boolean primary = true;
   private boolean trims = true;
@@ -62,11 +59,9 @@ class HousekeepingTest {
     assertThat(small).containsExactly(true);
   }
 
-  @ParameterizedTest
-  @CsvSource({"false, RELEASE_0_5", "true, RELEASE_0_4"})
-  void stepsAreFullOnTheHeapAndBelowLevel12(boolean disk, FeatureLevel current) throws Exception {
-    onDisk = disk;
-    level = current;
+  @Test
+  void stepsAreFullOnTheHeap() throws Exception {
+    onDisk = false;
 
     removeBacklog(job(), 1);
 
@@ -89,7 +84,7 @@ class HousekeepingTest {
                 method.isDefault() ? InvocationHandler.invokeDefault(self, method, args) : nanos);
     Cluster cluster = proxy(Cluster.class, (_, _, args) -> apply((Command) args[0]));
     Catalog catalog = proxy(Catalog.class, (_, method, _) -> read(method.getName()));
-    Build build = new Build(level, Duration.ZERO);
+    Build build = Build.THIS;
     UpgradeOutlook outlook = new UpgradeOutlook(clock, Duration.ZERO);
     return new Housekeeping(
         clock,
@@ -97,14 +92,13 @@ class HousekeepingTest {
         proxy(CommandLog.class, (_, _, _) -> primary),
         proxy(ExpiryView.class, (_, method, _) -> read(method.getName())),
         new BlockHolds(clock),
-        new LevelRaise(clock, cluster, catalog, () -> level, build, outlook),
+        new LevelRaise(clock, cluster, catalog, build::known, build, outlook),
         NodeConfig.of(SETTINGS),
         () -> false);
   }
 
   private Object read(String method) {
     return switch (method) {
-      case "featureLevel" -> level.number();
       case "isOnDisk" -> onDisk;
       case "ageMs", "blockFloor" -> 0L;
       case "expiredSnapshots", "dueSchedules" -> List.of();

@@ -3,7 +3,6 @@ package io.sandstore.node.internal.membership;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.ChangeMembers;
@@ -33,7 +32,6 @@ class ProfileRulesTest {
           .build();
 
   private final List<NodeStatus.Builder> nodes = new ArrayList<>(List.of(node(1), node(2)));
-  private FeatureLevel level = FeatureLevel.newest();
   private Configuration members = MEMBERS;
   private boolean memoryAdded;
 
@@ -61,7 +59,7 @@ class ProfileRulesTest {
             .setMemoryAdded(memoryAdded)
             .build();
     List<NodeStatus> all = nodes.stream().map(NodeStatus.Builder::build).toList();
-    return new ProfileRules(from, level, all).apply(members, request);
+    return new ProfileRules(from, all).apply(members, request);
   }
 
   private Configuration change(String from, String to) throws PosixException {
@@ -94,11 +92,9 @@ class ProfileRulesTest {
   }
 
   @Test
-  void needsTheFeatureLevelAndEveryMember() {
+  void needsEveryMember() {
     nodes.removeLast();
     assertThatThrownBy(() -> change("raft", "large")).hasMessageContaining("n2 is down");
-    level = FeatureLevel.RELEASE_0_3;
-    assertThatThrownBy(() -> change("raft", "large")).hasMessageContaining("feature level 11");
   }
 
   @Test

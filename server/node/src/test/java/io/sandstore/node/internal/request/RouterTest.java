@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sandstore.block.HolderMask;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.internal.admission.Admission;
 import io.sandstore.node.internal.admission.Budget;
@@ -91,7 +90,7 @@ class RouterTest {
         new UpgradeOutlook(host.clock(), Duration.ofHours(1)),
         new CacheUses(host.clock()),
         false,
-        new Leases(host, log, namespace.leases(), FeatureLevel.newest()));
+        new Leases(host, log, namespace.leases()));
   }
 
   @Test

@@ -58,11 +58,10 @@ class LeasesUnderWayTest {
           new NoBlocks(),
           new HolderMask(),
           FeatureLevel.newest(),
-          FeatureLevel.BASE,
+          FeatureLevel.FLOOR,
           Optional.empty());
 
   private final List<Waiting> inLog = new ArrayList<>();
-  private FeatureLevel from = FeatureLevel.BASE;
   private boolean applies = true;
   private Duration promiseTakes = Duration.ZERO;
   private Runnable beforeGrant = () -> {};
@@ -92,7 +91,7 @@ class LeasesUnderWayTest {
     Simulated.run(
         machine -> {
           host = machine;
-          leases = new Leases(host, log(), namespace.leases(), from);
+          leases = new Leases(host, log(), namespace.leases());
           caches = new CacheLeases(host.clock(), namespace.leases(), leases, true);
           namespace.configure(
               Configuration.newBuilder()
@@ -246,18 +245,6 @@ class LeasesUnderWayTest {
           caches.renew(done, host.clock().deadline(MOMENT));
           pause(MOMENT);
           assertThat(inLog).hasSize(1);
-        });
-  }
-
-  /** Others could take over earlier than promised. */
-  @Test
-  void nobodyGetsALeaseWhileAMemberMayBeOfAReleaseThatKeepsNoPromises() throws Exception {
-    from = FeatureLevel.newest();
-    with(
-        machine -> {
-          assertThat(getsLease()).isFalse();
-          propose(raiseLevel());
-          assertThat(getsLease()).isTrue();
         });
   }
 

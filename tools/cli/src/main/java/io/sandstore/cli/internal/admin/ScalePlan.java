@@ -46,8 +46,8 @@ public record ScalePlan(
     if (view.source().getVotersWanted() == 0) {
       throw new PosixException(
           Errno.EOPNOTSUPP,
-          "the members are fixed with profile '%s' at feature level %d: scaling needs a Raft profile and level 10 (see 'sandstore finalize')"
-              .formatted(view.source().getProfile(), view.source().getFeatureLevel()));
+          "the members are fixed with profile '%s': scaling needs a Raft profile and a running cluster"
+              .formatted(view.source().getProfile()));
     }
   }
 

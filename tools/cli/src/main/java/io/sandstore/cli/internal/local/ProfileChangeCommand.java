@@ -5,10 +5,7 @@ import io.sandstore.cli.internal.connection.Target;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
 import io.sandstore.devcluster.LocalCluster;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.replication.Profile;
-import io.sandstore.rpc.PosixException;
-import io.sandstore.wire.Errno;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -117,12 +114,6 @@ public final class ProfileChangeCommand implements Callable<Integer> {
   private String prepare(SandstoreClient client, MembershipProgress progress)
       throws IOException, InterruptedException {
     NodeStatus node = progress.current(Duration.ofSeconds(target.timeoutSeconds)).source();
-    if (node.getKnownLevel() < FeatureLevel.RELEASE_0_4.number()) {
-      throw new PosixException(
-          Errno.EOPNOTSUPP,
-          "cannot change the profile while %s runs release %s: upgrade to 0.4.0 first"
-              .formatted(node.getName(), node.getVersion()));
-    }
     // A deployment that restarts the nodes itself uses the name that it gave.
     String name = noWait ? requested : withReplicasOf(node.getProfile());
     Profile profile = Profile.named(name);
