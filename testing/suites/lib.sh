@@ -21,7 +21,11 @@ run_tagged() {
     "-Dtest=$classes" -Dsurefire.failIfNoSpecifiedTests=false "$@"
 }
 
-# build_release VERSION COMMIT: caches the release's jars, its AOT cache and its example extension.
+# Every release, oldest first, as VERSION=COMMIT. Only the last one rolls.
+RELEASES=(0.1.0=86897540 0.2.0=eb4f7c37 0.3.0=f833d8a3 0.4.0=21895bde 0.5.0=6e3fe511)
+
+# build_release VERSION COMMIT: caches the release's jars and its example extension. The previous release, which the
+# tests start many times, also gets its AOT cache.
 build_release() {
   local cache=target/releases/$1 build=target/releases/$1.build cli=cli
   [ ! -d "$cache" ] || return 0
@@ -34,8 +38,10 @@ build_release() {
   mkdir -p "$build/result"
   git archive "$2" | tar -x -C "$build"
   [ -d "$build/$cli" ] || cli=tools/cli
+  # Release 0.1.0 has no option that skips Error Prone, which takes most of its build.
+  [ "$1" != 0.1.0 ] || perl -ni -e 'print unless /-Xplugin:ErrorProne/' "$build/pom.xml"
   (cd "$build" && mvn -B -ntp -q -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl "$cli" -am package)
-  if [ -x "$build/tools/create-aot-caches.sh" ]; then
+  if [ "$1=$2" = "${RELEASES[-1]}" ]; then
     "$build/tools/create-aot-caches.sh" 0
     find "$build/$cli/target" -maxdepth 1 \( -name servers.aot -o -name '*.native' \) -exec mv {} "$build/result" ';'
   fi
@@ -45,10 +51,12 @@ build_release() {
   rm -rf "$build"
 }
 
-# build_releases [VERSIONS]: by default all.
+# build_releases [VERSION...]: by default the previous release.
+# shellcheck disable=SC2120 # most suites need only that one
 build_releases() {
-  local release
-  for release in 0.1.0=86897540 0.2.0=eb4f7c37 0.3.0=f833d8a3 0.4.0=21895bde 0.5.0=6e3fe511; do
-    [[ ${1:-all} != all && $1 != *"${release%=*}"* ]] || build_release "${release%=*}" "${release#*=}"
+  local version release
+  for version in "${@:-${RELEASES[-1]%=*}}"; do
+    release=$(printf '%s\n' "${RELEASES[@]}" | grep -F "$version=") || { echo "there is no release $version" >&2; return 64; }
+    build_release "$version" "${release#*=}"
   done
 }

@@ -1,12 +1,7 @@
 #!/usr/bin/env bash
-# Rolling upgrade from every earlier release, built from git history, and rollback to it (FROM=all, or versions).
-# Needs: git tar
-# Small: FROM=0.5.0
+# Opens the recorded clusters of every release, and rolls from the previous release, built from git history, and back.
+# Needs: git tar etcd
 . testing/suites/lib.sh
 
-build_releases "${FROM:-all}"
-for version in ${FROM:-}; do
-  [ "$version" = all ] || [ -d "target/releases/$version" ] || { echo "FROM: there is no release $version" >&2; exit 64; }
-done
-export FROM=${FROM:-all}
-run_tagged upgrade -pl :sandstore-integration,:sandstore-checks -am
+build_releases
+run_tagged upgrade -pl :sandstore-integration,:sandstore-checks -am '-Drecordings=.*'

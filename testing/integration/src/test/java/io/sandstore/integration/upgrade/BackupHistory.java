@@ -22,7 +22,6 @@ final class BackupHistory {
   private final String repository;
   private final Map<String, Map<String, String>> trees = new LinkedHashMap<>();
   private int restores;
-  private boolean latestHadLock;
 
   /** Creates the first backup, of a clone of {@code /data}. */
   BackupHistory(MixedCluster cluster, Release release, Path repository) throws Exception {
@@ -36,13 +35,10 @@ final class BackupHistory {
   void extend(Release release) throws Exception {
     String path = SOURCE + "/change-" + trees.size();
     TestCluster.write(cluster.client(), path, ClientProgram.content(path, CHANGE_BYTES));
-    // A release without locks must not reuse the last file, whose pack a prune may remove.
-    long files = latestHadLock && !release.locksBackups() ? 2 : 1;
-    latestHadLock = release.locksBackups();
     assertThat(backUp(release))
         .as("bytes that release %s added", release.version())
-        .isBetween(files * CHANGE_BYTES, NEW_BYTES_MAX);
-    assertThat(restore(release, "")).isEqualTo(TreeListing.of(cluster.client(), SOURCE, true));
+        .isBetween((long) CHANGE_BYTES, NEW_BYTES_MAX);
+    assertThat(restore(release, "")).isEqualTo(TreeListing.of(cluster.client(), SOURCE));
   }
 
   /** Checks the repository, and restores every backup. */
@@ -56,7 +52,7 @@ final class BackupHistory {
   /** Returns the number of bytes that the backup added to the repository. */
   private long backUp(Release release) throws Exception {
     String summary = cluster.run(release, "backup", "--json", SOURCE, repository);
-    trees.put(field(summary, "name"), TreeListing.of(cluster.client(), SOURCE, true));
+    trees.put(field(summary, "name"), TreeListing.of(cluster.client(), SOURCE));
     return Long.parseLong(field(summary, "new_bytes"));
   }
 
@@ -69,7 +65,7 @@ final class BackupHistory {
     } else {
       cluster.run(release, "restore", "--backup", name, repository, target);
     }
-    return TreeListing.of(cluster.client(), target, true);
+    return TreeListing.of(cluster.client(), target);
   }
 
   private static String field(String json, String name) {

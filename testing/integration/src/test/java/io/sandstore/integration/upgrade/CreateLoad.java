@@ -10,8 +10,8 @@ import java.util.EnumSet;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Creates empty files concurrently and prints the rate of each interval. Uses only the API of
- * release 0.1.0. The arguments are the seeds, the number of intervals and the seconds of each.
+ * Creates empty files concurrently and prints the rate of each interval. Uses only the API of the
+ * previous release. The arguments are the seeds, the number of intervals and the seconds of each.
  */
 final class CreateLoad {
 

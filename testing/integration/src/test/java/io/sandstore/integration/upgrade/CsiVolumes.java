@@ -29,11 +29,7 @@ final class CsiVolumes {
   private final MixedCluster cluster;
   private final SandstoreClient client;
   private final Path directory;
-  private final Map<String, String> inSnapshot;
   private final Map<String, String> inVolume;
-
-  /** Release 0.3.0 gives every volume a file limit, which must stay. */
-  private final long filesMax;
 
   private long capacity = MIB;
 
@@ -41,27 +37,40 @@ final class CsiVolumes {
     this.cluster = cluster;
     this.client = cluster.client();
     this.directory = directory;
-    this.filesMax = release.version().equals("0.3.0") ? 100_000 : Quotas.UNLIMITED;
-    try (CsiPlugin plugin = start(release)) {
-      plugin.create(volume("claim", capacity));
+    record(cluster, release, directory);
+    inVolume = TreeListing.of(client, CLAIM);
+    try (CsiPlugin plugin = start(cluster, release, directory)) {
+      createCopy(cluster, plugin);
+    }
+  }
+
+  /** Creates the volume and its snapshot, with the programs of a release only. */
+  static void record(MixedCluster cluster, Release release, Path directory) throws Exception {
+    try (CsiPlugin plugin = start(cluster, release, directory)) {
+      plugin.create(volume("claim", MIB));
       cluster.put(release, CLAIM + "/before");
-      inSnapshot = TreeListing.of(client, CLAIM, true);
       plugin.call(
           "Controller/CreateSnapshot",
           CreateSnapshotRequest.newBuilder().setSourceVolumeId("claim").setName("monday"),
           CreateSnapshotResponse.getDefaultInstance());
       cluster.put(release, CLAIM + "/after");
-      inVolume = TreeListing.of(client, CLAIM, true);
-      createCopy(plugin);
+    }
+  }
+
+  /** Checks that the current controller finds the volume and snapshot of {@link #record}. */
+  static void verifyRecorded(MixedCluster cluster, Path directory) throws Exception {
+    try (CsiPlugin plugin = start(cluster, Release.CURRENT, directory)) {
+      assertThat(plugin.create(volume("claim", MIB)).getCapacityBytes()).isEqualTo(MIB);
+      createCopy(cluster, plugin);
     }
   }
 
   /** Checks and expands the volume, and replaces the copy that the previous controller created. */
   void verifyAndExpand(Release release) throws Exception {
-    assertThat(TreeListing.of(client, CLAIM, true)).isEqualTo(inVolume);
-    verifyCopy();
+    assertThat(TreeListing.of(client, CLAIM)).isEqualTo(inVolume);
+    verifyCopy(client);
     SnapshotsAndQuotas.assertOverQuota(client, CLAIM + "/after", capacity);
-    try (CsiPlugin plugin = start(release)) {
+    try (CsiPlugin plugin = start(cluster, release, directory)) {
       assertThat(plugin.create(volume("claim", MIB)).getCapacityBytes()).isEqualTo(capacity);
       capacity += MIB;
       plugin.call(
@@ -71,28 +80,32 @@ final class CsiVolumes {
               .setCapacityRange(CapacityRange.newBuilder().setRequiredBytes(capacity)),
           ControllerExpandVolumeResponse.getDefaultInstance());
       assertThat(new Quotas(client).at(CLAIM))
-          .anyMatch(quota -> quota.bytesMax() == capacity && quota.filesMax() == filesMax);
+          .anyMatch(quota -> quota.bytesMax() == capacity && quota.filesMax() == Quotas.UNLIMITED);
 
       plugin.call("Controller/DeleteVolume", Reference.newBuilder().setId("copy"), CsiPlugin.EMPTY);
       assertThat(client.readdir(VOLUMES))
           .extracting(DirectoryPage.Entry::name)
           .containsExactly("claim");
-      createCopy(plugin);
+      createCopy(cluster, plugin);
     }
   }
 
-  private void createCopy(CsiPlugin plugin) throws Exception {
+  private static void createCopy(MixedCluster cluster, CsiPlugin plugin) throws Exception {
     var source =
         VolumeContentSource.newBuilder().setSnapshot(Reference.newBuilder().setId("monday"));
     plugin.create(volume("copy", MIB).setVolumeContentSource(source));
-    verifyCopy();
+    verifyCopy(cluster.client());
   }
 
-  private void verifyCopy() throws Exception {
-    assertThat(TreeListing.of(client, COPY, true)).isEqualTo(inSnapshot);
+  /** The snapshot has only the first of the volume's two files. */
+  private static void verifyCopy(SandstoreClient client) throws Exception {
+    Map<String, String> inSnapshot = TreeListing.of(client, CLAIM);
+    assertThat(inSnapshot.remove("/after")).isNotNull();
+    assertThat(TreeListing.of(client, COPY)).containsOnlyKeys("/before").isEqualTo(inSnapshot);
   }
 
-  private CsiPlugin start(Release release) throws Exception {
+  private static CsiPlugin start(MixedCluster cluster, Release release, Path directory)
+      throws Exception {
     Path socket = Files.createTempDirectory(directory, "csi").resolve("csi.sock");
     return new CsiPlugin(
         socket, release.command(cluster.environmentOf("admin"), "csi", socket.toString()));

@@ -3,15 +3,44 @@ package io.sandstore.integration.upgrade;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.DirectoryPage;
+import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.stream.IntStream;
 
 /** A client of one release that keeps writing, and must see no error, while nodes are replaced. */
 final class Load {
+
+  /** The numbers of files and subdirectories that a load has created in its directory. */
+  record Acknowledged(String directory, int files, int directories) {
+
+    /**
+     * Checks that each acknowledged write took effect exactly once.
+     *
+     * @param inFlight the number of further files that the journal may list
+     */
+    void verify(SandstoreClient client, int inFlight) throws IOException {
+      List<String> journal =
+          new String(TreeListing.read(client, directory + "/journal"), UTF_8).lines().toList();
+      assertThat(journal)
+          .hasSizeBetween(files, files + inFlight)
+          .isEqualTo(IntStream.range(0, journal.size()).mapToObj(Integer::toString).toList());
+      for (int number = 0; number < journal.size(); number++) {
+        byte[] actual = TreeListing.read(client, directory + "/" + number);
+        assertThat(Arrays.mismatch(actual, ClientProgram.loadContent(number)))
+            .as("first wrong byte of %s/%d", directory, number)
+            .isEqualTo(-1);
+      }
+      assertThat(client.readdir(directory))
+          .extracting(DirectoryPage.Entry::name)
+          .containsAll(IntStream.range(0, directories).mapToObj(n -> "directory-" + n).toList());
+    }
+  }
 
   private final MixedCluster cluster;
   private final String directory;
@@ -36,19 +65,23 @@ final class Load {
             .program(program.getName(), cluster.environmentOf("admin"), arguments));
   }
 
-  private int acknowledged() throws IOException {
-    return (int)
-        writer.output().lines().filter(line -> line.startsWith(ClientProgram.ACKNOWLEDGED)).count();
+  Acknowledged acknowledged() throws IOException {
+    return new Acknowledged(
+        directory, count(ClientProgram.ACKNOWLEDGED), count(ClientProgram.CREATED));
+  }
+
+  private int count(String prefix) throws IOException {
+    return (int) writer.output().lines().filter(line -> line.startsWith(prefix)).count();
   }
 
   /** Waits for four more acknowledged files. */
   void awaitProgress() throws Exception {
-    int goal = acknowledged() + 4;
+    int goal = acknowledged().files() + 4;
     cluster.await(
         "the load makes progress",
         () -> {
           writer.assertRunning();
-          return acknowledged() >= goal;
+          return acknowledged().files() >= goal;
         });
   }
 
@@ -58,20 +91,15 @@ final class Load {
       input.write('\n');
     }
     writer.awaitSuccess();
-    System.out.println(directory + ": " + acknowledged() + " files acknowledged");
+    System.out.println(acknowledged());
+  }
+
+  void kill() {
+    writer.close();
   }
 
   /** Checks, after {@link #stop}, that each acknowledged write took effect exactly once. */
   void verify() throws IOException {
-    int count = acknowledged();
-    byte[] journal = TreeListing.read(cluster.client(), directory + "/journal");
-    assertThat(new String(journal, UTF_8).lines().toList())
-        .isEqualTo(IntStream.range(0, count).mapToObj(Integer::toString).toList());
-    for (int number = 0; number < count; number++) {
-      byte[] actual = TreeListing.read(cluster.client(), directory + "/" + number);
-      assertThat(Arrays.mismatch(actual, ClientProgram.loadContent(number)))
-          .as("first wrong byte of %s/%d", directory, number)
-          .isEqualTo(-1);
-    }
+    acknowledged().verify(cluster.client(), 0);
   }
 }

@@ -6,6 +6,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.devcluster.LocalEtcd;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
@@ -22,9 +23,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -34,7 +37,6 @@ final class MixedCluster implements AutoCloseable {
 
   private static final Map<String, String> FREQUENT_SNAPSHOTS =
       Map.of("SANDSTORE_SNAPSHOT_MB", "1", "SANDSTORE_SEGMENT_MB", "4");
-  private static final int INLINE_BYTES = 60 << 10;
 
   private final Path directory;
   private final Map<String, String> settings;
@@ -58,7 +60,16 @@ final class MixedCluster implements AutoCloseable {
   static MixedCluster ofThree(Path directory, String profile) throws IOException {
     Map<String, String> settings = new HashMap<>(FREQUENT_SNAPSHOTS);
     settings.put("SANDSTORE_PROFILE", profile);
+    if (profile.equals("flash") || profile.equals("large")) {
+      settings.put("SANDSTORE_BLOCK_SEGMENT_MB", "8");
+    }
     return new MixedCluster(directory, 3, settings);
+  }
+
+  /** Returns three nodes of the profile {@code chain}, not started yet, that use this etcd. */
+  static MixedCluster ofChain(Path directory, LocalEtcd etcd) throws IOException {
+    return new MixedCluster(
+        directory, 3, Map.of("SANDSTORE_PROFILE", "chain", "SANDSTORE_ETCD", etcd.endpoint()));
   }
 
   String freeAddress() throws IOException {
@@ -118,11 +129,23 @@ final class MixedCluster implements AutoCloseable {
     run(release, "put", local.toString(), path);
   }
 
+  /** Starts the nodes that are not running, and waits until all are ready. */
   void startAll(Release release) throws Exception {
+    startAllExcept("", release);
+  }
+
+  void startAllExcept(String missing, Release release) throws Exception {
     for (String name : names()) {
-      start(name, release);
+      if (!name.equals(missing) && !nodes.containsKey(name)) {
+        start(name, release);
+      }
     }
     awaitReady();
+  }
+
+  /** Ends a node with SIGKILL. */
+  void kill(String name) {
+    nodes.remove(name).close();
   }
 
   private void start(String name, Release release) throws IOException {
@@ -180,7 +203,7 @@ final class MixedCluster implements AutoCloseable {
       ClientConfig config =
           ClientConfig.of(String.join(",", addresses.values()))
               .withTimeout(Duration.ofSeconds(60))
-              .withInlineBytes(INLINE_BYTES);
+              .withInlineBytes(ClientProgram.INLINE_BYTES);
       Optional<Certificates> admin = certificates("admin").map(Certificates::new);
       clients.add(new SandstoreClient(JvmHost.create(16, Telemetry.NONE, admin), config));
     }
@@ -202,6 +225,19 @@ final class MixedCluster implements AutoCloseable {
           return statuses.size() == nodes.size();
         });
     return statuses;
+  }
+
+  /** Returns the feature level, once all running nodes report the same one. */
+  int level() throws Exception {
+    Set<Integer> levels = new HashSet<>();
+    await(
+        "all nodes are at one feature level",
+        () -> {
+          levels.clear();
+          statuses().values().forEach(node -> levels.add(node.getFeatureLevel()));
+          return levels.size() == 1;
+        });
+    return levels.iterator().next();
   }
 
   /** A node that cannot read its log rejoins under a new id, which would hide a bad format. */
@@ -248,7 +284,7 @@ final class MixedCluster implements AutoCloseable {
           goal,
           () -> {
             for (int i = 0; i < 20; i++) {
-              file.write(ByteBuffer.allocate(INLINE_BYTES), 0);
+              file.write(ByteBuffer.allocate(ClientProgram.INLINE_BYTES), 0);
               file.fsync();
             }
             return reached.call();

@@ -7,12 +7,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs a profile that was compiled against an earlier release on a node of the current one. */
+/** Runs a profile that was compiled against the previous release on a node of the current one. */
 @Tag("long")
 @Tag("upgrade")
 class OldExtensionTest {
@@ -20,10 +19,9 @@ class OldExtensionTest {
   @TempDir(cleanup = CleanupMode.ON_SUCCESS)
   Path directory;
 
-  @ParameterizedTest
-  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0", "0.5.0"})
-  void extensionJarOfAReleaseServesTheClientOfThatRelease(String version) throws Exception {
-    Release old = Release.of(version);
+  @Test
+  void extensionJarOfThePreviousReleaseServesTheClientOfThatRelease() throws Exception {
+    Release old = Release.previous();
     try (MixedCluster cluster =
         new MixedCluster(directory, 1, Map.of("SANDSTORE_PROFILE", "toy"))) {
       Path jar = buildExtension(cluster, old);

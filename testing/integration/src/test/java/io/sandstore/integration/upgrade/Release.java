@@ -1,7 +1,6 @@
 package io.sandstore.integration.upgrade;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.devcluster.internal.JvmOptions;
 import java.io.File;
@@ -16,15 +15,20 @@ record Release(String version, String classPath) {
 
   private static final String HEAP = "-Xmx364m";
 
-  /** Filled by {@code build_releases} in {@code testing/suites/lib.sh}. */
-  private static final Path CACHE = Path.of("../../target/releases").toAbsolutePath().normalize();
+  static final Path CHECKOUT = Path.of("../..").toAbsolutePath().normalize();
 
-  /** Returns an earlier release, which must be built. Skips the test if FROM names only others. */
+  /** Filled by {@code build_releases} in {@code testing/suites/lib.sh}. */
+  private static final Path CACHE = CHECKOUT.resolve("target/releases");
+
+  /** Returns the one release from which a cluster can roll to this build, and back. */
+  static Release previous() {
+    return of("0.5.0");
+  }
+
+  /** Returns an earlier release, which must be built. */
   static Release of(String version) {
-    String selected = System.getenv().getOrDefault("FROM", "all");
-    assumeTrue(selected.equals("all") || selected.contains(version), "FROM is " + selected);
     Path lib = CACHE.resolve(version).resolve("lib");
-    assertThat(lib).as("release %s: run 'make test-long SUITE=upgrade'", version).isDirectory();
+    assertThat(lib).as("release %s: run build_releases", version).isDirectory();
     // JvmOptions finds the release's AOT cache by the name of this jar.
     File[] cli = lib.toFile().listFiles((_, name) -> name.matches("sandstore-cli-.*\\.jar"));
     return new Release(version, cli[0] + File.pathSeparator + lib + File.separator + "*");
@@ -43,11 +47,6 @@ record Release(String version, String classPath) {
   /** Release 0.1.0 has no TLS, and so no {@code --insecure} either. */
   boolean supportsTls() {
     return !version.equals("0.1.0");
-  }
-
-  /** From release 0.5.0 on, a running backup holds a lock in its repository. */
-  boolean locksBackups() {
-    return !List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0").contains(version);
   }
 
   /** Prepares {@code sandstore ARGUMENTS}, with the release's AOT cache if it has one. */

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Benchmarks concurrent creates on this build and on earlier releases, each on a fresh cluster that
+ * Benchmarks concurrent creates on this build and on the previous release, each on a fresh cluster that
  * its own {@code cluster up} starts, so with its own JVM options. Reports the rates and fails only
  * on errors.
  */
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("release-speed")
 class ReleaseSpeedTest {
 
-  private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
+  private static final Path ROOT = Release.CHECKOUT;
   private static final Release BUILD =
       new Release("current", ROOT.resolve("tools/cli/target/lib") + File.separator + "*");
   private static final int WINDOW_SECONDS = 20;
@@ -42,13 +42,14 @@ class ReleaseSpeedTest {
 
   @Test
   @Timeout(value = 1, unit = TimeUnit.DAYS) // each process has its own limit
-  void everyReleaseCreatesFilesWithoutErrors() throws Exception {
+  void bothReleasesCreateFilesWithoutErrors() throws Exception {
     assertThat(rounds).as("ROUNDS").isPositive();
     assertThat(intervals).as("INTERVALS").isGreaterThan(1);
     assertThat(intervalSeconds).as("INTERVAL_SECONDS").isPositive();
-    List<Release> releases = List.of(BUILD, Release.of("0.2.0"), Release.of("0.1.0"));
+    Release previous = Release.previous();
+    List<Release> releases = List.of(BUILD, previous);
     Runner runner =
-        new Runner(ResultFile.inCheckout(ROOT), "release-speed", directory, "0.2.0", "0.1.0");
+        new Runner(ResultFile.inCheckout(ROOT), "release-speed", directory, previous.version());
     runner.compare(new Rounds(0, rounds), releases, Release::version, this::record);
     Files.writeString(ROOT.resolve("target/release-speed.md"), runner.tables());
   }
@@ -76,12 +77,7 @@ class ReleaseSpeedTest {
           .isFalse();
     }
     try {
-      String dir = "--dir=" + data;
-      if (release.supportsTls()) {
-        sandstore(release, "cluster", dir, "up", "--insecure");
-      } else {
-        sandstore(release, "cluster", dir, "up");
-      }
+      sandstore(release, "cluster", "--dir=" + data, "up", "--insecure");
       return load(release);
     } finally {
       sandstore(release, "cluster", "--dir=" + data, "down", "--wipe");

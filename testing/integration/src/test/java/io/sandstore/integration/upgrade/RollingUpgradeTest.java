@@ -8,9 +8,9 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.devcluster.LocalEtcd;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.wire.Account;
-import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -25,13 +25,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import software.amazon.awssdk.services.s3.model.S3Object;
 
 /**
- * Upgrades real clusters of earlier releases under load, and rolls them back. A failed test keeps
- * its directory, which has the output of every process.
+ * Upgrades real clusters of the previous release under load, and rolls them back. A failed test
+ * keeps its directory, which has the output of every process.
  */
 @Tag("long")
 @Tag("upgrade")
@@ -43,38 +41,17 @@ class RollingUpgradeTest {
     FINALIZED
   }
 
+  private static final int PREVIOUS_LEVEL = FeatureLevel.FLOOR.number();
+
   @TempDir(cleanup = CleanupMode.ON_SUCCESS)
   Path directory;
 
+  private final Release old = Release.previous();
   private final List<Load> loads = new ArrayList<>();
 
-  @Test
-  void clusterOfRelease010KeepsItsDataThroughUpgradeSnapshotAndRollback() throws Exception {
-    Release old = Release.of("0.1.0");
-    try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
-      cluster.startAll(old);
-      Load.spawnProgram(cluster, old, "files").awaitSuccess();
-      verifyFiles(cluster.client());
-      Map<String, String> data = TreeListing.of(cluster.client(), "/data", false);
-      cluster.takeSnapshots();
-
-      roll(cluster, Release.CURRENT, old);
-      assertThat(cluster.statuses().values())
-          .allMatch(node -> node.getFeatureLevel() == 0 && node.getKnownLevel() > 0);
-      verifyOnEveryNode(cluster, data, false);
-      cluster.takeSnapshots();
-
-      roll(cluster, old, Release.CURRENT);
-      assertThat(cluster.statuses().values()).allMatch(node -> node.getKnownLevel() == 0);
-      verifyOnEveryNode(cluster, data, false);
-    }
-  }
-
   /** The file has too many extents for a directory lease to include its layout. */
-  @ParameterizedTest
-  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0", "0.5.0"})
-  void leasedReadsAreCurrentUnderAnOldAndANewPrimary(String version) throws Exception {
-    Release old = Release.of(version);
+  @Test
+  void leasedReadsAreCurrentUnderAnOldAndANewPrimary() throws Exception {
     try (MixedCluster cluster = MixedCluster.ofThree(directory, "read")) {
       cluster.startAll(old);
       cluster.replace("node-0", Release.CURRENT);
@@ -107,146 +84,125 @@ class RollingUpgradeTest {
     }
   }
 
-  /** Release 0.2.0 wrote version 3 of the snapshot at level 0, where release 0.1.0 needs 2. */
-  @Test
-  void snapshotsThatRelease020WroteAtLevelZeroOpenAndAreReplacedByOnesThat010Reads()
-      throws Exception {
-    Release first = Release.of("0.1.0");
-    try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
-      cluster.startAll(first);
-      Load.spawnProgram(cluster, first, "files").awaitSuccess();
-      Map<String, String> data = TreeListing.of(cluster.client(), "/data", false);
+  /**
+   * The previous release runs on data of the one before it, and has not finalized. The first new
+   * node raises the level to that of the previous release, which can therefore return.
+   */
+  @ParameterizedTest
+  @ValueSource(strings = {"0.4.0-raft", "0.5.0-large-level-11"})
+  void unfinalizedClusterRisesOneLevelAndCanStillRollBack(String name) throws Exception {
+    Recording recording = Recording.extract(name, directory);
+    try (MixedCluster cluster = MixedCluster.ofThree(directory, recording.profile())) {
+      cluster.startAll(old);
       List<Long> members = cluster.memberIds();
-
-      for (Release release : List.of(Release.of("0.2.0"), Release.CURRENT, first)) {
-        cluster.restartAll(release);
-        assertThat(cluster.memberIds()).isEqualTo(members);
-        assertThat(TreeListing.of(cluster.client(), "/data", false)).isEqualTo(data);
-        cluster.takeSnapshots();
-      }
-    }
-  }
-
-  @ParameterizedTest
-  @CsvSource({"0.2.0,raft", "0.2.0,flash", "0.3.0,raft", "0.4.0,raft", "0.5.0,raft"})
-  void tlsClusterKeepsItsDataThroughUpgradeSnapshotAndRollback(String version, String profile)
-      throws Exception {
-    Release old = Release.of(version);
-    try (MixedCluster cluster = MixedCluster.ofThree(directory, profile)) {
-      cluster.enableTls(old);
-      cluster.startAll(old);
-      SandstoreClient client = cluster.client();
-      writePosixDataAndUser(cluster, old);
-      Map<String, String> data = TreeListing.of(client, "/data", true);
-      List<Account> users = new AccountBook(client).list(Account.KindCase.USER);
-      int level = cluster.statuses().get("node-0").getFeatureLevel();
-
-      try (S3Gateway oldGateway = new S3Gateway(cluster, old, directory)) {
-        oldGateway.putObjects();
-        List<S3Object> objects = oldGateway.verifyObjects();
-        Map<String, String> bucket = TreeListing.of(client, "/" + S3Gateway.BUCKET, true);
-        String backup = directory.resolve("backup").toString();
-        cluster.run(old, "backup", "/", backup);
-        cluster.takeSnapshots();
-
-        roll(cluster, Release.CURRENT, old);
-        verifyOnEveryNode(cluster, data, true);
-        assertThat(new AccountBook(client).list(Account.KindCase.USER)).isEqualTo(users);
-        verifyRightsOfUser(cluster, old);
-        assertThat(oldGateway.verifyObjects()).isEqualTo(objects);
-        try (S3Gateway newGateway = new S3Gateway(cluster, Release.CURRENT, directory)) {
-          assertThat(newGateway.verifyObjects()).isEqualTo(objects);
+      assertThat(cluster.level()).isEqualTo(recording.level()).isLessThan(PREVIOUS_LEVEL);
+      Load load = startLoad(cluster, old);
+      for (Release release : List.of(Release.CURRENT, old)) {
+        for (String node : cluster.names()) {
+          cluster.replace(node, release);
+          assertThat(cluster.level()).isEqualTo(PREVIOUS_LEVEL);
+          load.awaitProgress();
         }
-        cluster.run(Release.CURRENT, "restore", backup, "/restored");
-        assertThat(TreeListing.of(client, "/restored/data", true)).isEqualTo(data);
-        assertThat(TreeListing.of(client, "/restored/" + S3Gateway.BUCKET, true)).isEqualTo(bucket);
-        cluster.takeSnapshots();
-        assertThat(cluster.statuses().values())
-            .extracting(NodeStatus::getFeatureLevel)
-            .containsOnly(level);
-
-        roll(cluster, old, Release.CURRENT);
-        verifyOnEveryNode(cluster, data, true);
-        assertThat(TreeListing.of(client, "/restored/data", true)).isEqualTo(data);
-        assertThat(new AccountBook(client).list(Account.KindCase.USER)).isEqualTo(users);
-        verifyRightsOfUser(cluster, old);
-        assertThat(oldGateway.verifyObjects()).isEqualTo(objects);
+        assertThat(ClusterListing.of(cluster.client(), recording.listedAt()))
+            .isEqualTo(recording.listing());
       }
+      load.stop();
+      load.verify();
+      recording.load().verify(cluster.client(), 1);
+      assertThat(cluster.memberIds()).as("no node discarded its log").isEqualTo(members);
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0", "0.5.0"})
-  void finalizeRaisesTheLevelOnlyAfterEveryNodeIsUpgraded(String version) throws Exception {
-    Release old = Release.of(version);
+  /** The data is only in memory, so each new node must copy it from the other release. */
+  @Test
+  void chainKeepsItsDataThroughUpgradeAndRollback() throws Exception {
+    LocalEtcd etcd = new LocalEtcd(directory.resolve("etcd"), "127.0.0.1");
+    etcd.start();
+    try (MixedCluster cluster = MixedCluster.ofChain(directory, etcd)) {
+      cluster.startAll(old);
+      Load.spawnProgram(cluster, old, "files", "posix").awaitSuccess();
+      Map<String, String> data = TreeListing.of(cluster.client(), "/data");
+      Load load = startLoad(cluster, old);
+      for (Release release : List.of(Release.CURRENT, old)) {
+        for (String node : cluster.names()) {
+          cluster.replace(node, release);
+          load.awaitProgress();
+        }
+        assertThat(TreeListing.of(cluster.client(), "/data")).isEqualTo(data);
+      }
+      load.stop();
+      load.verify();
+      assertThat(cluster.level()).isEqualTo(PREVIOUS_LEVEL);
+    } finally {
+      etcd.stop();
+    }
+  }
+
+  /** The profile {@code raft} has its metadata on the heap. */
+  @Test
+  void finalizeRaisesTheLevelOnlyAfterEveryNodeIsUpgraded() throws Exception {
     try (MixedCluster cluster = MixedCluster.ofThree(directory, "raft")) {
       cluster.startAll(old);
-      Load.spawnProgram(cluster, old, "files").awaitSuccess();
-      Map<String, String> data = TreeListing.of(cluster.client(), "/data", false);
+      Load.spawnProgram(cluster, old, "files", "posix", "accounts", "snapshots").awaitSuccess();
+      Map<String, String> data = TreeListing.of(cluster.client(), "/data");
+      roll(cluster, Release.CURRENT, old);
+      cluster.takeSnapshots();
 
-      cluster.replace("node-0", Release.CURRENT);
-      cluster.replace("node-1", Release.CURRENT);
+      cluster.replaceAfterCompaction("node-2", old);
+      cluster.makePrimary("node-2");
+      assertThat(TreeListing.of(cluster.client(), "/data")).isEqualTo(data);
       cluster.makePrimary("node-0");
       assertThatThrownBy(cluster.client()::finalizeUpgrade).hasMessageContaining("node-2");
+      assertThat(cluster.level()).isEqualTo(PREVIOUS_LEVEL);
 
       cluster.replace("node-2", Release.CURRENT);
-      cluster.run(Release.CURRENT, "finalize");
-      cluster.takeSnapshots();
-      cluster.restartAll(Release.CURRENT);
-      assertThat(cluster.statuses().values())
-          .allMatch(node -> node.getFeatureLevel() == node.getKnownLevel());
-      assertThat(TreeListing.of(cluster.client(), "/data", false)).isEqualTo(data);
+      finalizeAndRestart(cluster);
+      verifyOnEveryNode(cluster, data);
       cluster.run(old, "ls", "/data");
     }
   }
 
   /**
-   * The profile {@code raft} has its metadata on the heap, and {@code large} on disk. One library
-   * client and one gateway of the old release write from the first stage until after the last.
+   * The profile {@code large} has its metadata on disk. One library client and one gateway of the
+   * old release write from the first stage until after the last.
    */
-  @ParameterizedTest
-  @CsvSource({
-    "0.3.0,10,raft",
-    "0.3.0,10,large",
-    "0.4.0,11,raft",
-    "0.4.0,11,large",
-    "0.5.0,12,raft",
-    "0.5.0,12,large"
-  })
-  void stateOfAReleaseSurvivesUpgradeRollbackAndFinalization(
-      String version, int level, String profile) throws Exception {
-    Release old = Release.of(version);
-    try (MixedCluster cluster = MixedCluster.ofThree(directory, profile)) {
+  @Test
+  void stateOfAReleaseSurvivesUpgradeRollbackAndFinalization() throws Exception {
+    try (MixedCluster cluster = MixedCluster.ofThree(directory, "large")) {
       cluster.enableTls(old);
       cluster.startAll(old);
       List<Long> members = cluster.memberIds();
       writePosixDataAndUser(cluster, old);
+      List<Account> users = new AccountBook(cluster.client()).list(Account.KindCase.USER);
       SnapshotsAndQuotas workspaces = new SnapshotsAndQuotas(cluster, old);
       CsiVolumes volumes = new CsiVolumes(cluster, old, directory);
       BackupHistory backups = new BackupHistory(cluster, old, directory.resolve("backups"));
-      Map<String, String> data = TreeListing.of(cluster.client(), "/data", true);
+      Map<String, String> data = TreeListing.of(cluster.client(), "/data");
       Load oldClient = new Load(cluster, old, "/throughout", Duration.ofSeconds(1));
 
       try (S3Gateway oldGateway = new S3Gateway(cluster, old, directory);
           S3Load s3Load = new S3Load(cluster, oldGateway)) {
         oldGateway.putObjects();
         oldGateway.putSettings();
-        List<S3Object> objects = oldGateway.verifyObjects();
+        List<String> objects = oldGateway.verifyObjects();
 
         for (Stage stage : Stage.values()) {
-          System.out.println(profile + ": " + stage);
+          System.out.println(stage);
           Release release = stage == Stage.ROLLED_BACK ? old : Release.CURRENT;
-          roll(cluster, release, stage == Stage.ROLLED_BACK ? Release.CURRENT : old);
           if (stage == Stage.FINALIZED) {
-            finalizeAndRestart(cluster, old);
+            for (String node : cluster.names()) {
+              cluster.replace(node, release);
+            }
+            finalizeAndRestart(cluster);
+          } else {
+            roll(cluster, release, stage == Stage.ROLLED_BACK ? Release.CURRENT : old);
+            assertThat(cluster.level()).isEqualTo(PREVIOUS_LEVEL);
           }
-          assertThat(cluster.statuses().values())
-              .extracting(NodeStatus::getFeatureLevel)
-              .containsOnly(stage == Stage.FINALIZED ? FeatureLevel.newest().number() : level);
           oldClient.awaitProgress();
           s3Load.awaitProgress();
 
-          verifyOnEveryNode(cluster, data, true);
+          verifyOnEveryNode(cluster, data);
+          assertThat(new AccountBook(cluster.client()).list(Account.KindCase.USER)).isEqualTo(users);
           verifyRightsOfUser(cluster, old);
           workspaces.verifyAndExtend(release);
           volumes.verifyAndExpand(release);
@@ -262,11 +218,9 @@ class RollingUpgradeTest {
         workspaces.verifyAndExtend(old);
         backups.extend(old);
         oldClient.stop();
-        loads.add(oldClient);
+        oldClient.verify();
         s3Load.stop();
         s3Load.verify(oldGateway);
-        cluster.restartAll(Release.CURRENT);
-        verifyOnEveryNode(cluster, data, true);
         try (S3Gateway newGateway = new S3Gateway(cluster, Release.CURRENT, directory)) {
           s3Load.verify(newGateway);
         }
@@ -279,16 +233,14 @@ class RollingUpgradeTest {
     }
   }
 
-  /** Finalizes and restarts each node from a snapshot of the new level, while a client writes. */
-  private void finalizeAndRestart(MixedCluster cluster, Release client) throws Exception {
-    Load load = startLoad(cluster, client);
+  /** Finalizes, and restarts a node from a snapshot of the new level, while an old client writes. */
+  private void finalizeAndRestart(MixedCluster cluster) throws Exception {
+    Load load = startLoad(cluster, old);
     cluster.run(Release.CURRENT, "finalize");
-    load.awaitProgress();
+    assertThat(cluster.level()).isEqualTo(FeatureLevel.newest().number());
     cluster.takeSnapshots();
-    for (String name : cluster.names()) {
-      cluster.replace(name, Release.CURRENT);
-      load.awaitProgress();
-    }
+    cluster.replace(cluster.names().getLast(), Release.CURRENT);
+    load.awaitProgress();
     load.stop();
   }
 
@@ -318,11 +270,10 @@ class RollingUpgradeTest {
     assertThat(cluster.memberIds()).as("no node discarded its log").isEqualTo(members);
   }
 
-  private void verifyOnEveryNode(MixedCluster cluster, Map<String, String> data, boolean withXattrs)
-      throws Exception {
+  private void verifyOnEveryNode(MixedCluster cluster, Map<String, String> data) throws Exception {
     for (String name : cluster.names()) {
       cluster.makePrimary(name);
-      assertThat(TreeListing.of(cluster.client(), "/data", withXattrs)).as(name).isEqualTo(data);
+      assertThat(TreeListing.of(cluster.client(), "/data")).as(name).isEqualTo(data);
       verifyFiles(cluster.client());
       for (Load load : loads) {
         load.verify();
@@ -341,8 +292,7 @@ class RollingUpgradeTest {
 
   private static void writePosixDataAndUser(MixedCluster cluster, Release release)
       throws Exception {
-    Load.spawnProgram(cluster, release, "files").awaitSuccess();
-    Load.spawnProgram(cluster, release, "posix").awaitSuccess();
+    Load.spawnProgram(cluster, release, "files", "posix").awaitSuccess();
     cluster.run(release, "user", "add", "ann", "--uid", "1001", "--tree", "/data=reader");
     SandstoreClient client = cluster.client();
     verifyFiles(client);

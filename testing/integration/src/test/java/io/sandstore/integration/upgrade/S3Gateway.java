@@ -25,7 +25,6 @@ import software.amazon.awssdk.services.s3.model.CORSRule;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.ExpirationStatus;
 import software.amazon.awssdk.services.s3.model.LifecycleRule;
-import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.services.s3.model.Tag;
 
 /** The S3 gateway of one release as a process, and what tests store through it. */
@@ -98,6 +97,7 @@ final class S3Gateway implements AutoCloseable {
     s3.putObject(
         request -> request.bucket(BUCKET).key("2026/small").metadata(METADATA),
         RequestBody.fromBytes(SMALL));
+    s3.putObject(request -> request.bucket(BUCKET).key("folder/"), RequestBody.empty());
     String upload =
         s3.createMultipartUpload(request -> request.bucket(BUCKET).key("parts")).uploadId();
     List<CompletedPart> parts = new ArrayList<>();
@@ -122,13 +122,15 @@ final class S3Gateway implements AutoCloseable {
   }
 
   /** Checks the bytes and metadata of the objects, and returns their listing with the ETags. */
-  List<S3Object> verifyObjects() {
+  List<String> verifyObjects() {
     var small = s3.getObjectAsBytes(request -> request.bucket(BUCKET).key("2026/small"));
     assertThat(small.asByteArray()).isEqualTo(SMALL);
     assertThat(small.response().metadata()).isEqualTo(METADATA);
     var multipart = s3.getObjectAsBytes(request -> request.bucket(BUCKET).key("parts"));
     assertThat(Arrays.mismatch(multipart.asByteArray(), MULTIPART)).isEqualTo(-1);
-    return s3.listObjectsV2(request -> request.bucket(BUCKET)).contents();
+    return s3.listObjectsV2(request -> request.bucket(BUCKET)).contents().stream()
+        .map(o -> "%s %d %s %s".formatted(o.key(), o.size(), o.eTag(), o.lastModified()))
+        .toList();
   }
 
   /** Gives the bucket a public prefix, a CORS rule, a lifecycle rule and a tag. */

@@ -44,7 +44,7 @@ final class SnapshotsAndQuotas {
 
   private void addSnapshot(Release release, String name) throws Exception {
     cluster.run(release, "snapshot", "create", "/data", name, "--ttl", "7d");
-    snapshots.put(name, TreeListing.of(client, Snapshots.path("/data", name), true));
+    snapshots.put(name, TreeListing.of(client, Snapshots.path("/data", name)));
   }
 
   /** Checks everything, and adds a snapshot with a release for the next check. */
@@ -55,7 +55,7 @@ final class SnapshotsAndQuotas {
         .allMatch(snapshot -> snapshot.expires().isPresent());
     for (Map.Entry<String, Map<String, String>> snapshot : snapshots.entrySet()) {
       String path = Snapshots.path("/data", snapshot.getKey());
-      assertThat(TreeListing.of(client, path, true)).as(path).isEqualTo(snapshot.getValue());
+      assertThat(TreeListing.of(client, path)).as(path).isEqualTo(snapshot.getValue());
     }
     assertOverQuota(client, "/draft/new", 64 << 20);
     assertThat(new Quotas(client).list()).containsAll(quotas);
@@ -67,10 +67,10 @@ final class SnapshotsAndQuotas {
   /** Promotes the clone and then restores the first snapshot, which both change {@code /data}. */
   void promoteAndRestore() throws Exception {
     cluster.run(creator, "promote", "/draft");
-    assertThat(TreeListing.of(client, "/data", true)).containsKey("/new");
+    assertThat(TreeListing.of(client, "/data")).containsKey("/new");
     cluster.run(creator, "snapshot", "restore", "/data", FIRST);
-    assertThat(TreeListing.of(client, "/data", true).keySet())
-        .isEqualTo(TreeListing.of(client, Snapshots.path("/data", FIRST), true).keySet())
+    assertThat(TreeListing.of(client, "/data").keySet())
+        .isEqualTo(TreeListing.of(client, Snapshots.path("/data", FIRST)).keySet())
         .contains("/deleted");
   }
 

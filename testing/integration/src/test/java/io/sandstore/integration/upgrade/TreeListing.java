@@ -21,26 +21,30 @@ final class TreeListing {
 
   private final SandstoreClient client;
   private final String root;
-  private final boolean withXattrs;
+  private final boolean posix;
   private final Map<String, String> descriptions = new TreeMap<>();
   private final Map<Long, String> firstNames = new HashMap<>();
 
-  private TreeListing(SandstoreClient client, String root, boolean withXattrs) {
+  /**
+   * Creates an empty listing of paths relative to a root.
+   *
+   * @param posix false below feature level 3, which has no extended attributes and no nanoseconds
+   */
+  TreeListing(SandstoreClient client, String root, boolean posix) {
     this.client = client;
     this.root = root;
-    this.withXattrs = withXattrs;
+    this.posix = posix;
   }
 
-  /**
-   * Returns a description of each entry below a directory, by relative path.
-   *
-   * @param withXattrs false below feature level 3, which has no extended attributes
-   */
-  static Map<String, String> of(SandstoreClient client, String root, boolean withXattrs)
-      throws IOException {
-    TreeListing listing = new TreeListing(client, root, withXattrs);
-    listing.visit("");
+  /** Returns a description of each entry below a directory, by relative path. */
+  static Map<String, String> of(SandstoreClient client, String root) throws IOException {
+    TreeListing listing = new TreeListing(client, root, true);
+    listing.addChildren("");
     return listing.descriptions;
+  }
+
+  Map<String, String> descriptions() {
+    return descriptions;
   }
 
   static byte[] read(SandstoreClient client, String path) throws IOException {
@@ -55,14 +59,18 @@ final class TreeListing {
     }
   }
 
-  private void visit(String directory) throws IOException {
+  /** Adds an entry and everything below it. */
+  void add(String name) throws IOException {
+    FileStat stat = client.lstat(root + name);
+    descriptions.put(name, describe(name, stat));
+    if (stat.type() == FileStat.Type.DIRECTORY) {
+      addChildren(name);
+    }
+  }
+
+  private void addChildren(String directory) throws IOException {
     for (DirectoryPage.Entry entry : client.readdir(root + directory)) {
-      String name = directory + "/" + entry.name();
-      FileStat stat = client.lstat(root + name);
-      descriptions.put(name, describe(name, stat));
-      if (stat.type() == FileStat.Type.DIRECTORY) {
-        visit(name);
-      }
+      add(directory + "/" + entry.name());
     }
   }
 
@@ -75,7 +83,7 @@ final class TreeListing {
           default -> "";
         };
     Map<String, String> xattrs = new TreeMap<>();
-    if (withXattrs) {
+    if (posix) {
       ExtendedAttributes attributes = client.lxattrs(path);
       for (String key : attributes.list()) {
         xattrs.put(key, HexFormat.of().formatHex(attributes.get(key)));
@@ -91,7 +99,7 @@ final class TreeListing {
             stat.links(),
             firstNames.computeIfAbsent(stat.inode(), inode -> name),
             stat.mtimeMs(),
-            stat.mtimeNs(),
+            posix ? stat.mtimeNs() : 0,
             content,
             xattrs);
   }
