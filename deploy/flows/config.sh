@@ -14,7 +14,6 @@ find_manifests_sum() {
 }
 
 render_into='' # another folder than the namespace's
-unknown_settings='' # left out of the ConfigMap: see release.sh
 
 # render INSTANCE IMAGE: the manifests as the deploy applies them. Sets rendered to their folder.
 render() {
@@ -54,8 +53,7 @@ edit_manifests() {
   rendered=${render_into:-target/k8s/rendered/$NAMESPACE}
   rm -rf "$rendered"
   mkdir -p "$rendered"
-  "${offline_sandstore[@]}" manifests "${@:2}" --from=deploy --into="$rendered" --instance="$1" --settings="$settings" \
-    --omit="$unknown_settings" 2>"$scratch/words" ||
+  "${offline_sandstore[@]}" manifests "${@:2}" --from=deploy --into="$rendered" --instance="$1" --settings="$settings" 2>"$scratch/words" ||
     die "cannot render the manifests" "$(cat "$scratch/words")" \
       "if you edited them, revert that and set the variable instead: see docs/reference/kubernetes.md, Environments"
 }

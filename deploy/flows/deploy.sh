@@ -13,7 +13,6 @@ source "$flows/gateway.sh"
 source "$flows/rollout.sh"
 source "$flows/scaling.sh"
 source "$flows/space.sh"
-source "$flows/release.sh"
 names_its_end=yes
 : "${DEPLOY_TIMEOUT:=180}"
 
@@ -87,6 +86,13 @@ find_kept_size() {
   say "the cluster was scaled to $kept_size nodes and keeps that size; REPLICAS=$REPLICAS resets it"
 }
 
+# Succeeds if the registry responds that it has no image of this profile.
+is_missing() { # PROFILE
+  local profile=$1 tag words
+  find_tag
+  ! words=$(within QUERY_TIMEOUT docker buildx imagetools inspect "$tag" 2>&1) && [[ $words = *'not found'* || $words = *'manifest unknown'* ]]
+}
+
 # Without PROFILE, a deploy over a cluster of raft stays on raft.
 choose_profile() {
   local deployed='' node_count
@@ -96,8 +102,8 @@ choose_profile() {
   [ -z "$set_config" ] || ask deployed get configmap "$set_config" --ignore-not-found -o 'jsonpath={.data.SANDSTORE_PROFILE}'
   if [ "$deployed" = raft ]; then
     say "the deployment keeps the profile raft; PROFILE=large holds more files"
-  elif only_raft_is_pushed; then
-    say "using the profile raft: the registry has no current image of large, which holds more files; 'make k8s-build' pushes one"
+  elif is_missing large && ! is_missing raft; then
+    say "using the profile raft: the registry has no image of large, which holds more files; 'make k8s-build' pushes one"
   else
     use_profile "$(default_profile)"
   fi
@@ -114,12 +120,11 @@ choose_limits
 node_count=$REPLICAS
 [ -z "$S3" ] || require_gateway
 find_pushed_image
-adapt_to_release
 require_context
 require_architecture
 require_storage_class
 refuse_disk_pressure
-[ -n "$unknown_settings" ] || learn_thresholds
+learn_thresholds
 provide_namespace
 lock k8s-deploy
 find_kept_size

@@ -87,14 +87,10 @@ spec:
   volumes: [$([ -z "$probe_claim" ] || say "{name: data, persistentVolumeClaim: {claimName: $probe_claim}}")]
   containers:
 YAML
-  if [ -n "${unknown_settings:-}" ]; then
-    probe_container node "$image" 'args: [certs, check-secrets, --nodes=1, /none]'
-  else
-    probe_container node "$image" 'args: [node, --settings]'
-    # An older image that was not recognized by its label rejects the last one, as it would in the nodes' ConfigMap.
-    say '      env:'
-    printf '        - {name: SANDSTORE_%s, value: "%s"}\n' NAME probe MEMBERS probe=127.0.0.1:9070 DATA_DIR /none EVICTION none
-  fi
+  probe_container node "$image" 'args: [node, --settings]'
+  # An older image rejects the last one, as it would in the nodes' ConfigMap.
+  say '      env:'
+  printf '        - {name: SANDSTORE_%s, value: "%s"}\n' NAME probe MEMBERS probe=127.0.0.1:9070 DATA_DIR /none EVICTION none
   probe_container etcd "$etcd_image" 'command: [etcd, --version]'
 }
 

@@ -5,6 +5,7 @@ source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/explain.sh"
 source "$flows/rollout.sh"
+source "$flows/restart.sh"
 source "$flows/gateway.sh"
 names_its_end=yes
 
@@ -34,12 +35,26 @@ require_nothing_converted() {
   done
 }
 
+# After a stop-and-start, a Ready pod has raised the feature level above all that the old release knows.
+require_level_unchanged() {
+  local pod
+  [ -n "$set_stopped_gateways" ] && [ "$set_current" != "$set_update" ] || return 0
+  see_pods
+  for pod in $(all_pods); do
+    look "$pod"
+    if [ "$pod_revision" = "$set_update" ] && pod_is_ready; then
+      die "$pod has upgraded the cluster's data, which cannot be undone" "finish the update: make k8s-update"
+    fi
+  done
+}
+
 require_context
 lock k8s-rollback
 require_running
 require_spare_node
 see_settled_set
 require_nothing_converted
+require_level_unchanged
 if [ "$set_current" != "$set_update" ]; then
   # Half-way: all of the template that most pods have, not only its image.
   ask number get controllerrevision "$set_current" -o 'jsonpath={.revision}'
@@ -55,8 +70,10 @@ elif [ -z "$set_previous" ] && [ "$set_partition" = 0 ]; then
   choose_next
   [ -n "$next" ] || die "there was no update to roll back in context $KUBE_CONTEXT"
 fi
+[ -z "$set_stopped_gateways" ] || replace_all "if its log names a higher feature level, only the new release can run: make k8s-update"
 roll_out
 see_set
+[ -z "$set_stopped_gateways" ] || end_restart "$set_image"
 update_gateway "$set_image"
 update_renewal "$set_image"
 change annotate statefulset sandstore sandstore.io/previous-image- sandstore.io/previous-config- >"$scratch/annotated"

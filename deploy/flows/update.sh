@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Flow 4: new code and configuration, one pod at a time, and not one further than the first that does not work.
-# Interrupted, it goes on where it was.
+# Pods of a release before the previous one are replaced all at once. Interrupted, it goes on where it was.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
 source "$flows/environment.sh"
@@ -8,6 +8,7 @@ source "$flows/config.sh"
 source "$flows/explain.sh"
 pod_timeout_given=${POD_TIMEOUT:-}
 source "$flows/rollout.sh"
+source "$flows/restart.sh"
 source "$flows/proof.sh"
 source "$flows/gateway.sh"
 source "$flows/space.sh"
@@ -126,10 +127,11 @@ find_profile_change() {
 }
 
 # A pod that is not converted yet may be unable to catch up. It is safe to go on: each replacement checks the others.
+# An unfinished stop-and-start has no quorum to lose.
 require_steady_unless_converting() {
   find_left_broken
   # shellcheck disable=SC2086 # the names are words
-  [ -n "$set_converts$halt_took_quorum" ] || require_steady "$1" $not_left_broken
+  [ -n "$set_converts$halt_took_quorum$set_stopped_gateways" ] || require_steady "$1" $not_left_broken
 }
 
 # The nodes check their release and disk space, and record the profile that they may convert to.
@@ -182,7 +184,8 @@ compare_configuration
 require_steady_unless_converting 20
 find_endpoint
 fetch_client
-[ -n "$halt_took_quorum" ] || require_primary
+[ -n "$halt_took_quorum$set_stopped_gateways" ] || require_primary
+find_restart
 require_space_for_reserve
 announce_headroom
 
@@ -197,7 +200,7 @@ still_locked
 require_running
 require_steady_unless_converting "$POD_TIMEOUT"
 see_settled_set
-if [ -n "$left_broken" ] && [ -z "$set_converts" ]; then
+if [ -n "$left_broken" ] && [ -z "$set_converts$restarts" ]; then
   if [ "$new $new_config" != "$set_image $set_config" ]; then
     restore_left_broken
   else
@@ -212,6 +215,7 @@ choose_next
 if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set_update" ] && [ -z "$next" ]; then
   partition 0
   [ -z "$converts" ] || end_conversion
+  [ -z "$set_stopped_gateways" ] || end_restart "$new"
   update_gateway "$new"
   update_renewal "$new"
   smoke_after_update
@@ -228,7 +232,9 @@ if [ -n "$differs" ]; then
 fi
 # Nothing is replaced yet: a partition left over from an earlier halt, or none, would decide else.
 hold
-if [ "$set_current" = "$set_update" ] && [ "$new $new_config" != "$set_image $set_config" ]; then
+if [ -n "$restarts" ]; then
+  begin_restart
+elif [ "$set_current" = "$set_update" ] && [ "$new $new_config" != "$set_image $set_config" ]; then
   # What a rollback brings back. While a rollout is half-way it stays what it was before that began.
   change annotate statefulset sandstore --overwrite "sandstore.io/previous-image=$set_image" \
     "sandstore.io/previous-config=$set_config" >"$scratch/annotated"
@@ -236,10 +242,12 @@ fi
 [ -z "$changes_profile" ] || begin_conversion
 add_startup_probe
 set_template "$new" "$new_config"
+[ -z "$restarts" ] || POD_TIMEOUT=${pod_timeout_given:-600} replace_all "with a fix: make k8s-update" "roll back, if no new pod has been Ready: make k8s-rollback"
 roll_out prove_new_pods
 see_set
 [ "$set_image" = "$new" ] || die "the image was changed to $set_image during the update"
 [ -z "$converts" ] || end_conversion
+[ -z "$restarts" ] || end_restart "$new"
 remove_old_configuration
 update_gateway "$new"
 update_renewal "$new"

@@ -28,15 +28,6 @@ enum CheckoutEdit {
       "server/blocks/src/main/java/io/sandstore/block/CommonBlockStore.java",
       "    if (!inProgress.add(id)) {",
       "    if (" + Sources.IN_A_POD + " || !inProgress.add(id)) {"),
-  SHORT_LEVEL_GRACE(
-      "server/node/src/main/java/io/sandstore/node/Build.java",
-      "GRACE = Duration.ofHours(1)",
-      "GRACE = Duration.ofSeconds(90)"),
-  BASE_LEVEL_ONLY(
-      "server/namespace/src/main/java/io/sandstore/namespace/FeatureLevel.java",
-      "return values()[values().length - 1];",
-      "return " + Sources.IN_A_POD + " ? BASE : values()[values().length - 1];"),
-  OLDER_VERSION(Sources.NODE, '"' + Node.VERSION + '"', '"' + Node.VERSION + "-older\""),
   NEWER_VERSION(Sources.NODE, '"' + Node.VERSION + '"', '"' + Node.VERSION + "-newer\""),
   UNSCHEDULABLE_REQUESTS(
       "deploy/k8s/statefulset-sandstore.yaml",

@@ -54,7 +54,6 @@ class DefaultProfileFlowTest {
   @Test
   void newDeploymentGetsRaftIfOnlyThatWasPushed() throws Exception {
     try (StandIns here = new StandIns(directory)) {
-      here.release = "0.4.0";
       here.missingTags.add("large-latest");
       make(here, "k8s-deploy");
       assertThat(here.setting("PROFILE")).isEqualTo("raft");

@@ -6,10 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Node;
 import io.sandstore.wire.Account;
-import io.sandstore.wire.ClusterStatus;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -20,8 +17,6 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -46,9 +41,6 @@ import software.amazon.awssdk.services.s3.S3Client;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @ExtendWith(PodsOnFailure.class)
 class KubernetesTest {
-
-  /** What the newer build says of itself once the level has risen to all that it knows. */
-  private static final String NEWEST = Node.VERSION + "-newer at " + FeatureLevel.newest().number();
 
   private static final Duration MINUTES = Duration.ofMinutes(3);
   private static final List<String> PODS = List.of("sandstore-0", "sandstore-1", "sandstore-2");
@@ -454,44 +446,6 @@ class KubernetesTest {
 
   // --- New code ---
 
-  /** Asks all the time how many nodes take part. */
-  private final class Quorum implements AutoCloseable {
-    private final AtomicBoolean running = new AtomicBoolean(true);
-    private final AtomicInteger least = new AtomicInteger(Integer.MAX_VALUE);
-    private final Thread thread = Thread.ofVirtual().start(this::poll);
-
-    private void poll() {
-      try (SandstoreClient client = Load.connect(endpoint)) {
-        while (running.get()) {
-          List<String> roles =
-              client.status().getNodesList().stream().map(n -> n.getStatus().getRole()).toList();
-          // An entry that stops just now says nothing of any node: the next poll has another one.
-          if (roles.size() == PODS.size()) {
-            int voters =
-                (int)
-                    roles.stream()
-                        .filter(r -> !List.of("", "JOINING", "LEARNER").contains(r))
-                        .count();
-            least.accumulateAndGet(voters, Math::min);
-          }
-          Thread.sleep(100);
-        }
-      } catch (Exception e) {
-        least.set(-1);
-      }
-    }
-
-    int least() {
-      return least.get();
-    }
-
-    @Override
-    public void close() throws InterruptedException {
-      running.set(false);
-      thread.join();
-    }
-  }
-
   @Test
   @Order(21)
   void logsOfAllPodsComeInOneStreamNewOnesIncluded() throws Exception {
@@ -567,98 +521,6 @@ class KubernetesTest {
       load.awaitMore(20, MINUTES);
       load.verify();
     }
-  }
-
-  /** A checkout whose level rises soon, for it cannot be waited an hour here. */
-  private Shell rolling(CheckoutEdit version) throws Exception {
-    // Under load a node has a long log to replay, and this machine may be slow.
-    Shell copy = here.with("POD_TIMEOUT", "300").copyTo(temporary.resolve(version.name()));
-    copy.edit(CheckoutEdit.SHORT_LEVEL_GRACE);
-    copy.edit(version);
-    return copy;
-  }
-
-  private List<String> releasesAndLevels() throws Exception {
-    try (SandstoreClient client = Load.connect(endpoint)) {
-      return client.status().getNodesList().stream()
-          .map(ClusterStatus.Entry::getStatus)
-          .map(s -> "%s at %d".formatted(s.getVersion(), s.getFeatureLevel()))
-          .distinct()
-          .toList();
-    }
-  }
-
-  @Test
-  @Order(23)
-  @Tag("kubernetes-upgrade")
-  void aBuildThatLacksACommandIsUpdatedAndCanBeBroughtBackUntilTheLevelRisesAndNotAfterwards()
-      throws Exception {
-    Shell newer = rolling(CheckoutEdit.NEWER_VERSION);
-    newer.make("k8s-build").succeeds(); // before the load, which would compete with it for minutes
-    Shell older = rolling(CheckoutEdit.OLDER_VERSION);
-    older.edit(CheckoutEdit.BASE_LEVEL_ONLY);
-    older.make("k8s-build").succeeds();
-    older.make("k8s-deploy").succeeds();
-    assertThat(releasesAndLevels()).containsExactly(Node.VERSION + "-older at 1");
-    try (Load load = new Load(endpoint, "/level")) {
-      anUpdateUnderLoadLosesNothing(newer, load);
-      newer.make("k8s-rollback").succeeds();
-      assertThat(releasesAndLevels()).containsExactly(Node.VERSION + "-older at 1");
-      newer.make("k8s-update").succeeds();
-      Shell.await(
-          "the level rises",
-          Duration.ofMinutes(5),
-          () -> releasesAndLevels().equals(List.of(NEWEST)));
-      load.awaitMore(20, MINUTES);
-      thereIsNoWayBackOverALevel(newer, load);
-      load.verify();
-    }
-  }
-
-  private void anUpdateUnderLoadLosesNothing(Shell newer, Load load) throws Exception {
-    load.awaitMore(20, MINUTES);
-    long began = System.nanoTime();
-    try (Quorum quorum = new Quorum()) {
-      assertThat(newer.make("k8s-update").succeeds().output())
-          .containsSubsequence("sandstore-2: ready", "sandstore-1: ready", "sandstore-0: ready");
-      note(
-          "update under load: %d writes acknowledged, longest gap %d ms, at least %d nodes answered",
-          load.count(), load.longestGapMillis(began), quorum.least());
-      assertThat(quorum.least()).as("nodes in the quorum at any time").isGreaterThanOrEqualTo(2);
-    }
-    assertThat(releasesAndLevels()).containsExactly(Node.VERSION + "-newer at 1");
-    try (SandstoreClient client = Load.connect(endpoint)) {
-      String rollout = "now runs release %1$s-newer, previously %1$s-older".formatted(Node.VERSION);
-      assertThat(client.status().getNodesList())
-          .as("a rollout is an event")
-          .allMatch(
-              n ->
-                  n.getStatus().getEventsList().stream()
-                      .anyMatch(e -> e.getText().endsWith(rollout)));
-    }
-    assertThat(here.field("statefulset/sandstore", "{.spec.template.spec.containers[0].image}"))
-        .contains("@sha256:");
-  }
-
-  /** The older build ends itself, and the rollback halts there; another brings the newer back. */
-  private void thereIsNoWayBackOverALevel(Shell newer, Load load) throws Exception {
-    String image = here.field("pod/sandstore-0", "{.spec.containers[0].image}");
-    newer.make("k8s-rollback").fails("sandstore-2 does not start", "no more pods are replaced");
-    for (String pod : PODS.subList(0, 2)) {
-      assertThat(here.ready(pod)).as(pod).isTrue();
-      assertThat(here.field("pod/" + pod, "{.spec.containers[0].image}")).isEqualTo(image);
-    }
-    Shell.await(
-        "sandstore-2 ended itself",
-        MINUTES,
-        () -> here.tryKubectl("logs", "sandstore-2", "--previous").code() == 0);
-    assertThat(newer.make("k8s-logs-crash", "POD=sandstore-2").succeeds().output())
-        .contains("knows feature levels up to 1");
-    load.awaitMore(20, MINUTES);
-    newer.make("k8s-rollback").succeeds();
-    assertRunning();
-    assertThat(releasesAndLevels()).containsExactly(NEWEST);
-    load.awaitMore(20, MINUTES);
   }
 
   // --- The end, and from the start ---

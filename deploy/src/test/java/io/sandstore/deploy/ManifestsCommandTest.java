@@ -120,14 +120,13 @@ class ManifestsCommandTest {
   @Test
   void settingsReplaceTheKeysOfTheDefaultProfile() throws IOException {
     render(
-        "--settings=SANDSTORE_SLOW_MS=5\n\nSANDSTORE_MEMORY_MB=64\nSANDSTORE_COLLECT_S=7",
-        "--omit=EVICTION|SOCKET_DIR");
+        "--settings=SANDSTORE_SLOW_MS=5\n\nSANDSTORE_MEMORY_MB=64\nSANDSTORE_COLLECT_S=7");
     assertThat(map(object("configmap"), "data"))
         .containsEntry("SANDSTORE_SLOW_MS", "5")
         .containsEntry("SANDSTORE_MEMORY_MB", "64")
         .containsEntry("SANDSTORE_COLLECT_S", "7")
         .containsEntry("SANDSTORE_SQUASH", "none")
-        .doesNotContainKeys("SANDSTORE_HEARTBEAT_MS", "SANDSTORE_EVICTION", "SANDSTORE_SOCKET_DIR");
+        .doesNotContainKeys("SANDSTORE_HEARTBEAT_MS");
     assertThat(object("configmap")).containsEntry("immutable", true);
   }
 

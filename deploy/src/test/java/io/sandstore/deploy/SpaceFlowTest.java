@@ -66,25 +66,6 @@ class SpaceFlowTest {
   }
 
   @Test
-  void imageWithoutDiskLimitsIsDeployedWithItsOwnSettingsAndAWarning() throws Exception {
-    here.release = "0.4.0";
-    assertThat(run("deployed", "deploy", "CAPACITY_GB=3"))
-        .contains("warning: the image is of release 0.4.0, which has no disk limits");
-    assertThat(
-            SimulatedCluster.map(
-                here.cluster.get("configmap", "sandstore-config").orElseThrow(), "data"))
-        .doesNotContainKeys(
-            "SANDSTORE_EVICTION", "SANDSTORE_CAPACITY_MB", "SANDSTORE_SCRUB_PERIOD_S")
-        .containsEntry("SANDSTORE_SCRUB_MS", "500")
-        .containsEntry("SANDSTORE_REBALANCE_MB", "32");
-
-    here.pushed = 2;
-    run("updated", "update", "EVICTION=5%");
-    assertThat(here.setting("EVICTION")).isEqualTo("5%");
-    assertThat(here.setting("SCRUB_MS")).isEqualTo("0");
-  }
-
-  @Test
   void invalidLimitsAreRefused() throws Exception {
     for (String variable :
         List.of("EVICTION=15", "EVICTION=101%", "EVICTION=5%,", "CAPACITY_GB=1.5")) {

@@ -7,6 +7,7 @@ import io.sandstore.cli.internal.manifest.ManifestsCommand;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.deploy.SimulatedKubectl.Answer;
+import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.replication.Profile;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -31,6 +32,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 
@@ -118,8 +120,8 @@ final class StandIns implements AutoCloseable {
   /** The digest's number of the image that the next build pushes, and that the registry has. */
   int pushed = 1;
 
-  /** The release in the label of the registry's images. */
-  String release = "0.5.0";
+  /** The highest feature level that the nodes of an image know, if it is not the newest. */
+  final Map<String, Integer> knownLevels = new HashMap<>();
 
   /** Tags that the registry does not have. */
   final Set<String> missingTags = new HashSet<>();
@@ -428,9 +430,6 @@ final class StandIns implements AutoCloseable {
     if (missingTags.stream().anyMatch(arguments.getLast()::endsWith)) {
       return new Answer(1, "", "ERROR: " + arguments.getLast() + ": not found\n");
     }
-    if (arguments.contains("{{json .Image}}")) {
-      return Answer.of("  \"org.opencontainers.image.version\": \"" + release + "\"\n");
-    }
     String digest = DIGEST.formatted(pushed);
     return switch (verb) {
       case "push" -> Answer.of("raft-latest: digest: " + digest + " size: 1\n");
@@ -466,7 +465,15 @@ final class StandIns implements AutoCloseable {
     }
     boolean leads = cluster.quorum() && !broken.contains("sandstore " + verb);
     int healthy = degraded && verb.equals("status") ? 3 : 0;
-    return new Answer(leads ? healthy : 69, "NODE ADDRESS ROLE READY\n" + status, "");
+    String levels = verb.equals("status") && arguments.contains("--json") ? levelsAsJson() : "";
+    return new Answer(leads ? healthy : 69, "NODE ADDRESS ROLE READY\n" + status + levels, "");
+  }
+
+  private String levelsAsJson() {
+    int newest = FeatureLevel.newest().number();
+    return images().stream()
+        .map(image -> "  \"known_level\" : %d,%n".formatted(knownLevels.getOrDefault(image, newest)))
+        .collect(Collectors.joining());
   }
 
   private Answer smoke(String node) {

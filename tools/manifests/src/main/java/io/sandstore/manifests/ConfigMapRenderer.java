@@ -20,22 +20,19 @@ public final class ConfigMapRenderer {
   final String instance;
   private final Path into;
   private final String settings;
-  private final List<String> omitted;
 
   /**
    * @param from the directory {@code deploy}
    * @param into an existing directory for the result
    * @param instance the value of {@link InstanceMark#LABEL}
    * @param settings lines of KEY=VALUE
-   * @param omitted keys to omit, without SANDSTORE_
    */
   public ConfigMapRenderer(
-      Path from, Path into, String instance, String settings, List<String> omitted) {
+      Path from, Path into, String instance, String settings) {
     this.from = from;
     this.into = into;
     this.instance = instance;
     this.settings = settings;
-    this.omitted = List.copyOf(omitted);
   }
 
   /** Writes only the ConfigMap, named by its checksum. */
@@ -54,7 +51,6 @@ public final class ConfigMapRenderer {
         .filter(key -> !values.containsKey(key))
         .forEach(data::remove);
     values.forEach((key, value) -> data.put(key, YamlNode.quoted(value)));
-    omitted.forEach(key -> data.remove("SANDSTORE_" + key));
     // Otherwise 'kubectl apply -f deploy/k8s' would replace the settings with the defaults.
     configMap.put("immutable", true);
     if (versioned) {

@@ -84,11 +84,8 @@ public final class ManifestsCommand {
     @Option(names = "--settings", required = true, description = "lines of KEY=VALUE")
     String settings = "";
 
-    @Option(names = "--omit", split = "\\|", description = "keys to omit, without SANDSTORE_")
-    List<String> omitted = List.of();
-
     ConfigMapRenderer renderer() {
-      return new ConfigMapRenderer(from, into, instance, settings, omitted);
+      return new ConfigMapRenderer(from, into, instance, settings);
     }
 
     @Override
