@@ -119,8 +119,7 @@ class ManifestsCommandTest {
 
   @Test
   void settingsReplaceTheKeysOfTheDefaultProfile() throws IOException {
-    render(
-        "--settings=SANDSTORE_SLOW_MS=5\n\nSANDSTORE_MEMORY_MB=64\nSANDSTORE_COLLECT_S=7");
+    render("--settings=SANDSTORE_SLOW_MS=5\n\nSANDSTORE_MEMORY_MB=64\nSANDSTORE_COLLECT_S=7");
     assertThat(map(object("configmap"), "data"))
         .containsEntry("SANDSTORE_SLOW_MS", "5")
         .containsEntry("SANDSTORE_MEMORY_MB", "64")

@@ -472,7 +472,8 @@ final class StandIns implements AutoCloseable {
   private String levelsAsJson() {
     int newest = FeatureLevel.newest().number();
     return images().stream()
-        .map(image -> "  \"known_level\" : %d,%n".formatted(knownLevels.getOrDefault(image, newest)))
+        .map(
+            image -> "  \"known_level\" : %d,%n".formatted(knownLevels.getOrDefault(image, newest)))
         .collect(Collectors.joining());
   }
 

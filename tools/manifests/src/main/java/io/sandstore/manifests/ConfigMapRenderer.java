@@ -27,8 +27,7 @@ public final class ConfigMapRenderer {
    * @param instance the value of {@link InstanceMark#LABEL}
    * @param settings lines of KEY=VALUE
    */
-  public ConfigMapRenderer(
-      Path from, Path into, String instance, String settings) {
+  public ConfigMapRenderer(Path from, Path into, String instance, String settings) {
     this.from = from;
     this.into = into;
     this.instance = instance;

@@ -21,9 +21,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Benchmarks concurrent creates on this build and on the previous release, each on a fresh cluster that
- * its own {@code cluster up} starts, so with its own JVM options. Reports the rates and fails only
- * on errors.
+ * Benchmarks concurrent creates on this build and on the previous release, each on a fresh cluster
+ * that its own {@code cluster up} starts, so with its own JVM options. Reports the rates and fails
+ * only on errors.
  */
 @Tag("long")
 @Tag("release-speed")

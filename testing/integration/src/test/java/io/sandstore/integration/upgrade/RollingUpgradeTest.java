@@ -202,7 +202,8 @@ class RollingUpgradeTest {
           s3Load.awaitProgress();
 
           verifyOnEveryNode(cluster, data);
-          assertThat(new AccountBook(cluster.client()).list(Account.KindCase.USER)).isEqualTo(users);
+          assertThat(new AccountBook(cluster.client()).list(Account.KindCase.USER))
+              .isEqualTo(users);
           verifyRightsOfUser(cluster, old);
           workspaces.verifyAndExtend(release);
           volumes.verifyAndExpand(release);
@@ -233,7 +234,9 @@ class RollingUpgradeTest {
     }
   }
 
-  /** Finalizes, and restarts a node from a snapshot of the new level, while an old client writes. */
+  /**
+   * Finalizes, and restarts a node from a snapshot of the new level, while an old client writes.
+   */
   private void finalizeAndRestart(MixedCluster cluster) throws Exception {
     Load load = startLoad(cluster, old);
     cluster.run(Release.CURRENT, "finalize");
