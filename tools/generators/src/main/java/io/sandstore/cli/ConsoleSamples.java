@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.cli.internal.console.UiCommand;
 import io.sandstore.cli.internal.console.ConsoleServer;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.s3.AccessKeys;
@@ -99,7 +100,7 @@ final class ConsoleSamples {
     var options = new ConsoleServer.Options("sample", "/", () -> AccessKeys.of(key[0], key[1]), 0);
     SortedSet<String> entries = new TreeSet<>();
     try (SandstoreClient client = cluster.client();
-        ConsoleServer console = ConsoleServer.start(client, options);
+        ConsoleServer console = UiCommand.serve(client, options);
         HttpClient http = HttpClient.newHttpClient()) {
       for (String line : REQUESTS.lines().toList()) {
         String route = line.split("\\?", 2)[0];

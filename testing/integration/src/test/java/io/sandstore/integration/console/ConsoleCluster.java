@@ -1,5 +1,6 @@
 package io.sandstore.integration.console;
 
+import io.sandstore.cli.internal.console.UiCommand;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.cli.internal.console.ConsoleServer;
@@ -45,7 +46,7 @@ final class ConsoleCluster implements AutoCloseable {
   }
 
   static ConsoleServer serve(SandstoreClient client) throws IOException {
-    return ConsoleServer.start(
+    return UiCommand.serve(
         client, new ConsoleServer.Options(NAME, BUCKETS, ConsoleCluster::keys, 0));
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.integration.defaults;
 
+import io.sandstore.cli.internal.console.UiCommand;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -65,7 +66,7 @@ final class FrontEnds implements AutoCloseable {
     admin = gateway.client;
     console =
         new ConsoleApi(
-            ConsoleServer.start(admin, new ConsoleServer.Options("lab", "/", S3Door::keys, 0)));
+            UiCommand.serve(admin, new ConsoleServer.Options("lab", "/", S3Door::keys, 0)));
     Duration day = Duration.ofDays(1);
     mcp =
         new McpService(new McpService.Options("1", "/", true, day, day), cluster::client, () -> {});

@@ -1,5 +1,6 @@
 package io.sandstore.integration.tree;
 
+import io.sandstore.cli.internal.console.UiCommand;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -81,7 +82,7 @@ class DeletionContractTest {
     TestCluster.await(() -> client.parts().level().includesNow(ClusterLevel.RELEASE_0_5));
     GatewayKeys keys =
         () -> AccessKeys.parse(List.of("gateway 4fJq9ZrT2mWx7KdB8vLp3NcY6hGs"), "the test");
-    console = ConsoleServer.start(client, new ConsoleServer.Options("lab", "/buckets", keys, 0));
+    console = UiCommand.serve(client, new ConsoleServer.Options("lab", "/buckets", keys, 0));
     mcp =
         new McpService(new McpService.Options("1", "/", true, DAY, DAY), cluster::client, () -> {});
     csi = new CsiPlugin(cluster, directory);

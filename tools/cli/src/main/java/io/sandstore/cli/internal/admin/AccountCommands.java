@@ -156,7 +156,7 @@ public final class AccountCommands {
       }
       book.addUser(name, user);
       for (Account.Grant grant : grants) {
-        Grants.admit(client, name, grant.getPath(), grant.getWrites());
+        Grants.admit(client, name, grant.getPath(), grant.getWrites()).ifPresent(Output::warn);
       }
       book.find(KindCase.USER, name).ifPresent(AccountCommands::show);
     }
@@ -246,7 +246,7 @@ public final class AccountCommands {
     protected void run(SandstoreClient client) throws IOException {
       List<Account> all = new AccountBook(client).list(of.kind());
       Set<Long> ended = Grants.ended(client, all);
-      List<Map<String, Object>> rows = all.stream().map(each -> fields(each, ended)).toList();
+      List<Map<String, Object>> rows = all.stream().map(each -> AccountFields.of(each, ended)).toList();
       if (json) {
         Output.json(rows);
         return;
@@ -294,7 +294,7 @@ public final class AccountCommands {
   }
 
   private static void show(Account account) {
-    show(fields(account));
+    show(AccountFields.of(account));
   }
 
   private static void show(Map<String, Object> fields) {
@@ -305,53 +305,5 @@ public final class AccountCommands {
             .map(field -> field.getKey() + " " + field.getValue())
             .collect(Collectors.joining("  "));
     System.out.printf("%-20s %s%n", fields.get("name"), Escapes.value(rest));
-  }
-
-  /**
-   * Like {@link #fields(Account)}, and a user has {@code ended_trees}.
-   *
-   * @param ended from {@link Grants#ended}
-   */
-  public static Map<String, Object> fields(Account account, Set<Long> ended) {
-    Map<String, Object> fields = fields(account);
-    if (account.hasUser()) {
-      fields.put(
-          "ended_trees",
-          account.getUser().getTreesList().stream()
-              .filter(tree -> ended.contains(tree.getDirectory()))
-              .map(Account.Grant::getPath)
-              .toList());
-    }
-    return fields;
-  }
-
-  /** Returns the JSON fields of an account, without secrets. */
-  public static Map<String, Object> fields(Account account) {
-    Map<String, Object> fields = new LinkedHashMap<>(Map.of("name", account.getName()));
-    switch (account.getKindCase()) {
-      case USER -> {
-        Account.User user = account.getUser();
-        fields.put("role", user.getRole());
-        fields.put("uid", Integer.toUnsignedLong(user.getUid()));
-        fields.put("gid", Integer.toUnsignedLong(user.getGid()));
-        fields.put("groups", List.copyOf(user.getGroupsList()));
-        fields.put(
-            "trees",
-            user.getTreesList().stream()
-                .map(tree -> tree.getPath() + (tree.getWrites() ? "=user" : "=reader"))
-                .toList());
-      }
-      case GROUP -> fields.put("gid", Integer.toUnsignedLong(account.getGroup().getGid()));
-      case TOKEN -> {
-        fields.put("user", account.getOwner());
-        fields.put("until", Instant.ofEpochMilli(account.getToken().getUntilMs()).toString());
-      }
-      case KEY -> {
-        fields.put("user", account.getOwner());
-        fields.put("under", account.getKey().getUnder());
-      }
-      case KIND_NOT_SET -> {}
-    }
-    return fields;
   }
 }

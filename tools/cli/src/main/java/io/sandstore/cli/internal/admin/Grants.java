@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Sharing;
@@ -48,8 +47,12 @@ public final class Grants {
         .isPresent();
   }
 
-  /** Lets a confined user change a directory, and drops its ended grants. Others need no grant. */
-  public static void add(SandstoreClient client, Account account, String directory)
+  /**
+   * Lets a confined user change a directory, and drops its ended grants. Others need no grant.
+   *
+   * @return a warning, as from {@link #admit}
+   */
+  public static Optional<String> add(SandstoreClient client, Account account, String directory)
       throws IOException {
     Account.User user = account.getUser();
     if (user.getTreesCount() > 0) {
@@ -61,23 +64,23 @@ public final class Grants {
           .forEach(changed::addTrees);
       book.addUser(account.getName(), changed.addTrees(book.tree(directory, true)));
     }
-    admit(client, account.getName(), directory, true);
+    return admit(client, account.getName(), directory, true);
   }
 
-  /** Lets a user reach a directory that it was granted, or warns that it cannot. */
-  static void admit(SandstoreClient client, String user, String directory, boolean writes)
-      throws IOException {
+  /** Lets a user reach a directory that it was granted. Returns a warning if it cannot. */
+  public static Optional<String> admit(
+      SandstoreClient client, String user, String directory, boolean writes) throws IOException {
     try {
-      if (!new Sharing(client).admit(directory, user, writes)) {
-        Output.warn(
-            "%s is private to another user; to let %s in, run 'sandstore share'"
-                .formatted(directory, user));
-      }
+      return new Sharing(client).admit(directory, user, writes)
+          ? Optional.empty()
+          : Optional.of(
+              "%s is private to another user; to let %s in, run 'sandstore share'"
+                  .formatted(directory, user));
     } catch (PosixException e) {
       if (e.errno() != Errno.EEXIST) {
         throw e;
       }
-      Output.warn("%s cannot enter %s yet: %s".formatted(user, directory, e.getMessage()));
+      return Optional.of("%s cannot enter %s yet: %s".formatted(user, directory, e.getMessage()));
     }
   }
 }

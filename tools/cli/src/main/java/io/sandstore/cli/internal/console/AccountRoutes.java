@@ -1,6 +1,6 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.cli.internal.admin.AccountCommands;
+import io.sandstore.cli.internal.admin.AccountFields;
 import io.sandstore.cli.internal.admin.Grants;
 import io.sandstore.cli.internal.admin.WorkspaceUsers;
 import io.sandstore.client.AccountBook;
@@ -33,7 +33,7 @@ record AccountRoutes(SandstoreClient client, AccountBook book, GatewayKeys keys)
   private List<Map<String, Object>> list(KindCase kind) throws IOException {
     List<Account> accounts = book.list(kind);
     Set<Long> ended = Grants.ended(client, accounts);
-    return accounts.stream().map(account -> AccountCommands.fields(account, ended)).toList();
+    return accounts.stream().map(account -> AccountFields.of(account, ended)).toList();
   }
 
   /**

@@ -1,8 +1,10 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.cli.internal.workspace.WorkspaceLifecycle;
+import io.sandstore.wire.ClusterStatus;
+import java.util.function.Function;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.control.StatusJson;
 import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.s3.internal.server.SlowReaderConnector;
 import java.io.Closeable;
@@ -52,12 +54,18 @@ public final class ConsoleServer implements Closeable {
     server.setHandler(new ConsoleHandler(guard, routes, tickets));
   }
 
-  /** Starts listening. The caller closes the client after the server. */
-  public static ConsoleServer start(SandstoreClient client, Options options) throws IOException {
+  /**
+   * Starts listening. The caller closes the client after the server.
+   *
+   * @param workspaces on the same client
+   * @param overview turns a status into the JSON fields of the first page, which a node's dashboard
+   *     shares
+   */
+  public static ConsoleServer start(SandstoreClient client, Options options, WorkspaceLifecycle workspaces, Function<ClusterStatus, Map<String, Object>> overview) throws IOException {
     Routes routes = new Routes();
     Tickets tickets = new Tickets(InstantSource.system());
     routes.get("cluster", _ -> Map.of("name", options.cluster()));
-    routes.get("status", _ -> StatusJson.overview(client.status()));
+    routes.get("status", _ -> overview.apply(client.status()));
     new FileRoutes(client).addTo(routes);
     new ContentRoutes(client, tickets, new UploadRaces()).addTo(routes);
     new SpaceRoutes(client).addTo(routes);
@@ -65,8 +73,8 @@ public final class ConsoleServer implements Closeable {
     new AccountRoutes(client, new AccountBook(client), options.keys()).addTo(routes);
     new ShareRoutes(client).addTo(routes);
     new HistoryRoutes(client).addTo(routes);
-    new WorkspaceRoutes(client).addTo(routes);
-    new ReviewRoutes(client).addTo(routes);
+    new WorkspaceRoutes(client, workspaces).addTo(routes);
+    new ReviewRoutes(client, workspaces).addTo(routes);
     return start(routes, tickets, options.port());
   }
 
@@ -95,7 +103,7 @@ public final class ConsoleServer implements Closeable {
     return origin() + "/#token=" + token();
   }
 
-  void awaitEnd() throws InterruptedException {
+  public void awaitEnd() throws InterruptedException {
     server.join();
   }
 

@@ -71,7 +71,7 @@ record CopySearch(SandstoreClient client) {
   }
 
   /** Returns the clones that are in a tree, and those whose source is. */
-  Found<WorkspaceInfo> workspaces(String top) throws IOException {
+  Found<WorkspaceInfo> workspaces(String top, WorkspaceLifecycle lifecycle) throws IOException {
     MetadataClient.requireDirectory(top, client.stat(top));
     Set<String> candidates = new TreeSet<>(Set.of(top));
     Consumer<ListedCopy> collect =
@@ -86,7 +86,7 @@ record CopySearch(SandstoreClient client) {
     }
     Found<WorkspaceInfo> below = scan(top, DEPTH, this::describe);
     below.entries.forEach(clone -> candidates.add(clone.path));
-    ifReachable(() -> new WorkspaceLifecycle(client).list())
+    ifReachable(lifecycle::list)
         .ifPresent(all -> all.forEach(workspace -> candidates.add(workspace.path())));
     ifReachable(() -> scan(ClusterFiles.parent(top) + "/", 1, this::describe))
         .ifPresent(siblings -> siblings.entries.forEach(clone -> candidates.add(clone.path)));

@@ -62,13 +62,15 @@ final class ReviewRoutes {
   record IgnoredPage(List<IgnoredPath> entries, boolean more) {}
 
   private final SandstoreClient client;
+  private final WorkspaceLifecycle lifecycle;
   private final OpenReviews reviews;
 
   /** By review, so that a page whose response was lost can repeat the request. */
   private final RecentMap<Merged> merges = new RecentMap<>(OpenReviews.REVIEWS_MAX);
 
-  ReviewRoutes(SandstoreClient client) {
+  ReviewRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
     this.client = client;
+    this.lifecycle = lifecycle;
     this.reviews = new OpenReviews(this::compute);
   }
 
@@ -241,7 +243,7 @@ final class ReviewRoutes {
     MergePlan plan = reviews.plan(id);
     requirePresent(plan.workspace());
     Workspaces.Merged merged =
-        new WorkspaceLifecycle(client).merge(plan, call.inode(), call.undoMode());
+        lifecycle.merge(plan, call.inode(), call.undoMode());
     var branches = merged.branches().stream().map(ReviewPrinter::json).toList();
     return merges.add(id, new Merged(merged.snapshot().orElse(""), branches));
   }

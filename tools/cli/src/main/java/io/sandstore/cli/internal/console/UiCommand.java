@@ -1,5 +1,10 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.cli.internal.connection.Context;
+import io.sandstore.s3.internal.auth.KeyRing;
+import java.util.Optional;
+import io.sandstore.control.StatusJson;
+import io.sandstore.cli.internal.workspace.LocalWorkspace;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.sandstore.cli.internal.connection.FileCommand;
@@ -47,7 +52,7 @@ public final class UiCommand extends FileCommand {
     silenceJetty();
     String cluster = target.where.contextName().orElseGet(target::seeds);
     var options = new ConsoleServer.Options(cluster, absolute(buckets), gatewayKeys(), port);
-    try (ConsoleServer console = ConsoleServer.start(client, options)) {
+    try (ConsoleServer console = serve(client, options)) {
       System.out.println("Console at " + console.link());
       System.out.flush();
       System.err.println("Keep this link private. Press Ctrl-C to stop.");
@@ -58,12 +63,32 @@ public final class UiCommand extends FileCommand {
     }
   }
 
+  /** Starts the console's server as this command does. */
+  public static ConsoleServer serve(SandstoreClient client, ConsoleServer.Options options)
+      throws IOException {
+    return ConsoleServer.start(
+        client, options, LocalWorkspace.lifecycle(client), StatusJson::overview);
+  }
+
   private GatewayKeys gatewayKeys() throws IOException {
     if (!keys.areGiven()) {
-      return GatewayKeys.of(target.where.context());
+      return keysOf(target.where.context());
     }
     AccessKeys given = keys.read();
     return () -> given;
+  }
+
+  /** Supplies a context's key, unless it is a user's: no gateway accepts keys derived from that. */
+  static GatewayKeys keysOf(Optional<Context> context) {
+    String name = context.map(each -> each.get(Context.Setting.S3_ACCESS_KEY)).orElse("");
+    String secret = context.map(each -> each.get(Context.Setting.S3_SECRET_KEY)).orElse("");
+    return () -> {
+      if (name.isEmpty() || KeyRing.USER_KEY.matcher(name).matches()) {
+        throw new IllegalArgumentException(
+            "cannot create a key without the gateways' own key: run 'sandstore ui --keys FILE'");
+      }
+      return AccessKeys.of(name, secret);
+    };
   }
 
   /** Its messages at startup would bury the link. */

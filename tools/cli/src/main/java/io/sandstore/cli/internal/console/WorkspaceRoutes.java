@@ -19,7 +19,7 @@ import java.util.Optional;
  * Finds, creates and discards workspaces. The page reviews them through {@link ReviewRoutes}; the
  * routes review, diff, patch and promote, which compare whole trees, remain for other programs.
  */
-record WorkspaceRoutes(SandstoreClient client) {
+record WorkspaceRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
   private static final int PAGE_CHANGES = 200;
 
   /**
@@ -33,7 +33,7 @@ record WorkspaceRoutes(SandstoreClient client) {
   record DiffPage(List<Difference> entries, boolean more) {}
 
   void addTo(Routes routes) {
-    routes.get("workspaces/list", call -> new CopySearch(client).workspaces(call.path()));
+    routes.get("workspaces/list", call -> new CopySearch(client).workspaces(call.path(), lifecycle));
     routes.get("workspaces/review", this::review);
     routes.get("workspaces/diff", this::diff);
     routes.get("workspaces/patch", this::patch);
@@ -46,12 +46,12 @@ record WorkspaceRoutes(SandstoreClient client) {
   private Map<String, String> create(Call call) throws IOException {
     Optional<String> user = Optional.of(call.optional("user")).filter(name -> !name.isEmpty());
     Optional<Workspace> agents =
-        lifecycle().create(call.path(), call.path("to"), user, call.limits());
+        lifecycle.create(call.path(), call.path("to"), user, call.limits());
     return Map.of("name", agents.map(Workspace::name).orElse(""));
   }
 
   private WayBack discard(Call call) throws IOException {
-    return WayBack.of(lifecycle().discard(call.path(), call.inode(), call.undoMode()));
+    return WayBack.of(lifecycle.discard(call.path(), call.inode(), call.undoMode()));
   }
 
   private Review review(Call call) throws IOException {
@@ -101,11 +101,7 @@ record WorkspaceRoutes(SandstoreClient client) {
       workspaces().promote(call.path(), call.path("source"), false, version);
     }
     // While a command still runs there, its user stays until 'workspace discard'.
-    Attempts.run(() -> lifecycle().cleanUp(call.path()), Errno.EAGAIN);
-  }
-
-  private WorkspaceLifecycle lifecycle() {
-    return new WorkspaceLifecycle(client);
+    Attempts.run(() -> lifecycle.cleanUp(call.path()), Errno.EAGAIN);
   }
 
   private Workspaces workspaces() {

@@ -3,8 +3,6 @@ package io.sandstore.cli.internal.file;
 import static io.sandstore.cli.internal.file.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.StandardOutput;
 import io.sandstore.cli.internal.output.VisibleText;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
@@ -27,7 +25,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Prints patches that {@code git apply} and {@code patch} can apply, for {@code diff --patch}. */
+/** Writes patches that {@code git apply} and {@code patch} can apply, for {@code diff --patch}. */
 public final class Patches {
   private final PrintStream out;
 
@@ -39,10 +37,6 @@ public final class Patches {
   Patches(PrintStream out, boolean escapes) {
     this.out = out;
     this.escapes = escapes;
-  }
-
-  static Patches toStandardOutput() {
-    return new Patches(System.out, StandardOutput.mayBeTerminal());
   }
 
   /**
@@ -63,8 +57,9 @@ public final class Patches {
    * Prints each difference between two directories below its heading.
    *
    * @param heading returns complete lines; it is called while the entry's page is the current one
+   * @return the number of files and links that the patch only names
    */
-  void print(
+  long print(
       SandstoreClient client,
       String before,
       String now,
@@ -86,11 +81,15 @@ public final class Patches {
       }
     }
     items.finish();
-    finish();
+    return omitted;
   }
 
-  /** Prints changes of a plan, from the source to the result, each below its heading. */
-  void print(
+  /**
+   * Prints changes of a plan, from the source to the result, each below its heading.
+   *
+   * @return the number of files and links that the patch only names
+   */
+  long print(
       MergePlan plan, List<MergePlan.Change> changes, Function<MergePlan.Change, String> heading)
       throws IOException {
     PlanPatches.read(
@@ -109,7 +108,7 @@ public final class Patches {
             print(change.path(), patch);
           }
         });
-    finish();
+    return omitted;
   }
 
   private void print(String path, FilePatch patch) {
@@ -141,13 +140,6 @@ public final class Patches {
   private void omit(String line) {
     out.println(line);
     omitted++;
-  }
-
-  /** Warns on standard error, because the tools that apply a patch ignore its other lines. */
-  private void finish() {
-    if (omitted > 0) {
-      Output.error("the patch omits %d file(s) or link(s), which it only names".formatted(omitted));
-    }
   }
 
   private static FilePatch read(

@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.StandardOutput;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
@@ -147,8 +149,7 @@ public final class WorkspaceCommands {
       }
       own.notes().forEach(note -> System.err.println(Escapes.value(note)));
       if (patch) {
-        Patches.toStandardOutput()
-            .print(own, own.changes(), each -> line(entry(each)) + details(each.attributes()));
+        warnOfOmitted(patches().print(own, own.changes(), each -> line(entry(each)) + details(each.attributes())));
         return;
       }
       Lines lines = new Lines();
@@ -156,6 +157,18 @@ public final class WorkspaceCommands {
         lines.add(entry(change), change.attributes());
       }
       lines.finish();
+    }
+
+    private static Patches patches() {
+      return new Patches(System.out, StandardOutput.mayBeTerminal());
+    }
+
+    /** Uses standard error, because the tools that apply a patch ignore its other lines. */
+    private static void warnOfOmitted(long omitted) {
+      if (omitted > 0) {
+        Output.error(
+            "the patch omits %d file(s) or link(s), which it only names".formatted(omitted));
+      }
     }
 
     private static TreeDiff.Entry entry(MergePlan.Change change) {
@@ -166,8 +179,7 @@ public final class WorkspaceCommands {
     private void print(SandstoreClient client, String before, String now, TreeDiff diff)
         throws IOException {
       if (patch) {
-        Patches.toStandardOutput()
-            .print(client, before, now, diff, e -> line(e) + details(diff.attributes(e)));
+        warnOfOmitted(patches().print(client, before, now, diff, e -> line(e) + details(diff.attributes(e))));
         return;
       }
       Lines lines = new Lines();

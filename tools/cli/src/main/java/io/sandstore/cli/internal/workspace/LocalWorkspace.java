@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.EmbeddedMount;
 import io.sandstore.cli.internal.serve.MountJournals;
 import io.sandstore.cli.internal.serve.StateDirectory;
@@ -9,7 +10,6 @@ import io.sandstore.host.internal.Digests;
 import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
-import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * that is held while the workspace is mounted or being removed. Closing releases the lock. Not
  * thread-safe.
  */
-final class LocalWorkspace implements Closeable {
+public final class LocalWorkspace implements LocalFiles {
 
   private final String workspace;
   private final Path directory;
@@ -32,6 +32,11 @@ final class LocalWorkspace implements Closeable {
   private LocalWorkspace(String workspace, Path directory) {
     this.workspace = workspace;
     this.directory = directory;
+  }
+
+  /** Returns a lifecycle that includes this machine's files, and warns on standard error. */
+  public static WorkspaceLifecycle lifecycle(SandstoreClient client) {
+    return new WorkspaceLifecycle(client, workspace -> of(client, workspace), Output::warn);
   }
 
   /** Creates nothing. Only an agent's workspace ever has local files. */
@@ -94,7 +99,8 @@ final class LocalWorkspace implements Closeable {
     return false;
   }
 
-  void lockIfPresent() throws IOException {
+  @Override
+  public void lockIfPresent() throws IOException {
     if (exists() && !tryLock()) {
       throw new PosixException(
           Errno.EAGAIN,
@@ -108,11 +114,13 @@ final class LocalWorkspace implements Closeable {
     return exists() && EmbeddedMount.isMounted(mountPoint());
   }
 
-  boolean hasPending() throws IOException {
+  @Override
+  public boolean hasPending() throws IOException {
     return MountJournals.hasPending(mountPoint());
   }
 
-  void requireNothingPending() throws IOException {
+  @Override
+  public void requireNothingPending() throws IOException {
     if (hasPending()) {
       throw new PosixException(
           Errno.EAGAIN,
@@ -121,13 +129,13 @@ final class LocalWorkspace implements Closeable {
     }
   }
 
-  /** Returns whether there was a journal. */
-  boolean dropPending() throws IOException {
+  @Override
+  public boolean dropPending() throws IOException {
     return MountJournals.drop(mountPoint());
   }
 
-  /** Deletes the local files, if this has their lock. Returns whether it did. */
-  boolean delete() throws IOException {
+  @Override
+  public boolean delete() throws IOException {
     if (lock == null) {
       return false;
     }

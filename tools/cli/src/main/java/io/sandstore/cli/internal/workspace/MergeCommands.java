@@ -218,7 +218,7 @@ final class MergeCommands {
         throw needsReview("what would land has changed since version " + reviewed);
       }
       if (plan.conflicts().isEmpty()) {
-        report(plan, new WorkspaceLifecycle(client).merge(plan, 0, undo.mode()));
+        report(plan, LocalWorkspace.lifecycle(client).merge(plan, 0, undo.mode()));
       } else {
         reportConflicts(plan);
       }
@@ -226,7 +226,7 @@ final class MergeCommands {
 
     /** Completes a merge that was interrupted after it had landed. */
     private void finishRemoval(SandstoreClient client) throws IOException {
-      if (!new WorkspaceLifecycle(client).cleanUp(path())) {
+      if (!LocalWorkspace.lifecycle(client).cleanUp(path())) {
         throw WorkspaceLifecycle.missing(workspace);
       }
       System.out.println(

@@ -61,7 +61,7 @@ final class StartCommands {
     }
 
     AgentAccess open(SandstoreClient client) throws IOException, InterruptedException {
-      String path = WorkspaceNames.resolve(operand);
+      String path = WorkspaceCommand.resolve(operand);
       // With --name, a workspace can be the source of another.
       Optional<String> existing = name.isEmpty() ? WorkspaceNames.nameAt(path) : Optional.empty();
       String chosen =
@@ -70,7 +70,7 @@ final class StartCommands {
       QuotaLimits given = limits.parse();
       AgentAccess.Issuer issuer = new AgentAccess.Issuer(client, target.where, guest);
       Optional<String> source = existing.isEmpty() ? Optional.of(path) : Optional.empty();
-      Workspace workspace = new WorkspaceLifecycle(client).open(chosen, source, given);
+      Workspace workspace = LocalWorkspace.lifecycle(client).open(chosen, source, given);
       System.err.printf(
           "workspace %s of %s, created %s%n",
           workspace.name(),

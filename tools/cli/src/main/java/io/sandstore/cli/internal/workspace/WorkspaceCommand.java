@@ -41,8 +41,15 @@ public final class WorkspaceCommand {
     String workspace = "";
 
     String path() {
-      return WorkspaceNames.resolve(workspace);
+      return resolve(workspace);
     }
+  }
+
+  /** Returns the path that an argument means: a workspace's name, or the path of any clone. */
+  static String resolve(String argument) {
+    return argument.contains("/")
+        ? FileCommand.absolute(argument)
+        : WorkspaceNames.path(WorkspaceNames.require(argument));
   }
 
   /** Returns a command line to suggest, in which the workspace is quoted for a shell. */
@@ -60,7 +67,7 @@ public final class WorkspaceCommand {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      WorkspaceLifecycle lifecycle = new WorkspaceLifecycle(client);
+      WorkspaceLifecycle lifecycle = LocalWorkspace.lifecycle(client);
       List<String> withoutClone = new ArrayList<>(lifecycle.namesWithUser());
       List<Map<String, String>> rows = new ArrayList<>();
       for (Workspace workspace : lifecycle.list()) {
@@ -116,7 +123,7 @@ public final class WorkspaceCommand {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      new WorkspaceLifecycle(client)
+      LocalWorkspace.lifecycle(client)
           .discard(path(), 0, undo.mode())
           .ifPresent(UndoSnapshots::print);
     }

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
+import java.util.function.Consumer;
 import io.sandstore.cli.internal.admin.Grants;
 import io.sandstore.cli.internal.file.QuotaLimits;
 import io.sandstore.client.AccountBook;
@@ -63,12 +64,20 @@ public final class WorkspaceLifecycle {
   private final Workspaces clones;
   private final AccountBook accounts;
   private final Quotas quotas;
+  private final LocalFiles.Finder localFiles;
+  private final Consumer<String> warnings;
 
-  public WorkspaceLifecycle(SandstoreClient client) {
+  /**
+   * @param warnings is told of a user who cannot enter its new clone
+   */
+  public WorkspaceLifecycle(
+      SandstoreClient client, LocalFiles.Finder localFiles, Consumer<String> warnings) {
     this.client = client;
     this.clones = new Workspaces(client);
     this.accounts = new AccountBook(client);
     this.quotas = new Quotas(client);
+    this.localFiles = localFiles;
+    this.warnings = warnings;
   }
 
   /**
@@ -102,7 +111,7 @@ public final class WorkspaceLifecycle {
         limits.applyToDirectory(client, path);
       }
       if (owner.isPresent()) {
-        Grants.add(client, owner.get(), path);
+        Grants.add(client, owner.get(), path).ifPresent(warnings);
       }
     } catch (PosixException e) {
       var _ = clones.discard(path, 0, Undo.Mode.NO_SNAPSHOT);
@@ -184,7 +193,7 @@ public final class WorkspaceLifecycle {
     if (!client.stat(source).isDirectory()) {
       throw new PosixException(Errno.ENOTDIR, source + " is not a directory");
     }
-    if (LocalWorkspace.of(client, WorkspaceNames.path(name)).hasPending()) {
+    if (localFiles.of(WorkspaceNames.path(name)).hasPending()) {
       throw new PosixException(
           Errno.EEXIST,
           "an earlier workspace %s has left changes on this machine (see 'sandstore status'): discard it, or choose another --name"
@@ -287,7 +296,7 @@ public final class WorkspaceLifecycle {
 
   /** As {@link #merge(MergePlan)}, with the options of {@link Workspaces}. */
   public Workspaces.Merged merge(MergePlan plan, long inode, Undo.Mode mode) throws IOException {
-    try (LocalWorkspace local = LocalWorkspace.of(client, plan.workspace())) {
+    try (LocalFiles local = localFiles.of(plan.workspace())) {
       local.lockIfPresent();
       local.requireNothingPending();
       Workspaces.Merged merged = clones.merge(plan, inode, mode);
@@ -310,7 +319,7 @@ public final class WorkspaceLifecycle {
    * @throws PosixException EAGAIN while a command runs in the workspace on this machine
    */
   public Optional<Undo> discard(String path, long inode, Undo.Mode mode) throws IOException {
-    try (LocalWorkspace local = LocalWorkspace.of(client, path)) {
+    try (LocalFiles local = localFiles.of(path)) {
       local.lockIfPresent();
       Optional<Optional<Undo>> undo =
           Attempts.get(() -> clones.discard(path, inode, mode), Errno.ENOENT);
@@ -330,13 +339,13 @@ public final class WorkspaceLifecycle {
    * @return whether there was anything to remove
    */
   public boolean cleanUp(String path) throws IOException {
-    try (LocalWorkspace local = LocalWorkspace.of(client, path)) {
+    try (LocalFiles local = localFiles.of(path)) {
       local.lockIfPresent();
       return cleanUp(path, local);
     }
   }
 
-  private boolean cleanUp(String path, LocalWorkspace local) throws IOException {
+  private boolean cleanUp(String path, LocalFiles local) throws IOException {
     Optional<String> name = WorkspaceNames.nameAt(path);
     Optional<Account> account =
         name.isEmpty()

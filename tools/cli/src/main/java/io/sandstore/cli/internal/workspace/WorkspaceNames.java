@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
 import io.sandstore.cli.internal.admin.WorkspaceUsers;
-import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.tree.internal.ClusterPaths;
 import java.util.HexFormat;
@@ -49,12 +48,7 @@ public final class WorkspaceNames {
     return HOME + "/" + name;
   }
 
-  /** Returns the path that an argument means: a workspace's name, or the path of any clone. */
-  static String resolve(String argument) {
-    return argument.contains("/") ? FileCommand.absolute(argument) : path(require(argument));
-  }
-
-  /** Returns the shortest argument that {@link #resolve} turns into this path. */
+  /** Returns the argument for a clone in commands: a workspace's name, or else the path. */
   static String argument(String path) {
     return nameAt(path).orElse(path);
   }

@@ -251,12 +251,4 @@ class ConsoleServerTest {
       }
     }
   }
-
-  @Test
-  void pageThatOpensTheBrowserIsPrivate() throws IOException {
-    Path page = DesktopBrowser.redirectTo(server.link());
-    assertThat(Files.readString(page)).contains(server.link());
-    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(page)))
-        .isEqualTo("rw-------");
-  }
 }

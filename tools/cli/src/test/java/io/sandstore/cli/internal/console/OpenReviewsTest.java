@@ -1,15 +1,23 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.client.MergePlan;
+import java.lang.reflect.Proxy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.cli.internal.file.FixedPlan;
 import io.sandstore.client.MergeOptions;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class OpenReviewsTest {
+  /** Returns a plan of which only the version can be used. */
+  private static MergePlan newPlan() {
+    Class<?>[] types = {MergePlan.class};
+    return (MergePlan)
+        Proxy.newProxyInstance(MergePlan.class.getClassLoader(), types, (_, _, _) -> "version");
+  }
+
   @Test
   void reviewOutlivesItsCachedPlanUntilTooManyOthersWereStarted() throws IOException {
     AtomicInteger computed = new AtomicInteger();
@@ -17,7 +25,7 @@ class OpenReviewsTest {
         new OpenReviews(
             (_, _) -> {
               computed.incrementAndGet();
-              return new FixedPlan();
+              return newPlan();
             });
     String used = reviews.start("/work", MergeOptions.DEFAULT);
     String unused = reviews.start("/work", MergeOptions.DEFAULT);

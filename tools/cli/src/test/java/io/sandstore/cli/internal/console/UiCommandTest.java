@@ -1,5 +1,8 @@
 package io.sandstore.cli.internal.console;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,12 +16,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class GatewayKeysTest {
+class UiCommandTest {
   private static final String SECRET = "a secret with 'quotes' and #";
 
   private static GatewayKeys ofContextWithKey(String name) {
     var settings = Map.of(Setting.S3_ACCESS_KEY, name, Setting.S3_SECRET_KEY, SECRET);
-    return GatewayKeys.of(Optional.of(new Context("lab", settings)));
+    return UiCommand.keysOf(Optional.of(new Context("lab", settings)));
   }
 
   @Test
@@ -31,5 +34,14 @@ class GatewayKeysTest {
   @ValueSource(strings = {"", "SAND0123456789ABCDEF"})
   void contextWithoutAGatewayKeyFailsWithTheRemedy(String name) {
     assertThatThrownBy(ofContextWithKey(name)::read).hasMessageContaining("--keys FILE");
+  }
+
+  @Test
+  void pageThatOpensTheBrowserIsPrivate() throws IOException {
+    String link = "http://127.0.0.1:4000/#token=secret";
+    Path page = DesktopBrowser.redirectTo(link);
+    assertThat(Files.readString(page)).contains(link);
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(page)))
+        .isEqualTo("rw-------");
   }
 }
