@@ -1,7 +1,7 @@
 package io.sandstore.cli;
 
 import io.sandstore.cli.internal.console.UiCommand;
-import io.sandstore.cli.internal.console.ConsoleServer;
+import io.sandstore.console.ConsoleServer;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.s3.AccessKeys;
 import java.io.IOException;

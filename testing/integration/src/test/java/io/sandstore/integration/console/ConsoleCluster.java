@@ -3,7 +3,7 @@ package io.sandstore.integration.console;
 import io.sandstore.cli.internal.console.UiCommand;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.cli.internal.console.ConsoleServer;
+import io.sandstore.console.ConsoleServer;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;

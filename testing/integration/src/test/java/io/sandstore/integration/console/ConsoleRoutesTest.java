@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.sandstore.cli.internal.console.ConsoleServer;
+import io.sandstore.console.ConsoleServer;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;

@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.grpc.StatusRuntimeException;
-import io.sandstore.cli.internal.console.ConsoleServer;
+import io.sandstore.console.ConsoleServer;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandstoreClient;

@@ -1,5 +1,8 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.workspaces.AccountFields;
+import io.sandstore.workspaces.Grants;
+import io.sandstore.workspaces.WorkspaceUsers;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.S3Command;

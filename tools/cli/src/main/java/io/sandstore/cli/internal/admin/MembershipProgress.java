@@ -1,6 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
 import io.sandstore.health.internal.Health;

@@ -3,7 +3,7 @@ package io.sandstore.cli.internal.admin;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.EscapingPrintStream;
 import io.sandstore.cli.internal.output.ExitCode;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.cli.internal.serve.BrokenMounts;
 import io.sandstore.cli.internal.serve.MountJournals;
 import io.sandstore.client.SandstoreClient;

@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.console.ConsoleServer;
+import io.sandstore.console.GatewayKeys;
 import io.sandstore.cli.internal.connection.Context;
 import io.sandstore.s3.internal.auth.KeyRing;
 import java.util.Optional;

@@ -3,7 +3,7 @@ package io.sandstore.cli.internal.file;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;

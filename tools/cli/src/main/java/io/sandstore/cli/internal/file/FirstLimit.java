@@ -1,6 +1,6 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.SpaceLimit;
 import java.util.Comparator;

@@ -1,8 +1,9 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.workspaces.QuotaLimits;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Quotas.Quota;
 import io.sandstore.client.SandstoreClient;

@@ -2,7 +2,7 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.LineBuffer;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.StepBatch;

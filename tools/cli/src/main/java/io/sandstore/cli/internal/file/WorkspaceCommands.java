@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.workspaces.Patches;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
 import com.fasterxml.jackson.databind.ObjectMapper;

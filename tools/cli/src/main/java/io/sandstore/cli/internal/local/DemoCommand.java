@@ -7,7 +7,7 @@ import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.cli.internal.transfer.CopyProgress;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;

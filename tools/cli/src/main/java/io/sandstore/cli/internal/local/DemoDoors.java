@@ -1,6 +1,6 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.devcluster.LocalServer;

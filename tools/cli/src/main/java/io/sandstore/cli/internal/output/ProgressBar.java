@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.output;
 
+import io.sandstore.text.internal.Text;
 import io.sandstore.backup.Progress;
 import java.io.OutputStream;
 import java.io.PrintStream;

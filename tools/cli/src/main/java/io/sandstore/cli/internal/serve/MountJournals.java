@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;

@@ -5,7 +5,7 @@ import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Backups;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.rpc.PosixException;

@@ -3,7 +3,7 @@ package io.sandstore.cli.internal.transfer;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Backups;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.text.Escapes;
 import io.sandstore.trees.copy.NotCopiedException;
 import io.sandstore.wire.Attributes;

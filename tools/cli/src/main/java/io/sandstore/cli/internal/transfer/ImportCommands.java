@@ -3,7 +3,7 @@ package io.sandstore.cli.internal.transfer;
 import io.sandstore.cli.internal.connection.OriginOptions;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.s3.Attachment;
 import io.sandstore.s3.BucketImport;

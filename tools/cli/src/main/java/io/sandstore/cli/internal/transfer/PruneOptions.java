@@ -4,7 +4,7 @@ import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Prune;
 import io.sandstore.backup.Retention;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.text.Escapes;
 import java.io.IOException;
 import java.time.Duration;

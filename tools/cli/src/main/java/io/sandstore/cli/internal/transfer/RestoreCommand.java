@@ -3,7 +3,7 @@ package io.sandstore.cli.internal.transfer;
 import io.sandstore.backup.Restore;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.text.Escapes;
 import java.io.IOException;

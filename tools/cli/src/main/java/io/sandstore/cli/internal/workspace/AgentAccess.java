@@ -1,12 +1,13 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.workspaces.WorkspaceLifecycle;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.cli.internal.connection.ContextFile;
 import io.sandstore.cli.internal.connection.Seeds;
-import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
+import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;

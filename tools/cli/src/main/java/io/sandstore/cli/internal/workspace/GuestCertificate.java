@@ -3,7 +3,7 @@ package io.sandstore.cli.internal.workspace;
 import io.sandstore.cli.internal.admin.KubernetesAuthority;
 import io.sandstore.cli.internal.connection.Context;
 import io.sandstore.cli.internal.connection.Seeds;
-import io.sandstore.cli.internal.output.Text;
+import io.sandstore.text.internal.Text;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.host.Subject;
 import io.sandstore.host.internal.LocalFiles;

@@ -1,5 +1,8 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.workspaces.LocalFiles;
+import io.sandstore.workspaces.WorkspaceLifecycle;
+import io.sandstore.workspaces.WorkspaceNames;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.EmbeddedMount;
 import io.sandstore.cli.internal.serve.MountJournals;

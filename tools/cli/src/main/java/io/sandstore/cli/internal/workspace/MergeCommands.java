@@ -1,13 +1,16 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.workspaces.ReviewPrinter;
+import io.sandstore.workspaces.ReviewRecord;
+import io.sandstore.workspaces.WorkspaceLifecycle;
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
-import io.sandstore.cli.internal.output.Text;
-import io.sandstore.cli.internal.output.VisibleText;
+import io.sandstore.text.internal.Text;
+import io.sandstore.text.internal.VisibleText;
 import io.sandstore.cli.internal.serve.MountJournals;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.MergeOptions;

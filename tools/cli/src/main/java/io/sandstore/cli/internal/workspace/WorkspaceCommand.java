@@ -1,11 +1,13 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.workspaces.WorkspaceLifecycle;
+import io.sandstore.workspaces.WorkspaceNames;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.Text;
-import io.sandstore.cli.internal.output.VisibleText;
+import io.sandstore.text.internal.Text;
+import io.sandstore.text.internal.VisibleText;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
-import io.sandstore.cli.internal.workspace.WorkspaceLifecycle.Workspace;
+import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.console;
 
+import io.sandstore.console.GatewayKeys;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;

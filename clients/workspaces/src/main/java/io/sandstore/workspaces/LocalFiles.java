@@ -1,0 +1,31 @@
+package io.sandstore.workspaces;
+
+import java.io.Closeable;
+import java.io.IOException;
+
+/**
+ * The state of one workspace on the caller's machine, such as its mount and the changes that the
+ * mount has not committed. Closing releases its lock. Not thread-safe.
+ */
+public interface LocalFiles extends Closeable {
+
+  /** Finds the files of a workspace by its path in the cluster, and creates none. Thread-safe. */
+  interface Finder {
+    LocalFiles of(String workspace) throws IOException;
+  }
+
+  /** Takes the lock if there are any files. Fails with EAGAIN while the workspace is in use. */
+  void lockIfPresent() throws IOException;
+
+  /** Returns true if some changes are only on this machine. */
+  boolean hasPending() throws IOException;
+
+  /** Fails with EAGAIN if some changes are only on this machine. */
+  void requireNothingPending() throws IOException;
+
+  /** Drops the uncommitted changes. Returns whether there was a journal. */
+  boolean dropPending() throws IOException;
+
+  /** Deletes the files, if this has their lock. Returns whether it did. */
+  boolean delete() throws IOException;
+}
