@@ -4,7 +4,7 @@
   <parent><groupId>io.sandstore</groupId><artifactId>sandstore</artifactId><version>0.5.0</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>sandstore-web</artifactId>
   <name>Sand Store: web</name>
-  <description>The front end of the dashboard and the web console.</description>
+  <description>A node's dashboard, and what the web console shares with it.</description>
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-base</artifactId><version>${project.version}</version></dependency>

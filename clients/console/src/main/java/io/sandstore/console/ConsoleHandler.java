@@ -92,7 +92,7 @@ final class ConsoleHandler extends Handler.Abstract {
 
   private Reply replyWithoutToken(String path, Request request) throws IOException {
     if (path.equals("/")) {
-      return Reply.asset(WebAssets.console());
+      return Reply.asset(ConsoleAssets.page());
     }
     if (path.equals(Tickets.PATH)) {
       Optional<Reply> download = tickets.redeem(call(request).optional("ticket"));
@@ -100,7 +100,7 @@ final class ConsoleHandler extends Handler.Abstract {
           ? download.get()
           : Reply.error(403, "TICKET", "this download link has expired: start the download again");
     }
-    Optional<WebAssets.Asset> asset = WebAssets.find(path);
+    Optional<WebAssets.Asset> asset = ConsoleAssets.find(path);
     return asset.isPresent()
         ? Reply.asset(asset.get())
         : Reply.error(404, "NO_ROUTE", "no such page");

@@ -10,7 +10,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** Finds the files of the front end on the class path, for any HTTP server. Thread-safe. */
+/**
+ * Finds the files of a node's dashboard on the class path, for any HTTP server. The console shares
+ * its libraries, styles and overview. Thread-safe.
+ */
 public final class WebAssets {
   /** The start of the URL path of every script and style sheet. */
   public static final String PREFIX = "/ui/assets/";
@@ -58,31 +61,32 @@ public final class WebAssets {
     return page("dashboard");
   }
 
-  /** Returns the page of {@code sandstore ui}. */
-  public static Asset console() throws IOException {
-    return page("console");
-  }
-
-  /** Returns the script or style sheet at a URL path, or empty if there is none. */
-  public static Optional<Asset> find(String path) throws IOException {
-    String name = path.startsWith(PREFIX) ? path.substring(PREFIX.length()) : "";
-    if (!NAME.matcher(name).matches()) {
-      return Optional.empty();
-    }
-    String type = name.endsWith(".js") ? "text/javascript" : "text/css";
-    return read(LIBRARIES.getOrDefault(name, "assets/" + name))
-        .map(text -> new Asset(type + "; charset=utf-8", text));
-  }
-
-  private static Asset page(String program) throws IOException {
-    String template = read("page.html").orElseThrow();
+  /** Returns the page that runs {@code PROGRAM/main.js}, with {@code style/PROGRAM.css}. */
+  public static Asset page(String program) throws IOException {
+    String template = read(WebAssets.class, "page.html").orElseThrow();
     return new Asset(
         "text/html; charset=utf-8",
         template.replace("IMPORT_MAP", IMPORT_MAP).replace("PROGRAM", program));
   }
 
-  private static Optional<String> read(String resource) throws IOException {
-    try (InputStream in = WebAssets.class.getResourceAsStream(resource)) {
+  /** Returns this module's script or style sheet at a URL path, or empty if there is none. */
+  public static Optional<Asset> find(String path) throws IOException {
+    return find(WebAssets.class, path);
+  }
+
+  /** As {@link #find(String)}, in the directory {@code assets} of another class's package. */
+  public static Optional<Asset> find(Class<?> owner, String path) throws IOException {
+    String name = path.startsWith(PREFIX) ? path.substring(PREFIX.length()) : "";
+    if (!NAME.matcher(name).matches()) {
+      return Optional.empty();
+    }
+    String type = name.endsWith(".js") ? "text/javascript" : "text/css";
+    return read(owner, LIBRARIES.getOrDefault(name, "assets/" + name))
+        .map(text -> new Asset(type + "; charset=utf-8", text));
+  }
+
+  private static Optional<String> read(Class<?> owner, String resource) throws IOException {
+    try (InputStream in = owner.getResourceAsStream(resource)) {
       return in == null ? Optional.empty() : Optional.of(new String(in.readAllBytes(), UTF_8));
     }
   }

@@ -1,4 +1,4 @@
-/** The pages, scripts and styles of the dashboard and the web console. */
+/** A node's dashboard, and the scripts and styles that the web console shares with it. */
 @NullMarked
 package io.sandstore.web;
 

@@ -1,4 +1,4 @@
-// The JSON of the routes in io.sandstore.cli.internal.console. Times are milliseconds since 1970.
+// The JSON of the routes in io.sandstore.console. Times are milliseconds since 1970.
 
 import type { Status } from "../overview/types.js";
 

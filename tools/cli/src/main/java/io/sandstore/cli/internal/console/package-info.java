@@ -1,4 +1,4 @@
-/** The command {@code ui}: the server and the routes of the web console. */
+/** The command {@code ui}, which starts the web console and opens it in a browser. */
 @NullMarked
 package io.sandstore.cli.internal.console;
 

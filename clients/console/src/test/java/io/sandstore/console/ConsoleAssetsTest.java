@@ -1,5 +1,8 @@
-package io.sandstore.web;
+package io.sandstore.console;
 
+import io.sandstore.web.WebAssets;
+import java.util.Set;
+import java.util.TreeSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.host.internal.Digests;
@@ -14,7 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class WebAssetsTest {
+/** Tests the files of both pages, since only this module has them all. */
+class ConsoleAssetsTest {
   private static final Pattern REFERENCE =
       Pattern.compile("\"((?:\\.{1,2}/|/ui/assets/)[^\"]+\\.(?:js|css))\"");
 
@@ -31,7 +35,7 @@ class WebAssetsTest {
       String path = URI.create(from).resolve(reference.group(1)).getPath();
       boolean onlyForTypes = path.endsWith("/types.js");
       if (!onlyForTypes && !files.containsKey(path)) {
-        Optional<WebAssets.Asset> asset = WebAssets.find(path);
+        Optional<WebAssets.Asset> asset = ConsoleAssets.find(path);
         assertThat(asset).as("%s, which %s loads", path, from).isPresent();
         files.put(path, asset.get().text());
         addReferences(path, asset.get().text(), files);
@@ -43,12 +47,23 @@ class WebAssetsTest {
   void bothPagesLoadTheSameOverviewAndAllTheirFilesExist() throws IOException {
     String[] shared = {"/ui/assets/overview/overview.js", "/ui/assets/vendor/hooks.js"};
     assertThat(loadedBy(WebAssets.dashboard())).containsKeys(shared);
-    assertThat(loadedBy(WebAssets.console())).containsKeys(shared);
+    assertThat(loadedBy(ConsoleAssets.page())).containsKeys(shared);
+  }
+
+  @Test
+  void nodeServesAllThatItsDashboardLoadsAndNoPageOfTheConsole() throws IOException {
+    Set<String> dashboard = loadedBy(WebAssets.dashboard()).keySet();
+    Set<String> both = new TreeSet<>(dashboard);
+    both.addAll(loadedBy(ConsoleAssets.page()).keySet());
+    assertThat(both).contains("/ui/assets/console/main.js");
+    for (String path : both) {
+      assertThat(WebAssets.find(path).isPresent()).as(path).isEqualTo(dashboard.contains(path));
+    }
   }
 
   @Test
   void ownScriptsNeverTurnTextIntoMarkupOrObjectUrls() throws IOException {
-    Map<String, String> files = loadedBy(WebAssets.console());
+    Map<String, String> files = loadedBy(ConsoleAssets.page());
     files.putAll(loadedBy(WebAssets.dashboard()));
     files.keySet().removeIf(path -> path.contains("/vendor/"));
     assertThat(files)
@@ -62,7 +77,7 @@ class WebAssetsTest {
 
   @Test
   void policyAllowsTheImportMapOfThePageAndNothingUnsafe() throws IOException {
-    String map = WebAssets.console().text().split("<script type=\"importmap\">|</script>", -1)[1];
+    String map = ConsoleAssets.page().text().split("<script type=\"importmap\">|</script>", -1)[1];
     assertThat(WebAssets.POLICY)
         .contains(Base64.getEncoder().encodeToString(Digests.sha256(map)))
         .doesNotContain("unsafe");
@@ -79,6 +94,6 @@ class WebAssetsTest {
         "lib/tags.js"
       })
   void otherPathsAreNotFound(String path) throws IOException {
-    assertThat(WebAssets.find(path)).isEmpty();
+    assertThat(ConsoleAssets.find(path)).isEmpty();
   }
 }
