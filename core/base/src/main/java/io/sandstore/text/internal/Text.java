@@ -20,6 +20,11 @@ public final class Text {
         Locale.ROOT, value >= 100 || unit == 0 ? "%.0f %s" : "%.1f %s", value, units[unit]);
   }
 
+  /** Formats a number with two decimals, in every locale with a point. */
+  public static String hundredths(double number) {
+    return String.format(Locale.ROOT, "%.2f", number);
+  }
+
   /** Quotes text if a shell would not read it as one literal word. */
   public static String shellWord(String text) {
     return ShellSyntax.word(text);

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.host.Subject;
@@ -160,15 +161,16 @@ public final class CertsCommand {
     if (json) {
       Output.json(all);
     } else {
+      Table table = new Table().left("", 20).left("", 8).left("", 22).left("", 30).left("");
       for (Map<String, Object> one : all) {
-        System.out.printf(
-            "%-20s %-8s cluster %-14s expires %-22s %s%n",
-            one.getOrDefault("name", one.get("directory")),
+        table.row(
+            String.valueOf(one.getOrDefault("name", one.get("directory"))),
             one.getOrDefault("role", "?"),
-            one.getOrDefault("cluster", "?"),
-            one.getOrDefault("until", "?"),
-            "".equals(one.get("fault")) ? one.get("warning") : one.get("fault"));
+            "cluster " + one.getOrDefault("cluster", "?"),
+            "expires " + one.getOrDefault("until", "?"),
+            String.valueOf("".equals(one.get("fault")) ? one.get("warning") : one.get("fault")));
       }
+      table.print();
     }
     return (faulty ? ExitCode.DATA : ExitCode.DONE).number();
   }

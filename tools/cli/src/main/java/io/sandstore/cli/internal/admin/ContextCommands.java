@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.Context;
 import io.sandstore.cli.internal.connection.Context.Setting;
 import io.sandstore.cli.internal.connection.Contexts;
@@ -235,21 +236,11 @@ public final class ContextCommands {
         Output.error("there are no contexts: create one with 'sandstore context add'");
         return;
       }
-      List<List<String>> rows = new ArrayList<>();
-      rows.add(List.of("", "NAME", "TARGET", "S3", "CERTS"));
+      Table table = new Table().left("", 1).fitted("NAME").gap(2).fitted("TARGET").gap(2).fitted("S3").gap(2).left("CERTS");
       for (Context context : contexts.all()) {
-        rows.add(
-            List.of(
-                contexts.isCurrent(context) ? "*" : "",
-                context.name(),
-                cell(context, Setting.TARGET),
-                cell(context, Setting.S3_ENDPOINT),
-                cell(context, Setting.CERTS)));
+        table.row(contexts.isCurrent(context) ? "*" : "", context.name(), cell(context, Setting.TARGET), cell(context, Setting.S3_ENDPOINT), cell(context, Setting.CERTS));
       }
-      String format =
-          "%%-1s %%-%ds  %%-%ds  %%-%ds  %%s%%n"
-              .formatted(width(rows, 1), width(rows, 2), width(rows, 3));
-      rows.forEach(row -> System.out.printf(format, row.toArray()));
+      table.print();
       String current = contexts.current();
       if (contexts.find(current).isPresent()) {
         editor.warnIfOverridden(contexts);
@@ -272,10 +263,6 @@ public final class ContextCommands {
 
     private static String cell(Context context, Setting setting) {
       return context.get(setting).isEmpty() ? "-" : Escapes.value(context.get(setting));
-    }
-
-    private static int width(List<List<String>> rows, int column) {
-      return rows.stream().mapToInt(row -> row.get(column).length()).max().orElse(1);
     }
   }
 

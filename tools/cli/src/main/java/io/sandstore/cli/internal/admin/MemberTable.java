@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.text.internal.Text;
 import io.sandstore.control.MemberView;
 import io.sandstore.replication.Configurations;
@@ -10,8 +11,6 @@ import java.util.List;
 
 /** Formats the membership part of {@code status}. */
 final class MemberTable {
-
-  private static final String ROW = "  %-12s %-8s %-9s %-14s %-14s %5s %9s %9s  %s";
 
   private MemberTable() {}
 
@@ -27,14 +26,11 @@ final class MemberTable {
                 view.members().size(),
                 view.names(member -> !member.getLearner()).size(),
                 Text.bytes(view.bytesToMove())));
-    lines.add(
-        ROW.formatted("MEMBER", "ROLE", "STATE", "ZONE", "HOST", "FILL", "STORED", "TO MOVE", "")
-            .stripTrailing());
+    Table table = new Table().gap(2).left("MEMBER", 12).left("ROLE", 8).left("STATE", 9).left("ZONE", 14).left("HOST", 14).right("FILL", 5).right("STORED", 9).right("TO MOVE", 9).gap(2).left("");
     for (String name : view.names(member -> true)) {
       MemberStatus status = view.member(name).orElseThrow();
       Member member = status.getMember();
-      lines.add(
-          ROW.formatted(
+      table.row(
                   name,
                   Configurations.role(member),
                   Configurations.state(member),
@@ -45,9 +41,9 @@ final class MemberTable {
                       .orElse("-"),
                   Text.bytes(status.getBytes()),
                   Text.bytes(view.bytesToMove(name)),
-                  status.getWaitingFor())
-              .stripTrailing());
+                  status.getWaitingFor());
     }
+    table.lines().forEach(line -> lines.add(line.stripTrailing()));
     return lines;
   }
 }

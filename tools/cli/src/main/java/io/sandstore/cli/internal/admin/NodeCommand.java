@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.cli.internal.output.Table;
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -121,10 +123,9 @@ public final class NodeCommand implements Callable<Integer> {
       settings.remove(NodeMemory.HEAP);
     }
     if (variables) {
-      NodeConfig.keys(NodeConfig.profile(settings))
-          .forEach(
-              key ->
-                  System.out.printf("%-26s %-14s %s%n", key.name(), key.standard(), key.meaning()));
+      Table table = new Table().left("", 26).left("", 14).left("");
+      NodeConfig.keys(NodeConfig.profile(settings)).forEach(key -> table.row(key.name(), key.standard(), key.meaning()));
+      table.print();
       return 0;
     }
     addZoneOfMachine(settings);
@@ -266,9 +267,7 @@ public final class NodeCommand implements Callable<Integer> {
   private static void run(NodeConfig config, Map<String, String> settings, Disk disk)
       throws Exception {
     AtomicReference<@Nullable Running> running = new AtomicReference<>();
-    Runtime.getRuntime()
-        .addShutdownHook(
-            new Thread(() -> Optional.ofNullable(running.get()).ifPresent(Running::stop)));
+    OnSignal.orExit(() -> Optional.ofNullable(running.get()).ifPresent(Running::stop));
     while (true) {
       Running now = Running.begin(config, settings, disk, running::set);
       now.leftOut.await();

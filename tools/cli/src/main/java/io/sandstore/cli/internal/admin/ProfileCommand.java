@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.config.NodeConfig;
@@ -46,13 +47,15 @@ public final class ProfileCommand {
       Output.json(all);
       return;
     }
+    Table table = new Table().left("", 12).left("");
     for (Map<String, Object> entry : all) {
       String what =
           entry.containsKey("refused")
               ? "invalid: " + entry.get("refused")
               : String.valueOf(entry.get("description"));
-      System.out.printf("%-12s %s%n", entry.get("name"), what);
+      table.row(String.valueOf(entry.get("name")), what);
     }
+    table.print();
   }
 
   @Command(description = "Show a profile's components, guarantees and settings.")
@@ -87,10 +90,9 @@ public final class ProfileCommand {
     System.out.println("\nsettings (environment variables override them)");
     Map<String, String> standards = values(untuned(profile));
     Map<String, String> values = values(profile);
-    settings(profile)
-        .forEach(
-            (key, meaning) ->
-                System.out.printf("  %-24s %s%n", key, valued(values, standards, key, meaning)));
+    Table table = new Table().gap(2).left("", 24).left("");
+    settings(profile).forEach((key, meaning) -> table.row(key, valued(values, standards, key, meaning)));
+    table.print();
   }
 
   private static String valued(
@@ -154,12 +156,12 @@ public final class ProfileCommand {
       return;
     }
     int width = Math.max(12, Math.max(a.name().length(), b.name().length()) + 2);
-    String row = "%-24s %-" + width + "s %-" + width + "s%n";
-    System.out.printf(row, "", a.name(), b.name());
+    Table table = new Table().left("", 24).left(a.name(), width).left(b.name(), width);
     for (Difference difference : differences) {
-      System.out.printf(row, difference.key, difference.a, difference.b);
-      difference.meaning.forEach(line -> System.out.println("  " + line));
+      table.row(difference.key, difference.a, difference.b);
+      difference.meaning.forEach(line -> table.note("  " + line));
     }
+    table.print();
     if (differences.isEmpty()) {
       System.out.println("the profiles have the same components and settings");
     }

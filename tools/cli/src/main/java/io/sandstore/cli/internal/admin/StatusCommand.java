@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.EscapingPrintStream;
 import io.sandstore.cli.internal.output.ExitCode;
@@ -95,28 +96,12 @@ public final class StatusCommand extends FileCommand {
   }
 
   private static void print(ClusterStatus all) {
-    int width = all.getNodesList().stream().mapToInt(n -> n.getAddress().length()).max().orElse(0);
-    String address = "%-" + Math.max(width, "ADDRESS".length()) + "s";
-    System.out.printf(
-        "%-12s " + address + " %-9s %-5s %6s %9s %5s %7s %7s %9s %9s  %s%n",
-        "NODE",
-        "ADDRESS",
-        "ROLE",
-        "READY",
-        "TERM",
-        "APPLIED",
-        "LAG",
-        "BLOCKS",
-        "REPAIR",
-        "USED",
-        "FREE",
-        "MEMBERS");
+    Table table = new Table().left("NODE", 12).fitted("ADDRESS").left("ROLE", 9).left("READY", 5).right("TERM", 6).right("APPLIED", 9).right("LAG", 5).right("BLOCKS", 7).right("REPAIR", 7).right("USED", 9).right("FREE", 9).gap(2).left("MEMBERS");
     long commit =
         all.getNodesList().stream().mapToLong(n -> n.getStatus().getCommitIndex()).max().orElse(0);
     for (ClusterStatus.Entry node : all.getNodesList()) {
       if (!node.hasStatus()) {
-        System.out.printf(
-            "%-12s " + address + " not responding%n", node.getName(), node.getAddress());
+        table.row(node.getName(), node.getAddress(), "not responding");
         continue;
       }
       NodeStatus s = node.getStatus();
@@ -129,8 +114,7 @@ public final class StatusCommand extends FileCommand {
       if (members.size() < s.getMembersCount()) {
         members.add((s.getMembersCount() - members.size()) + " storage");
       }
-      System.out.printf(
-          "%-12s " + address + " %-9s %-5s %6d %9d %5d %7d %7d %9s %9s  %s%n",
+      table.row(
           s.getName(),
           node.getAddress(),
           s.getRole(),
@@ -144,6 +128,7 @@ public final class StatusCommand extends FileCommand {
           Text.bytes(s.getDiskFreeBytes()),
           String.join(", ", members));
     }
+    table.print();
     healthLines(Health.of(all)).forEach(System.out::println);
     MemberView view = new MemberView(all);
     MemberTable.lines(view).forEach(System.out::println);

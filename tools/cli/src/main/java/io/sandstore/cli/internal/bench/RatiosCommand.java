@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.bench;
 
+import io.sandstore.cli.internal.output.Table;
+import io.sandstore.text.internal.Text;
 import io.sandstore.bench.BarChart;
 import io.sandstore.bench.BenchResult;
 import io.sandstore.cli.internal.output.ExitCode;
@@ -90,21 +92,12 @@ public final class RatiosCommand implements Callable<Integer> {
       throw new IllegalArgumentException(
           "%s has no operation with both labels, %s and %s".formatted(csv, of, over));
     }
-    System.out.printf(
-        "throughput of %s relative to %s, per pair of runs%n%-16s %6s %8s %8s %8s  %s%n",
-        of, over, "OPERATION", "RUNS", "MIN", "MEDIAN", "MAX", "OF CEILING (" + of + ")");
+    System.out.printf("throughput of %s relative to %s, per pair of runs%n", of, over);
+    Table table = new Table().left("OPERATION", 16).right("RUNS", 6).right("MIN", 8).right("MEDIAN", 8).right("MAX", 8).gap(2).left("OF CEILING (" + of + ")");
     for (Row row : rows) {
-      System.out.printf(
-          Locale.ROOT,
-          "%-16s %6d %8.2f %8.2f %8.2f  %s%s%n",
-          row.operation,
-          row.sorted.size(),
-          row.least(),
-          row.median(),
-          row.greatest(),
-          row.ofCeiling,
-          below(row) ? "  below " + goal.get() : "");
+      table.row(row.operation, row.sorted.size(), Text.hundredths(row.least()), Text.hundredths(row.median()), Text.hundredths(row.greatest()), row.ofCeiling + (below(row) ? "  below " + goal.get() : ""));
     }
+    table.print();
     if (plot.isPresent()) {
       Files.writeString(plot.get(), plot(rows));
     }

@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.bench;
 
+import io.sandstore.cli.internal.output.Table;
+import io.sandstore.text.internal.Text;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.Latencies;
 import io.sandstore.cli.internal.connection.FileCommand;
@@ -107,12 +109,8 @@ public final class SmokeCommand extends FileCommand {
   }
 
   private static void print(Map<String, Latencies.Row> rows) {
-    System.out.printf(
-        "%-22s %6s %10s %10s %10s%n", "OPERATION", "COUNT", "P50 ms", "P99 ms", "MAX");
-    rows.forEach(
-        (name, row) ->
-            System.out.printf(
-                "%-22s %6d %10.2f %10.2f %10.2f%n",
-                name, row.count(), row.p50(), row.p99(), row.max()));
+    Table table = new Table().left("OPERATION", 22).right("COUNT", 6).right("P50 ms", 10).right("P99 ms", 10).right("MAX", 10);
+    rows.forEach((name, row) -> table.row(name, row.count(), Text.hundredths(row.p50()), Text.hundredths(row.p99()), Text.hundredths(row.max())));
+    table.print();
   }
 }

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.Output;
@@ -353,17 +354,15 @@ public final class FileCommands {
         FirstLimit.of(s).ifPresent(first -> fields.put("first_limit", first.fields()));
         Output.json(fields);
       } else {
-        System.out.printf(
-            "%10s %10s %10s %12s %10s %16s%n",
-            "SIZE", "AVAIL", "FILES", "DIRECTORIES", "BLOCKS", "UNDER-REPLICATED");
-        System.out.printf(
-            "%10s %10s %10d %12d %10d %16d%n",
+        Table table = new Table().right("SIZE", 10).right("AVAIL", 10).right("FILES", 10).right("DIRECTORIES", 12).right("BLOCKS", 10).right("UNDER-REPLICATED", 16);
+table.row(
             Text.bytes(s.getCapacityBytes()),
             Text.bytes(s.getAvailableBytes()),
             s.getFiles(),
             s.getDirectories(),
             s.getBlocks(),
             s.getUnderReplicatedBlocks());
+table.print();
         FirstLimit.of(s).ifPresent(first -> System.out.println(first.line()));
         print(held);
         boolean nearlyFull = s.getAvailableBytes() <= s.getCapacityBytes() / 10;
@@ -393,18 +392,18 @@ public final class FileCommands {
     }
 
     private static void printHolders(List<SpaceReport.Holder> holders) {
-      System.out.printf(
-          "%n%-18s %11s %14s %10s  %s%n", "HOLDER", "FREES DATA", "FREES HEAP", "HELD", "PATH");
+      Table table = new Table().left("HOLDER", 18).right("FREES DATA", 11).right("FREES HEAP", 14).right("HELD", 10).gap(2).left("PATH");
       for (SpaceReport.Holder holder : holders) {
         String more = holder.complete() ? "" : "+";
-        System.out.printf(
-            "%-18s %11s %14s %10s  %s%n",
+        table.row(
             holder.kind(),
             Text.bytes(holder.freedBytes()) + more,
             Text.bytes(holder.metadataBytes()) + more,
             Text.bytes(holder.heldBytes()),
             holder.path().isEmpty() ? "-" : Escapes.value(holder.path()));
       }
+      System.out.println();
+      table.print();
       System.out.println(
           """
           A snapshot or clone frees less than it holds if it shares blocks with other copies or
@@ -417,9 +416,11 @@ public final class FileCommands {
         System.out.printf(
             "%n%d snapshot(s) hold %s of deleted or overwritten data. The largest:%n",
             held.snapshots(), Text.bytes(held.bytes()));
+        Table table = new Table().right("", 10).gap(2).left("");
         for (Snapshots.Holder holder : held.largest()) {
-          System.out.printf("%10s  %s%n", Text.bytes(holder.bytes()), Escapes.value(holder.path()));
+          table.row(Text.bytes(holder.bytes()), Escapes.value(holder.path()));
         }
+        table.print();
       }
     }
   }

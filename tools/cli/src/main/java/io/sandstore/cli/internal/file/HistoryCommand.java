@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.text.internal.Text;
@@ -42,14 +43,15 @@ public final class HistoryCommand extends FileCommand {
       Output.json(rows.stream().map(HistoryCommand::fields).toList());
       return;
     }
-    row("TIME", "CONTENTS", "PATH");
+    Table table = new Table().left("TIME", 24).gap(2).right("CONTENTS", 16).gap(2).left("PATH");
     for (Row each : rows) {
       FileStat stat = each.version().stat();
-      row(
+      table.row(
           each.version().time(),
           stat.isDirectory() ? each.changes().text() : Text.bytes(stat.size()),
           Escapes.value(each.version().path()));
     }
+    table.print();
   }
 
   static PosixException noVersion(String path) {
@@ -57,10 +59,6 @@ public final class HistoryCommand extends FileCommand {
         Errno.ENOENT,
         "no snapshot that you can read has %s; 'sandstore snapshot schedule' takes them regularly"
             .formatted(path));
-  }
-
-  private static void row(Object... columns) {
-    System.out.printf("%-24s  %16s  %s%n", columns);
   }
 
   private static Map<String, Object> fields(Row row) {

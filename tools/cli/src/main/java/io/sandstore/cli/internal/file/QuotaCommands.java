@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.workspaces.QuotaLimits;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
@@ -117,9 +118,9 @@ public final class QuotaCommands {
         Output.json(quotas.stream().map(Report::fields).toList());
         return;
       }
-      row("SIZE", "MAX SIZE", "FILES", "MAX FILES", "QUOTA");
+      Table table = new Table().right("SIZE", 10).right("MAX SIZE", 10).right("FILES", 10).right("MAX FILES", 10).gap(2).left("QUOTA");
       for (Quota quota : quotas) {
-        row(
+        table.row(
             Text.bytes(quota.bytes()),
             quota.bytesMax() == Quotas.UNLIMITED ? "none" : Text.bytes(quota.bytesMax()),
             Long.toString(quota.files()),
@@ -128,10 +129,7 @@ public final class QuotaCommands {
                 ? "uid " + Integer.toUnsignedString(quota.uid())
                 : Escapes.value(quota.path()));
       }
-    }
-
-    private static void row(Object... columns) {
-      System.out.printf("%10s %10s %10s %10s  %s%n", columns);
+      table.print();
     }
 
     static Map<String, Object> fields(Quota quota) {

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
@@ -102,19 +103,16 @@ final class ScheduleCommand extends FileCommand {
       Output.json(all.stream().map(ScheduleCommand::fields).toList());
       return;
     }
-    row("EVERY", "KEEP", "LAST RUN", "CREATOR", "DIRECTORY");
+    Table table = new Table().right("EVERY", 6).right("KEEP", 6).gap(2).left("LAST RUN", 20).right("CREATOR", 8).gap(2).left("DIRECTORY");
     for (Schedule each : all) {
-      row(
+      table.row(
           text(each.every()),
           text(each.keep()),
           each.lastRun().truncatedTo(ChronoUnit.SECONDS),
           Integer.toUnsignedString(each.creator()),
           Escapes.value(each.path()));
     }
-  }
-
-  private static void row(Object... columns) {
-    System.out.printf("%6s %6s  %-20s %8s  %s%n", columns);
+    table.print();
   }
 
   /** Uses the largest unit that loses nothing. */

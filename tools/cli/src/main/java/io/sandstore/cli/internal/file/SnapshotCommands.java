@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
@@ -84,9 +85,9 @@ public final class SnapshotCommands {
         Output.json(all.stream().map(Show::fields).toList());
         return;
       }
-      row("CREATED", "EXPIRES", "SIZE", "FILES", "HELD", "NAME");
+      Table table = new Table().left("CREATED", 20).gap(2).left("EXPIRES", 20).right("SIZE", 10).right("FILES", 7).right("HELD", 10).gap(2).left("NAME");
       for (Snapshots.Details each : all) {
-        row(
+        table.row(
             time(each.created()),
             each.expires().map(Show::time).orElse("never"),
             each.files() == 0 ? "-" : Text.bytes(each.bytes()),
@@ -97,10 +98,7 @@ public final class SnapshotCommands {
                     ? each.name()
                     : "%s (of the removed %s)".formatted(each.name(), each.removedPath())));
       }
-    }
-
-    private static void row(Object... columns) {
-      System.out.printf("%-20s  %-20s %10s %7s %10s  %s%n", columns);
+      table.print();
     }
 
     private static String time(Instant time) {

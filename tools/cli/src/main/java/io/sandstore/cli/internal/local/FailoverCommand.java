@@ -1,5 +1,7 @@
 package io.sandstore.cli.internal.local;
 
+import io.sandstore.cli.internal.output.Table;
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.client.SandFile;
@@ -66,9 +68,8 @@ public final class FailoverCommand implements Callable<Integer> {
     Map<String, String> environment = LocalNodes.environment(profile, 0);
     Path work = Files.createTempDirectory("sandstore-failover");
     LocalCluster cluster = LocalNodes.complete(new LocalCluster(work, port, environment), profile);
-    Thread cleaner = new Thread(() -> clean(cluster));
-    Runtime.getRuntime().addShutdownHook(cleaner);
-    try (SandstoreClient client = cluster.client()) {
+    try (var _ = OnSignal.run(() -> clean(cluster));
+SandstoreClient client = cluster.client()) {
       cluster.startAll();
       cluster.awaitPrimary(cluster.names().size(), LIMIT);
       Thread load = Thread.ofVirtual().unstarted(() -> write(client));
@@ -83,7 +84,6 @@ public final class FailoverCommand implements Callable<Integer> {
         load.join();
       }
     } finally {
-      Runtime.getRuntime().removeShutdownHook(cleaner);
       clean(cluster);
     }
     return ExitCode.DONE.number();
@@ -160,16 +160,15 @@ public final class FailoverCommand implements Callable<Integer> {
   }
 
   private static void print(Map<String, Costs> costs) {
-    System.out.printf(
-        "%-10s %6s  %-32s  %s%n", "KILLED", "TIMES", "NEXT WRITE: P50, P99, MAX", "READY AGAIN");
+    Table table = new Table().left("KILLED", 10).right("TIMES", 6).gap(2).left("NEXT WRITE: P50, P99, MAX", 32).gap(2).left("READY AGAIN");
     costs.forEach(
         (role, of) ->
-            System.out.printf(
-                "%-10s %6d  %-32s  %s%n",
+            table.row(
                 role,
                 of.nextWrite.getTotalCount(),
                 percentiles(of.nextWrite),
                 percentiles(of.ready)));
+    table.print();
   }
 
   private static String percentiles(Histogram millis) {

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.connection.Seeds;
@@ -115,7 +116,7 @@ public final class CsiCommand implements Callable<Integer> {
     try (SandstoreClient client = new SandstoreClient(seeds.host(16), config);
         CsiDriver driver =
             new CsiDriver(client, Location.withoutUrl(root), name, Node.VERSION, path)) {
-      Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(holder, driver), "close"));
+      OnSignal.orExit(() -> stop(holder, driver));
       if (node.isEmpty()) {
         driver.start();
       } else {

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
@@ -40,7 +41,7 @@ public final class EmbeddedMount implements Closeable {
       throws IOException, InterruptedException {
     MountJournals.recover(Files.createDirectories(directory), cluster);
     EmbeddedMount mount = new EmbeddedMount();
-    Runtime.getRuntime().addShutdownHook(new Thread(mount::closeOrReport, "end"));
+    OnSignal.orExit(mount::closeOrReport);
     try {
       mount.mount(cluster, path, directory, nfs || nfsTcp || !isLinux(), nfsTcp);
     } catch (IOException | RuntimeException e) {

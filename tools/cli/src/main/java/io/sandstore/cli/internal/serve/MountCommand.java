@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.connection.Seeds;
@@ -234,7 +235,7 @@ public final class MountCommand implements Callable<Integer> {
     List<String> server = command(point.directory());
     Map<String, String> variables = serverVariables();
     MountRelay relay = new MountRelay(shared, point, readyFile);
-    Runtime.getRuntime().addShutdownHook(new Thread(relay::stop, "end"));
+    OnSignal.orExit(relay::stop);
     relay.run(server, variables);
   }
 
@@ -271,7 +272,7 @@ public final class MountCommand implements Callable<Integer> {
       BrokenMounts.watch(client, point);
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<NfsMount> mounted = new CompletableFuture<>();
-      Runtime.getRuntime().addShutdownHook(new Thread(() -> endNfs(mounted, disk), "end"));
+      OnSignal.orExit(() -> endNfs(mounted, disk));
       try (NfsMount mount =
           NfsMount.start(
               host, client, point, readOnly, nfsTcp, keeps.map(Kept::nfs), nfsJournal(keeps))) {
@@ -313,7 +314,7 @@ public final class MountCommand implements Callable<Integer> {
       BrokenMounts.watch(client, point.directory());
       // Registered first: a signal may arrive as soon as the mount is visible.
       CompletableFuture<FuseMount> mounted = new CompletableFuture<>();
-      Runtime.getRuntime().addShutdownHook(new Thread(() -> end(mounted, keeps, disk), "end"));
+      OnSignal.orExit(() -> end(mounted, keeps, disk));
       FuseMount mount;
       try {
         mount = FuseMount.mount(client, point, options, journalDisk(), hidePrivileges, keeps);

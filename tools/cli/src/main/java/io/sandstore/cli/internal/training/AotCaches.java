@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.training;
 
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.devcluster.internal.JvmOptions;
 import io.sandstore.host.ClassLocation;
@@ -57,7 +58,7 @@ final class AotCaches {
             ClassLocation.of(AotCaches.class),
             Path.of(args[0]).toAbsolutePath(),
             TrainingCluster.prepare(Files.createTempDirectory("sandstore-training"), rounds > 0));
-    Runtime.getRuntime().addShutdownHook(new Thread(caches::cleanUp));
+    OnSignal.orExit(caches::cleanUp);
     try {
       inBackground(() -> caches.create(rounds, withCommands))
           .get(TIME_LIMIT.toSeconds(), TimeUnit.SECONDS);

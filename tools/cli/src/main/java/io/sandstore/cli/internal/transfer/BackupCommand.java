@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Backups;
@@ -222,7 +223,7 @@ public final class BackupCommand extends RepositoryCommand {
             .waitingForCluster(outageLimit(), RepositoryCommand::notice);
     Backup.Report report;
     try (ProgressBar bar = bar("backup");
-        var _ = new InterruptOnSignal()) {
+        var _ = OnSignal.interrupt()) {
       report = backup.run(source, options, bar);
     } catch (PosixException | InterruptedIOException | ClosedByInterruptException e) {
       throw e;

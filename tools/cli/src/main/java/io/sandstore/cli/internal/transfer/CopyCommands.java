@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
@@ -30,6 +31,9 @@ import picocli.CommandLine.Parameters;
 
 /** Copies of files and trees. */
 public final class CopyCommands {
+
+  /** An unreachable cluster delays the exit after a signal by at most this long. */
+  private static final Duration CLEANUP_LIMIT = Duration.ofSeconds(10);
 
   private CopyCommands() {}
 
@@ -86,7 +90,7 @@ public final class CopyCommands {
               .followLinks(followLinks)
               .outageLimit(Duration.ofSeconds(outageSeconds));
       Copier copier = new Copier(client, direction(), options, progress, failures);
-      try (var _ = new CleanupOnSignal(copier::abandon);
+      try (var _ = OnSignal.runWithin(CLEANUP_LIMIT, "timed out removing the unfinished files", copier::abandon);
           var _ = new OutageWatch(client, progress)) {
         transfer(client, copier);
       }

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Prune;
 import io.sandstore.backup.Retention;
@@ -124,14 +125,12 @@ final class PruneOptions {
       Output.json(fields);
       return;
     }
+    Table table = new Table().left("", 6).gap(2).left("").gap(2).left("");
     for (Prune.Decision backup : report.backups()) {
-      System.out.printf(
-          "%-6s  %s  %s%s%n",
-          backup.isKept() ? "keep" : "remove",
-          Escapes.value(backup.name()),
-          Escapes.value(backup.source()),
-          backup.isKept() ? "  (" + String.join(", ", backup.reasons()) + ")" : "");
+      String reasons = backup.isKept() ? "  (" + String.join(", ", backup.reasons()) + ")" : "";
+      table.row(backup.isKept() ? "keep" : "remove", Escapes.value(backup.name()), Escapes.value(backup.source()) + reasons);
     }
+    table.print();
     System.out.printf(
         "%s %d of %s, freeing %s%n",
         dryRun ? "would remove" : "removed",
