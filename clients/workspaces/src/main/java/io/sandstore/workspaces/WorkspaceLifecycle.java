@@ -62,19 +62,19 @@ public final class WorkspaceLifecycle {
   private final Workspaces clones;
   private final AccountBook accounts;
   private final Quotas quotas;
-  private final LocalFiles.Finder localFiles;
+  private final LocalState.Finder localState;
   private final Consumer<String> warnings;
 
   /**
    * @param warnings is told of a user who cannot enter its new clone
    */
   public WorkspaceLifecycle(
-      SandstoreClient client, LocalFiles.Finder localFiles, Consumer<String> warnings) {
+      SandstoreClient client, LocalState.Finder localState, Consumer<String> warnings) {
     this.client = client;
     this.clones = new Workspaces(client);
     this.accounts = new AccountBook(client);
     this.quotas = new Quotas(client);
-    this.localFiles = localFiles;
+    this.localState = localState;
     this.warnings = warnings;
   }
 
@@ -191,7 +191,7 @@ public final class WorkspaceLifecycle {
     if (!client.stat(source).isDirectory()) {
       throw new PosixException(Errno.ENOTDIR, source + " is not a directory");
     }
-    if (localFiles.of(WorkspaceNames.path(name)).hasPending()) {
+    if (localState.of(WorkspaceNames.path(name)).hasPending()) {
       throw new PosixException(
           Errno.EEXIST,
           "an earlier workspace %s has left changes on this machine (see 'sandstore status'): discard it, or choose another --name"
@@ -294,7 +294,7 @@ public final class WorkspaceLifecycle {
 
   /** As {@link #merge(MergePlan)}, with the options of {@link Workspaces}. */
   public Workspaces.Merged merge(MergePlan plan, long inode, Undo.Mode mode) throws IOException {
-    try (LocalFiles local = localFiles.of(plan.workspace())) {
+    try (LocalState local = localState.of(plan.workspace())) {
       local.lockIfPresent();
       local.requireNothingPending();
       Workspaces.Merged merged = clones.merge(plan, inode, mode);
@@ -317,7 +317,7 @@ public final class WorkspaceLifecycle {
    * @throws PosixException EAGAIN while a command runs in the workspace on this machine
    */
   public Optional<Undo> discard(String path, long inode, Undo.Mode mode) throws IOException {
-    try (LocalFiles local = localFiles.of(path)) {
+    try (LocalState local = localState.of(path)) {
       local.lockIfPresent();
       Optional<Optional<Undo>> undo =
           Attempts.get(() -> clones.discard(path, inode, mode), Errno.ENOENT);
@@ -337,13 +337,13 @@ public final class WorkspaceLifecycle {
    * @return whether there was anything to remove
    */
   public boolean cleanUp(String path) throws IOException {
-    try (LocalFiles local = localFiles.of(path)) {
+    try (LocalState local = localState.of(path)) {
       local.lockIfPresent();
       return cleanUp(path, local);
     }
   }
 
-  private boolean cleanUp(String path, LocalFiles local) throws IOException {
+  private boolean cleanUp(String path, LocalState local) throws IOException {
     Optional<String> name = WorkspaceNames.nameAt(path);
     Optional<Account> account =
         name.isEmpty()

@@ -1,6 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.workspaces.LocalFiles;
+import io.sandstore.workspaces.LocalState;
 import io.sandstore.workspaces.WorkspaceLifecycle;
 import io.sandstore.workspaces.WorkspaceNames;
 import io.sandstore.cli.internal.output.Output;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * that is held while the workspace is mounted or being removed. Closing releases the lock. Not
  * thread-safe.
  */
-public final class LocalWorkspace implements LocalFiles {
+public final class LocalWorkspace implements LocalState {
 
   private final String workspace;
   private final Path directory;

@@ -7,11 +7,11 @@ import java.io.IOException;
  * The state of one workspace on the caller's machine, such as its mount and the changes that the
  * mount has not committed. Closing releases its lock. Not thread-safe.
  */
-public interface LocalFiles extends Closeable {
+public interface LocalState extends Closeable {
 
-  /** Finds the files of a workspace by its path in the cluster, and creates none. Thread-safe. */
+  /** Finds the state of a workspace by its path in the cluster, and creates nothing. Thread-safe. */
   interface Finder {
-    LocalFiles of(String workspace) throws IOException;
+    LocalState of(String workspace) throws IOException;
   }
 
   /** Takes the lock if there are any files. Fails with EAGAIN while the workspace is in use. */
