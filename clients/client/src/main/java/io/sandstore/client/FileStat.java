@@ -50,6 +50,21 @@ public record FileStat(
     return type == Type.SYMLINK;
   }
 
+  /** Returns the permissions and the type, as {@code st_mode} has them on Linux. */
+  public int unixMode() {
+    int kind =
+        switch (type) {
+          case FILE -> 0100000;
+          case DIRECTORY -> 0040000;
+          case SYMLINK -> 0120000;
+          case FIFO -> 0010000;
+          case SOCKET -> 0140000;
+          case CHARACTER_DEVICE -> 0020000;
+          case BLOCK_DEVICE -> 0060000;
+        };
+    return kind | (mode & 07777);
+  }
+
   public Instant atime() {
     return Instant.ofEpochMilli(atimeMs).plusNanos(atimeNs);
   }

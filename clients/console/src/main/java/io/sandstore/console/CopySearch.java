@@ -1,6 +1,5 @@
 package io.sandstore.console;
 
-import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.workspaces.WorkspaceLifecycle;
 import io.sandstore.client.SandstoreClient;
@@ -8,7 +7,6 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.RequestPipeline;
@@ -72,7 +70,7 @@ record CopySearch(SandstoreClient client) {
 
   /** Returns the clones that are in a tree, and those whose source is. */
   Found<WorkspaceInfo> workspaces(String top, WorkspaceLifecycle lifecycle) throws IOException {
-    MetadataClient.requireDirectory(top, client.stat(top));
+    var _ = ClusterFiles.requireDirectory(client, top);
     Set<String> candidates = new TreeSet<>(Set.of(top));
     Consumer<ListedCopy> collect =
         copy -> {
@@ -119,7 +117,7 @@ record CopySearch(SandstoreClient client) {
   private boolean list(String top, Consumer<ListedCopy> receiver) throws IOException {
     return client.parts().level().includes(ClusterLevel.RELEASE_0_5)
         && Attempts.run(
-            () -> SubtreeCopies.forEach(client.parts().metadata(), location(top), receiver),
+            () -> SubtreeCopies.forEach(client.parts(), top, receiver),
             Errno.EPERM,
             Errno.EACCES);
   }

@@ -4,8 +4,8 @@ import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
-import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.tree.internal.ClusterPaths;
+import io.sandstore.trees.Moves;
 import java.io.IOException;
 import java.text.Normalizer;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ record FileRoutes(SandstoreClient client) {
     routes.change("files/mkdir", call -> client.mkdir(call.path(), DefaultMode.DIRECTORY));
     routes.change(
         "files/rename",
-        call -> Placement.move(client, call.path(), call.path("to"), !call.flag("replace")));
+        call -> Moves.move(client, call.path(), call.path("to"), !call.flag("replace")));
     routes.post("files/delete", this::delete);
   }
 

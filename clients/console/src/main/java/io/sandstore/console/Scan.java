@@ -1,8 +1,8 @@
 package io.sandstore.console;
 
+import io.sandstore.trees.ClusterFiles;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import java.io.IOException;
@@ -31,8 +31,7 @@ record Scan(int entries, boolean complete, int unreadable) {
   static Scan of(SandstoreClient client, String directory, int maxDepth, Visitor visitor)
       throws IOException {
     long start = System.nanoTime();
-    FileStat top = client.stat(directory);
-    MetadataClient.requireDirectory(directory, top);
+    FileStat top = ClusterFiles.requireDirectory(client, directory);
     AtomicInteger unreadable = new AtomicInteger();
     TreeWalk walk =
         new TreeWalk(client.parts(), directory, top)

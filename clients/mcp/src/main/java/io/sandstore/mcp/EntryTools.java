@@ -4,7 +4,7 @@ import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
-import io.sandstore.client.internal.tree.Placement;
+import io.sandstore.trees.Moves;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
@@ -56,7 +56,7 @@ final class EntryTools {
     Observed source = entry(arguments.text("source"));
     String path = cluster.resolveEntry(arguments.text("target"));
     if (cluster.find(path).isEmpty()) {
-      return new Change.Additive(() -> Placement.move(cluster.client(), source.path(), path, true));
+      return new Change.Additive(() -> Moves.move(cluster.client(), source.path(), path, true));
     }
     Observed target = Observed.toChange(cluster, path);
     if (source.stat().isDirectory() || target.stat().isDirectory()) {
@@ -73,7 +73,7 @@ final class EntryTools {
             Change.summary(
                 "Replace " + target.describe() + " by moving " + source.describe() + "."),
         AutoSnapshots.Scope.containing(path),
-        () -> Placement.move(cluster.client(), source.path(), path, false));
+        () -> Moves.move(cluster.client(), source.path(), path, false));
   }
 
   private Change delete(Arguments arguments) throws IOException {

@@ -1,7 +1,6 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.DirectoryPage;
-import io.sandstore.client.internal.transport.FromWire;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -98,7 +97,7 @@ final class OpenDirectory {
       DirectoryPage.Entry entry = page.get((int) i - pageStart);
       long next = i + DOTS + 1;
       if (!Replies.putName(
-          out, entry.stat().inode(), next, FromWire.unixMode(entry.stat()), entry.name())) {
+          out, entry.stat().inode(), next, entry.stat().unixMode(), entry.name())) {
         break;
       }
     }

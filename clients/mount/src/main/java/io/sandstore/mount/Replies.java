@@ -1,7 +1,6 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.transport.FromWire;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -40,7 +39,7 @@ final class Replies {
         .putInt(nanos(stat.atimeMs(), stat.atimeNs()))
         .putInt(nanos(stat.mtimeMs(), stat.mtimeNs()))
         .putInt(nanos(stat.ctimeMs(), stat.ctimeNs()))
-        .putInt(FromWire.unixMode(stat))
+        .putInt(stat.unixMode())
         .putInt(stat.links())
         .putInt(stat.uid())
         .putInt(stat.gid())

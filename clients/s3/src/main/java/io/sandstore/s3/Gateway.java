@@ -148,7 +148,7 @@ public final class Gateway implements Closeable {
     server.addBean(new NetworkConnectionLimit(CONNECTIONS_MAX, server));
     ClusterTracker.Operation<SandstoreClient, Backend> start =
         connected -> {
-          connected.parts().cluster().shareConcurrentReads();
+          connected.parts().shareConcurrentReads();
           connected.mkdirs(options.root(), DefaultMode.CONTAINER);
           ObjectStore store = new ObjectStore(connected, options.root());
           Buckets.markRoot(store);

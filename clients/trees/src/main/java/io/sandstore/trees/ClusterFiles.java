@@ -1,5 +1,6 @@
 package io.sandstore.trees;
 
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
@@ -42,6 +43,13 @@ public final class ClusterFiles {
   public static boolean isDirectory(SandstoreClient client, String path) throws IOException {
     Optional<FileStat> stat = find(client, path, true);
     return stat.isPresent() && stat.get().isDirectory();
+  }
+
+  /** Returns the attributes of a directory or of a link's target. Fails with ENOTDIR otherwise. */
+  public static FileStat requireDirectory(SandstoreClient client, String path) throws IOException {
+    FileStat stat = client.stat(path);
+    MetadataClient.requireDirectory(path, stat);
+    return stat;
   }
 
   public static void unlinkIfExists(SandstoreClient client, String path) throws IOException {

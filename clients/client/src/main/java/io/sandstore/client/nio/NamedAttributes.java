@@ -1,6 +1,5 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.client.internal.transport.FromWire;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.attribute.FileTime;
@@ -44,7 +43,7 @@ final class NamedAttributes {
       with(
           POSIX,
           Map.of(
-              "mode", a -> FromWire.unixMode(a.stat()),
+              "mode", a -> a.stat().unixMode(),
               "ino", a -> a.stat().inode(),
               "dev", a -> 0L,
               "rdev", a -> a.stat().device(),

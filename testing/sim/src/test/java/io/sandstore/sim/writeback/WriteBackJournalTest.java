@@ -239,7 +239,7 @@ class WriteBackJournalTest extends WriteBackFixture {
               .isEqualTo("kept");
           assertThat(hasInodes ? text(conflictOf("taken")) : rescued("files/d/taken"))
               .isEqualTo("mine");
-          assertThat(disk.exists(JournalStore.UNDECIDED)).isFalse();
+          assertThat(disk.exists(JournalFile.UNDECIDED)).isFalse();
         });
   }
 

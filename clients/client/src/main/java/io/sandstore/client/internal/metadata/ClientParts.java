@@ -14,4 +14,10 @@ public record ClientParts(
     ClusterLevel level,
     MetadataClient metadata,
     CompoundPacker packer,
-    Optional<HandoverState> handover) {}
+    Optional<HandoverState> handover) {
+
+  /** See {@link ClusterClient#shareConcurrentReads}. */
+  public void shareConcurrentReads() {
+    cluster.shareConcurrentReads();
+  }
+}

@@ -40,21 +40,6 @@ public final class FromWire {
         a.getDevice());
   }
 
-  /** Permissions and the kind of file, as st_mode has them. */
-  public static int unixMode(FileStat stat) {
-    int kind =
-        switch (stat.type()) {
-          case FILE -> 0100000;
-          case DIRECTORY -> 0040000;
-          case SYMLINK -> 0120000;
-          case FIFO -> 0010000;
-          case SOCKET -> 0140000;
-          case CHARACTER_DEVICE -> 0020000;
-          case BLOCK_DEVICE -> 0060000;
-        };
-    return kind | (stat.mode() & 07777);
-  }
-
   public static DirectoryPage page(Answer answer) {
     var entries =
         answer.getEntriesList().stream()

@@ -72,7 +72,7 @@ public record NamedEntry(String path, long parent, FileStat stat) {
     return found;
   }
 
-  static String directoryOf(String path) {
+  public static String directoryOf(String path) {
     int slash = path.lastIndexOf('/');
     return slash <= 0 ? "/" : path.substring(0, slash);
   }

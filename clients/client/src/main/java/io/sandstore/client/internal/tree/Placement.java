@@ -30,40 +30,8 @@ public final class Placement {
         old != null && old.type() == source.type() ? ModeLimit.noWiderThan(old, mode) : mode);
   }
 
-  /**
-   * Renames an entry. If only its directories hid it, and the new one shares nothing, it becomes
-   * private first: every user could read it there, although it was given to none.
-   */
-  public static void move(SandstoreClient client, String from, String to, boolean noReplace)
-      throws IOException {
-    boolean exposes =
-        Attempts.get(() -> client.stat(NamedEntry.directoryOf(to)), Errno.ENOENT, Errno.EACCES)
-            .filter(DefaultMode::sharesNothing)
-            .isPresent();
-    FileStat entry = exposes ? client.lstat(from) : null;
-    int mode = entry == null ? 0 : entry.mode() & limit(client, from, entry, to).allowed();
-    if (entry == null || mode == entry.mode()) {
-      client.rename(from, to, noReplace);
-      return;
-    }
-    SandInode file = client.inode(entry.inode());
-    if (!Attempts.run(() -> file.setattr(AttributeChange.NONE.withMode(mode)), Errno.EPERM)) {
-      throw new PosixException(
-          Errno.EPERM,
-          "moving %s to %s would open it to every user, and only its owner can make it private"
-              .formatted(from, to));
-    }
-    try {
-      client.rename(from, to, noReplace);
-    } catch (PosixException e) {
-      if (!Outages.isOutage(e)) {
-        file.setattr(AttributeChange.NONE.withMode(entry.mode()));
-      }
-      throw e;
-    }
-  }
-
-  private static ModeLimit limit(SandstoreClient client, String from, FileStat source, String to)
+  /** Returns the limit for an entry that gets a new path. */
+  public static ModeLimit limit(SandstoreClient client, String from, FileStat source, String to)
       throws IOException {
     Outages outages = new Outages(client, Duration.ZERO, _ -> {});
     ModeLimits.Side cluster =

@@ -15,7 +15,11 @@ public final class SteppedDelete {
 
   private SteppedDelete() {}
 
-  public static void remove(ClientParts client, NamedEntry directory) throws IOException {
+  public static void remove(ClientParts client, String directory) throws IOException {
+    remove(client, NamedEntry.find(client, directory));
+  }
+
+  static void remove(ClientParts client, NamedEntry directory) throws IOException {
     for (int pass = 1; pass < PASSES_MAX; pass++) {
       if (Attempts.run(() -> removeOnce(client, directory), Errno.ENOTEMPTY, Errno.ESTALE)) {
         return;

@@ -25,6 +25,15 @@ public final class JournalFile {
 
   public static final String NAME = "journal";
 
+  /**
+   * An empty file beside the journal, which needs no space. It states that the journal lacks a
+   * decision about its changes, so a successor must rescue them all and not send them again.
+   */
+  public static final String UNDECIDED = "undecided";
+
+  /** The directory beside the journal with the changes that could not be committed. */
+  public static final String RESCUED = "rescued";
+
   /** At this size no change is added until the journal is empty. */
   static final int BYTES_MAX = 64 << 20;
 

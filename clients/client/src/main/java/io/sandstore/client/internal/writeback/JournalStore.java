@@ -24,12 +24,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class JournalStore {
 
-  /**
-   * An empty file, which needs no space. It states that the journal lacks a decision about its
-   * changes, so a successor must rescue them all and not send them again.
-   */
-  public static final String UNDECIDED = "undecided";
-
   private record Rescue(
       String id, List<RescuedFile> files, List<JournalEntry> changes, String reason) {}
 
@@ -77,11 +71,11 @@ public final class JournalStore {
               .formatted(contents.pending().size(), rescued.location()));
     }
     appended = contents.lastNumber();
-    undecided = disk.isPresent() && disk.get().exists(UNDECIDED);
+    undecided = disk.isPresent() && disk.get().exists(JournalFile.UNDECIDED);
     return contents;
   }
 
-  /** Returns true if the loaded changes must be rescued. See {@link #UNDECIDED}. */
+  /** Returns true if the loaded changes must be rescued. See {@link JournalFile#UNDECIDED}. */
   boolean isUndecided() {
     return undecided;
   }
@@ -214,14 +208,14 @@ public final class JournalStore {
   }
 
   /**
-   * Creates the file {@link #UNDECIDED}.
+   * Creates the file {@link JournalFile#UNDECIDED}.
    *
    * @param optional whether no later change will be committed, so that sending again is safe too
    */
   private void mark(boolean optional) throws IOException {
     try {
       if (!undecided && disk.isPresent()) {
-        disk.get().open(UNDECIDED, true).close();
+        disk.get().open(JournalFile.UNDECIDED, true).close();
         disk.get().forceDirectory("");
         undecided = true;
       }
@@ -235,7 +229,7 @@ public final class JournalStore {
   private void unmark(JournalFile emptied) throws IOException {
     if (undecided && disk.isPresent()) {
       emptied.force();
-      disk.get().delete(UNDECIDED);
+      disk.get().delete(JournalFile.UNDECIDED);
       disk.get().forceDirectory("");
       undecided = false;
     }

@@ -23,7 +23,7 @@ import java.util.stream.Stream;
  */
 public final class RescueDirectory {
 
-  public static final String NAME = "rescued";
+  private static final String NAME = JournalFile.RESCUED;
 
   private static final String LIST = NAME + "/changes.txt";
   private static final int COPY_BYTES = 1 << 20;

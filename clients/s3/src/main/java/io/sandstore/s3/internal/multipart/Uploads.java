@@ -9,7 +9,6 @@ import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.client.internal.Uninterrupted.Action;
 import io.sandstore.client.internal.metadata.ClientParts;
-import io.sandstore.client.internal.tree.NamedEntry;
 import io.sandstore.client.internal.tree.SteppedDelete;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Checksums;
@@ -199,7 +198,7 @@ public record Uploads(ObjectStore store) {
     Errnos concurrent = GONE.or(Errno.ESTALE, Errno.ENOTEMPTY);
     for (int attempt = 0; attempt < REMOVALS_MAX; attempt++) {
       if (concurrent.tolerate(
-              () -> SteppedDelete.remove(client, NamedEntry.find(client, directory)))
+              () -> SteppedDelete.remove(client, directory))
           || store.files().find(directory).isEmpty()) {
         return;
       }

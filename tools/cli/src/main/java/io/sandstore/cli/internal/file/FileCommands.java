@@ -13,7 +13,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.client.internal.tree.Placement;
+import io.sandstore.trees.Moves;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
@@ -231,7 +231,7 @@ public final class FileCommands {
             if (!into) {
               checkSlash(paths.getLast(), client.lstat(source).isDirectory());
             }
-            Placement.move(
+            Moves.move(
                 client,
                 source,
                 into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal,

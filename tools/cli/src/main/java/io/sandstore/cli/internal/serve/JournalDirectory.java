@@ -2,8 +2,6 @@ package io.sandstore.cli.internal.serve;
 
 import io.sandstore.client.internal.writeback.JournalContents;
 import io.sandstore.client.internal.writeback.JournalFile;
-import io.sandstore.client.internal.writeback.JournalStore;
-import io.sandstore.client.internal.writeback.RescueDirectory;
 import io.sandstore.devcluster.ProcessFile;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
@@ -103,11 +101,11 @@ final class JournalDirectory implements Closeable {
    * Returns true if the pending changes wait for space in {@link #rescued}, not for the cluster.
    */
   boolean awaitsRescue() {
-    return Files.exists(path.resolve(JournalStore.UNDECIDED));
+    return Files.exists(path.resolve(JournalFile.UNDECIDED));
   }
 
   Path rescued() {
-    return path.resolve(RescueDirectory.NAME);
+    return path.resolve(JournalFile.RESCUED);
   }
 
   private FileChannel lockFile() throws IOException {
@@ -147,7 +145,7 @@ final class JournalDirectory implements Closeable {
       return;
     }
     Files.deleteIfExists(path.resolve(JournalFile.NAME));
-    Files.deleteIfExists(path.resolve(JournalStore.UNDECIDED));
+    Files.deleteIfExists(path.resolve(JournalFile.UNDECIDED));
     if (!Files.exists(rescued())) {
       for (String name : List.of(MOUNT_POINT, SUPERVISOR, LOCK)) {
         Files.deleteIfExists(path.resolve(name));
