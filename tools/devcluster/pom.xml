@@ -8,6 +8,7 @@
 
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-trees</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId></dependency>
   </dependencies>
 </project>

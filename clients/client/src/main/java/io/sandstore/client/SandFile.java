@@ -1,6 +1,6 @@
 package io.sandstore.client;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.internal.io.BufferSharing;
 import io.sandstore.client.internal.io.FileFences;
 import io.sandstore.client.internal.io.HandleBuffers;

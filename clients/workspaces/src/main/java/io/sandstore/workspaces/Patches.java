@@ -1,5 +1,6 @@
 package io.sandstore.workspaces;
 
+import io.sandstore.host.internal.FileBytes;
 import static io.sandstore.workspaces.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -10,7 +11,6 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.text.Escapes;
 import io.sandstore.tree.internal.ClusterPaths;

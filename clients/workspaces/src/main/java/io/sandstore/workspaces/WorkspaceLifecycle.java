@@ -11,7 +11,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ClusterPaths;

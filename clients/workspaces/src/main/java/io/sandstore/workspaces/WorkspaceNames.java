@@ -1,6 +1,5 @@
 package io.sandstore.workspaces;
 
-import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.tree.internal.ClusterPaths;
 import java.util.HexFormat;
 import java.util.Optional;

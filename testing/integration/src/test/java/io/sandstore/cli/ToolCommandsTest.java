@@ -1,5 +1,6 @@
 package io.sandstore.cli;
 
+import io.sandstore.host.internal.FileBytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.cli.internal.output.ExitCode;
@@ -10,7 +11,6 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
 import io.sandstore.trees.copy.PartialFiles;

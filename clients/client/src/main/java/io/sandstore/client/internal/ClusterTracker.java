@@ -1,5 +1,6 @@
 package io.sandstore.client.internal;
 
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Logs;
 import io.sandstore.rpc.PosixException;

@@ -1,7 +1,7 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.client.internal.tree.ModeLimits;
 import io.sandstore.wire.Extent;
 import java.io.Closeable;

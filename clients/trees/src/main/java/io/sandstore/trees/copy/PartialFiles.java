@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.FileBytes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
@@ -7,7 +8,6 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.io.RangeReader;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Host;
 import io.sandstore.host.internal.BlockingCall;

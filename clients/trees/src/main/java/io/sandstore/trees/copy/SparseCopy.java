@@ -1,6 +1,6 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.client.internal.tree.FileBytes;
+import io.sandstore.host.internal.FileBytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

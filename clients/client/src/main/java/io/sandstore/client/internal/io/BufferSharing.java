@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;

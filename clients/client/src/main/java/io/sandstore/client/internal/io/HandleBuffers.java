@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;
 

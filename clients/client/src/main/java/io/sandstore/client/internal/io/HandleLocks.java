@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.LockHolder;
-import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.session;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.transport.ClusterClient;

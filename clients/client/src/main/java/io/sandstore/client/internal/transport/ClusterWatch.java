@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.transport;
 
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.ClientConfig;
-import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.host.Host;
 import io.sandstore.host.Logs;
 import io.sandstore.rpc.PosixException;

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.transport;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.host.Frame;
 import io.sandstore.wire.ReadBlock;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Failures;
 import io.sandstore.wire.JournalEntry;

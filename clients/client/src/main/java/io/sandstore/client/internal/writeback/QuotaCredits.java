@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Clock;

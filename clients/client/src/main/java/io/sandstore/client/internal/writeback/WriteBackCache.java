@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.writeback;
 
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;

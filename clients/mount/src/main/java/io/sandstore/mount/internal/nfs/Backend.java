@@ -1,11 +1,11 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.Identity;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
-import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;

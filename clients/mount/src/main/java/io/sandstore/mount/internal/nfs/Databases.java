@@ -1,5 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.host.internal.ScopedLock;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.FileStat;
@@ -7,7 +8,6 @@ import io.sandstore.client.LockFence;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.collection.internal.LruMap;
 import io.sandstore.host.Failures;
 import io.sandstore.host.LogLimit;

@@ -1,12 +1,12 @@
 package io.sandstore.mount.internal.nfs;
 
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.ScopedLock;
 import io.sandstore.collection.internal.LruMap;
 import io.sandstore.mount.internal.nfs.SidecarStore.Contents;
 import io.sandstore.wire.Errno;

@@ -1,6 +1,6 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;

@@ -1,6 +1,6 @@
 package io.sandstore.mount.internal.rpc;
 
-import io.sandstore.client.internal.ScopedLock;
+import io.sandstore.host.internal.ScopedLock;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;

@@ -1,9 +1,9 @@
 package io.sandstore.s3.internal.bucket;
 
+import io.sandstore.workspaces.WorkspaceHome;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.client.internal.WorkspaceHome;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;

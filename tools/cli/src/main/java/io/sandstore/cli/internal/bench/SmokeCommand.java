@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.bench;
 
+import io.sandstore.devcluster.NodeSmoke;
 import io.sandstore.cli.internal.output.Table;
 import io.sandstore.text.internal.Text;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -52,7 +53,7 @@ public final class SmokeCommand extends FileCommand {
     }
     boolean passed =
         node.isPresent()
-            ? new NodeSmoke(client, target.seeds(), node.get()).run()
+            ? new NodeSmoke(client, target.seeds(), node.get(), System.out::println).run()
             : run(client, json, failover);
     exitCode = passed ? ExitCode.DONE : ExitCode.DATA;
   }

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.local;
 
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.cli.TreeCopy;
 import io.sandstore.cli.TreeCopy.Item;
 import io.sandstore.cli.TreeCopy.Plan;
@@ -11,7 +12,6 @@ import io.sandstore.text.internal.Text;
 import io.sandstore.cli.internal.transfer.CopyProgress;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.tree.FileBytes;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;

@@ -1,5 +1,6 @@
-package io.sandstore.client.internal;
+package io.sandstore.workspaces;
 
+import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,4 +1,4 @@
-package io.sandstore.client.internal.tree;
+package io.sandstore.host.internal;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,4 +1,4 @@
-package io.sandstore.client.internal;
+package io.sandstore.host.internal;
 
 import java.util.concurrent.locks.ReentrantLock;
 

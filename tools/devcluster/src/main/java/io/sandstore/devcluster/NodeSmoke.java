@@ -1,10 +1,10 @@
-package io.sandstore.cli.internal.bench;
+package io.sandstore.devcluster;
 
+import java.util.function.Consumer;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
-import io.sandstore.devcluster.Smoke;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
@@ -29,7 +29,7 @@ import java.util.stream.Stream;
  * Runs the smoke test on one node in each of its roles. A first run through another primary shows
  * which failures are not this node's: an update may bring the fix for a fault of the others.
  */
-final class NodeSmoke {
+public final class NodeSmoke {
 
   /** Small, because the workstation may be on a slow link. */
   private static final int BLOCK_BYTES = 256 << 10;
@@ -48,21 +48,26 @@ final class NodeSmoke {
   private final Duration timeout;
   private final List<String> seeds;
   private final String name;
+  private final Consumer<String> lines;
   private final String directory = "/smoke-" + Long.toHexString(System.nanoTime());
   private final List<String> directories = new ArrayList<>();
   private boolean passed = true;
 
-  NodeSmoke(SandstoreClient client, String seeds, String name) {
+  /**
+   * @param lines receives each result, which starts with PASS, FAIL, SKIP or NOTE
+   */
+  public NodeSmoke(SandstoreClient client, String seeds, String name, Consumer<String> lines) {
     this.client = client;
     this.host = client.parts().host();
     this.clock = host.clock();
     this.timeout = client.parts().cluster().timeout();
     this.seeds = ClientConfig.of(seeds).seeds();
     this.name = name;
+    this.lines = lines;
   }
 
-  /** Prints a line for each role, and returns false if the node failed in one. */
-  boolean run() throws IOException, InterruptedException {
+  /** Reports a line for each role, and returns false if the node failed in one. */
+  public boolean run() throws IOException, InterruptedException {
     NodeStatus before = status(name);
     if (before.getMembersCount() < 2) {
       throw new IllegalArgumentException(name + " is the only node: omit --node");
@@ -91,14 +96,14 @@ final class NodeSmoke {
             .filter(text -> text.contains("ENOSPC") || text.contains("EDQUOT"))
             .orElse(before.getDiskShortage());
     if (!shortage.isEmpty()) {
-      System.out.printf("SKIP  %s: no space for the test: %s%n", name, shortage);
+      lines.accept("SKIP  %s: no space for the test: %s".formatted(name, shortage));
       return;
     }
-    faultOfOthers.ifPresent(text -> System.out.printf("NOTE  %s fails: %s%n", other, text));
+    faultOfOthers.ifPresent(text -> lines.accept("NOTE  %s fails: %s".formatted(other, text)));
     if (canLead) {
       checkAsPrimaryAndEntry(other, faultOfOthers.isEmpty());
     } else {
-      System.out.printf("SKIP  %s as the primary: it does not vote%n", name);
+      lines.accept("SKIP  %s as the primary: it does not vote".formatted(name));
     }
     if (passed && faultOfOthers.isEmpty()) {
       report("as a replica", replicaFailure(before, baseline.largeFile()));
@@ -169,7 +174,7 @@ final class NodeSmoke {
 
   private void report(String role, Optional<String> failure) {
     passed &= failure.isEmpty();
-    System.out.println(
+    lines.accept(
         failure
             .map(text -> "FAIL  %s %s: %s".formatted(name, role, text.strip()))
             .orElse("PASS  %s %s".formatted(name, role)));
@@ -180,7 +185,7 @@ final class NodeSmoke {
       var _ = TreeRemoval.remove(client, path, Undo.Mode.NO_SNAPSHOT);
     } catch (IOException e) {
       if (!(e instanceof PosixException posix && posix.errno() == Errno.ENOENT)) {
-        System.out.printf("NOTE  cannot remove %s: %s%n", path, ErrorText.of(e));
+        lines.accept("NOTE  cannot remove %s: %s".formatted(path, ErrorText.of(e)));
       }
     }
   }
