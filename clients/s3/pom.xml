@@ -9,6 +9,7 @@
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-backup</artifactId><version>${project.version}</version></dependency>
+    <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-workspaces</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-server</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId></dependency>
