@@ -1,6 +1,5 @@
 package io.sandstore.client;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.internal.io.BufferSharing;
 import io.sandstore.client.internal.io.FileFences;
 import io.sandstore.client.internal.io.HandleBuffers;
@@ -19,6 +18,7 @@ import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.BufferPool;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Errno;

@@ -1,8 +1,5 @@
 package io.sandstore.console;
 
-import io.sandstore.workspaces.AccountFields;
-import io.sandstore.workspaces.Grants;
-import io.sandstore.workspaces.WorkspaceUsers;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
@@ -14,6 +11,9 @@ import io.sandstore.s3.AccessKeys;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.AccountFields;
+import io.sandstore.workspaces.Grants;
+import io.sandstore.workspaces.WorkspaceUsers;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;

@@ -1,8 +1,8 @@
 package io.sandstore.console;
 
-import io.sandstore.workspaces.QuotaLimits;
 import io.sandstore.client.Undo;
 import io.sandstore.text.Units;
+import io.sandstore.workspaces.QuotaLimits;
 import java.io.InputStream;
 import java.util.Arrays;
 import java.util.Map;

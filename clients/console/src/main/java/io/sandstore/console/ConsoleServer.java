@@ -1,17 +1,17 @@
 package io.sandstore.console;
 
-import io.sandstore.workspaces.WorkspaceLifecycle;
-import io.sandstore.wire.ClusterStatus;
-import java.util.function.Function;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.s3.internal.server.SlowReaderConnector;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.workspaces.WorkspaceLifecycle;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Map;
+import java.util.function.Function;
 import org.eclipse.jetty.server.HttpConnectionFactory;
 import org.eclipse.jetty.server.NetworkConnectionLimit;
 import org.eclipse.jetty.server.Server;
@@ -61,7 +61,12 @@ public final class ConsoleServer implements Closeable {
    * @param overview turns a status into the JSON fields of the first page, which a node's dashboard
    *     shares
    */
-  public static ConsoleServer start(SandstoreClient client, Options options, WorkspaceLifecycle workspaces, Function<ClusterStatus, Map<String, Object>> overview) throws IOException {
+  public static ConsoleServer start(
+      SandstoreClient client,
+      Options options,
+      WorkspaceLifecycle workspaces,
+      Function<ClusterStatus, Map<String, Object>> overview)
+      throws IOException {
     Routes routes = new Routes();
     Tickets tickets = new Tickets(InstantSource.system());
     routes.get("cluster", _ -> Map.of("name", options.cluster()));

@@ -1,7 +1,5 @@
 package io.sandstore.console;
 
-
-import io.sandstore.workspaces.WorkspaceLifecycle;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
@@ -13,6 +11,8 @@ import io.sandstore.trees.RequestPipeline;
 import io.sandstore.trees.SubtreeCopies;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.ListedCopy;
+import io.sandstore.wire.Location;
+import io.sandstore.workspaces.WorkspaceLifecycle;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -117,7 +117,9 @@ record CopySearch(SandstoreClient client) {
   private boolean list(String top, Consumer<ListedCopy> receiver) throws IOException {
     return client.parts().level().includes(ClusterLevel.RELEASE_0_5)
         && Attempts.run(
-            () -> SubtreeCopies.forEach(client.parts(), top, receiver),
+            () ->
+                SubtreeCopies.forEach(
+                    client.parts(), Location.newBuilder().setPath(top).build(), receiver),
             Errno.EPERM,
             Errno.EACCES);
   }

@@ -1,7 +1,7 @@
 package io.sandstore.console;
 
-import io.sandstore.workspaces.FilePatch;
 import io.sandstore.text.internal.VisibleText;
+import io.sandstore.workspaces.FilePatch;
 
 /**
  * Converts a conflicting file to and from the text of a browser's editor, which holds only Unicode

@@ -3,14 +3,6 @@ package io.sandstore.console;
 import static io.sandstore.workspaces.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.console.OpenReviews.Review;
-import io.sandstore.workspaces.FilePatch;
-import io.sandstore.workspaces.PlanPatches;
-import io.sandstore.text.internal.Text;
-import io.sandstore.text.internal.VisibleText;
-import io.sandstore.workspaces.ChangeText;
-import io.sandstore.workspaces.ReviewPrinter;
-import io.sandstore.workspaces.WorkspaceLifecycle;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.MergePlan.Change;
@@ -19,10 +11,18 @@ import io.sandstore.client.Resolution;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
+import io.sandstore.console.OpenReviews.Review;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;
+import io.sandstore.text.internal.Text;
+import io.sandstore.text.internal.VisibleText;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.ChangeText;
+import io.sandstore.workspaces.FilePatch;
+import io.sandstore.workspaces.PlanPatches;
+import io.sandstore.workspaces.ReviewPrinter;
+import io.sandstore.workspaces.WorkspaceLifecycle;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -242,8 +242,7 @@ final class ReviewRoutes {
     }
     MergePlan plan = reviews.plan(id);
     requirePresent(plan.workspace());
-    Workspaces.Merged merged =
-        lifecycle.merge(plan, call.inode(), call.undoMode());
+    Workspaces.Merged merged = lifecycle.merge(plan, call.inode(), call.undoMode());
     var branches = merged.branches().stream().map(ReviewPrinter::json).toList();
     return merges.add(id, new Merged(merged.snapshot().orElse(""), branches));
   }

@@ -1,10 +1,10 @@
 package io.sandstore.console;
 
-import io.sandstore.trees.ClusterFiles;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
+import io.sandstore.trees.ClusterFiles;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -1,6 +1,5 @@
 package io.sandstore.console;
 
-import io.sandstore.workspaces.QuotaLimits;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -12,6 +11,7 @@ import io.sandstore.trees.check.SpaceReport;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.SpaceLimit;
+import io.sandstore.workspaces.QuotaLimits;
 import java.io.IOException;
 import java.util.List;
 

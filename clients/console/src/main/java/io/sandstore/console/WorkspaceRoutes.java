@@ -1,14 +1,14 @@
 package io.sandstore.console;
 
-import io.sandstore.workspaces.Patches;
-import io.sandstore.workspaces.WorkspaceLifecycle;
-import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.Patches;
+import io.sandstore.workspaces.WorkspaceLifecycle;
+import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +33,8 @@ record WorkspaceRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
   record DiffPage(List<Difference> entries, boolean more) {}
 
   void addTo(Routes routes) {
-    routes.get("workspaces/list", call -> new CopySearch(client).workspaces(call.path(), lifecycle));
+    routes.get(
+        "workspaces/list", call -> new CopySearch(client).workspaces(call.path(), lifecycle));
     routes.get("workspaces/review", this::review);
     routes.get("workspaces/diff", this::diff);
     routes.get("workspaces/patch", this::patch);

@@ -1,17 +1,17 @@
 package io.sandstore.console;
 
-import io.sandstore.web.WebAssets;
-import java.util.Set;
-import java.util.TreeSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.host.internal.Digests;
+import io.sandstore.web.WebAssets;
 import java.io.IOException;
 import java.net.URI;
 import java.util.Base64;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -1,12 +1,12 @@
 package io.sandstore.console;
 
-import io.sandstore.client.MergePlan;
-import java.lang.reflect.Proxy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.MergeOptions;
+import io.sandstore.client.MergePlan;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 

@@ -1,12 +1,12 @@
 package io.sandstore.trees;
 
-import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.EnumSet;

@@ -6,14 +6,12 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandInode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.client.internal.tree.NamedEntry;
+import io.sandstore.client.internal.tree.Outages;
+import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.time.Duration;
-import org.jspecify.annotations.Nullable;
-import io.sandstore.client.internal.tree.Placement;
-import io.sandstore.client.internal.tree.NamedEntry;
-import io.sandstore.client.internal.tree.Outages;
 
 /** Moves entries within a cluster without opening them to more users. */
 public final class Moves {
@@ -30,7 +28,8 @@ public final class Moves {
             .filter(DefaultMode::sharesNothing)
             .isPresent();
     FileStat entry = exposes ? client.lstat(from) : null;
-    int mode = entry == null ? 0 : entry.mode() & Placement.limit(client, from, entry, to).allowed();
+    int mode =
+        entry == null ? 0 : entry.mode() & Placement.limit(client, from, entry, to).allowed();
     if (entry == null || mode == entry.mode()) {
       client.rename(from, to, noReplace);
       return;
@@ -51,5 +50,4 @@ public final class Moves {
       throw e;
     }
   }
-
 }

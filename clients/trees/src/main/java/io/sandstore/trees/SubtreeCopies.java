@@ -1,10 +1,10 @@
 package io.sandstore.trees;
 
 import io.sandstore.client.internal.metadata.ClientParts;
-import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.ListSnapshots;
 import io.sandstore.wire.ListedCopy;
+import io.sandstore.wire.Location;
 import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.util.function.Consumer;
@@ -14,9 +14,9 @@ public final class SubtreeCopies {
   private SubtreeCopies() {}
 
   /** For root (EPERM). The caller checks that the cluster has feature level 12. */
-  public static void forEach(ClientParts client, String top, Consumer<ListedCopy> receiver)
+  public static void forEach(ClientParts client, Location top, Consumer<ListedCopy> receiver)
       throws IOException {
-    var op = ListSnapshots.newBuilder().setDirectory(MetadataClient.location(top)).setSubtreeAfter(0);
+    var op = ListSnapshots.newBuilder().setDirectory(top).setSubtreeAfter(0);
     Answer page;
     do {
       page = client.metadata().query(Query.newBuilder().setListSnapshots(op));

@@ -1,9 +1,9 @@
 package io.sandstore.workspaces;
 
-import io.sandstore.text.internal.Text;
-import io.sandstore.text.internal.VisibleText;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
+import io.sandstore.text.internal.Text;
+import io.sandstore.text.internal.VisibleText;
 import io.sandstore.tree.internal.ClusterPaths;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -9,7 +9,9 @@ import java.io.IOException;
  */
 public interface LocalState extends Closeable {
 
-  /** Finds the state of a workspace by its path in the cluster, and creates nothing. Thread-safe. */
+  /**
+   * Finds the state of a workspace by its path in the cluster, and creates nothing. Thread-safe.
+   */
   interface Finder {
     LocalState of(String workspace) throws IOException;
   }

@@ -1,18 +1,18 @@
 package io.sandstore.workspaces;
 
-import io.sandstore.host.internal.FileBytes;
 import static io.sandstore.workspaces.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.text.internal.VisibleText;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.internal.VisibleText;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;

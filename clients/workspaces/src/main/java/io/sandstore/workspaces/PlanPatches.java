@@ -2,13 +2,13 @@ package io.sandstore.workspaces;
 
 import static io.sandstore.workspaces.FilePatch.FILE_BYTES_MAX;
 
-import io.sandstore.workspaces.FilePatch.Form;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.MergePlan.Change;
 import io.sandstore.client.MergePlan.Side;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.workspaces.FilePatch.Form;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.sandstore.workspaces;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.text.internal.VisibleText;
 import io.sandstore.client.MergePlan;
+import io.sandstore.text.internal.VisibleText;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;

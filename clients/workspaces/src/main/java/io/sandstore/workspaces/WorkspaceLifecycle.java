@@ -1,6 +1,5 @@
 package io.sandstore.workspaces;
 
-import java.util.function.Consumer;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
@@ -23,6 +22,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * Creates, lists, merges and discards workspaces, for the commands and the console. Thread-safe.
@@ -145,7 +145,8 @@ public final class WorkspaceLifecycle {
    *     limits of an existing workspace
    * @throws PosixException EEXIST if the name is taken by a clone of another source or owner
    */
-  public Workspace open(String name, Optional<String> source, QuotaLimits limits) throws IOException {
+  public Workspace open(String name, Optional<String> source, QuotaLimits limits)
+      throws IOException {
     String path = WorkspaceNames.path(name);
     Optional<Account> account = account(name);
     Optional<FileStat> top = ClusterFiles.find(client, path, false);

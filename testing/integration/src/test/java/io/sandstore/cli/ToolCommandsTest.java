@@ -1,6 +1,5 @@
 package io.sandstore.cli;
 
-import io.sandstore.host.internal.FileBytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.cli.internal.output.ExitCode;
@@ -11,6 +10,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
 import io.sandstore.trees.copy.PartialFiles;

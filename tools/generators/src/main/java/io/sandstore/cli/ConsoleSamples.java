@@ -1,8 +1,8 @@
 package io.sandstore.cli;
 
 import io.sandstore.cli.internal.console.UiCommand;
-import io.sandstore.console.ConsoleServer;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.console.ConsoleServer;
 import io.sandstore.s3.AccessKeys;
 import java.io.IOException;
 import java.net.URI;

@@ -1,8 +1,8 @@
 package io.sandstore.client.internal;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Logs;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;

@@ -1,8 +1,8 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.FileBytes;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.tree.ModeLimits;
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.wire.Extent;
 import java.io.Closeable;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.FileBytes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Crc32c;
 import io.sandstore.host.Host;
 import io.sandstore.host.internal.BlockingCall;
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Answer;

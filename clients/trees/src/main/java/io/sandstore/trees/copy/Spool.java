@@ -1,8 +1,8 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.FileBytes;
 import static java.util.Objects.requireNonNull;
 
+import io.sandstore.host.internal.FileBytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;

@@ -1,14 +1,14 @@
 package io.sandstore.integration.console;
 
-import io.sandstore.cli.internal.console.UiCommand;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.console.ConsoleServer;
+import io.sandstore.cli.internal.console.UiCommand;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.console.ConsoleServer;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.s3.Gateway;

@@ -5,12 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.sandstore.console.ConsoleServer;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.Identity;
 import io.sandstore.client.Snapshots;
+import io.sandstore.console.ConsoleServer;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.store.ObjectStore;

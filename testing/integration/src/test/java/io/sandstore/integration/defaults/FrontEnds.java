@@ -1,18 +1,18 @@
 package io.sandstore.integration.defaults;
 
-import io.sandstore.cli.internal.console.UiCommand;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.grpc.StatusRuntimeException;
-import io.sandstore.console.ConsoleServer;
+import io.sandstore.cli.internal.console.UiCommand;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
+import io.sandstore.console.ConsoleServer;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.console.ConsoleApi;
 import io.sandstore.integration.csi.CsiPlugin;

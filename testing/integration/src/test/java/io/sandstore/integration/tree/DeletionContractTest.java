@@ -1,19 +1,19 @@
 package io.sandstore.integration.tree;
 
-import io.sandstore.cli.internal.console.UiCommand;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.sandstore.console.ConsoleServer;
-import io.sandstore.console.GatewayKeys;
+import io.sandstore.cli.internal.console.UiCommand;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.console.ConsoleServer;
+import io.sandstore.console.GatewayKeys;
 import io.sandstore.integration.ShortTempDir;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.csi.CsiPlugin;

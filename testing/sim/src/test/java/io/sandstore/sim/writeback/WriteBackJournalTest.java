@@ -7,7 +7,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.writeback.JournalFile;
-import io.sandstore.client.internal.writeback.JournalStore;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.SimDisk;
 import io.sandstore.sim.WriteBackFixture;

@@ -64,7 +64,7 @@ public final class Inventory {
       inventory.setCopiesUnknown(parts.level().includes(ClusterLevel.RELEASE_0_3));
       return;
     }
-    SubtreeCopies.forEach(parts, top, this::add);
+    SubtreeCopies.forEach(parts, location(top), this::add);
     omissions.values().forEach(omission -> inventory.addOmissions(omission));
   }
 

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.LockHolder;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
@@ -10,6 +9,7 @@ import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Answer;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.host.internal.FileBytes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
@@ -8,6 +7,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.Errno;

@@ -1,12 +1,12 @@
 package io.sandstore.client.internal.session;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.internal.Moment;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;

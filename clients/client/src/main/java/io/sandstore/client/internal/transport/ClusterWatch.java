@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.transport;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.host.Host;
 import io.sandstore.host.Logs;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.transport;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.host.Frame;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.wire.ReadBlock;
 import java.io.IOException;
 import java.util.HashMap;

@@ -1,12 +1,8 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.client.AttributeChange;
-import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.SandInode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;

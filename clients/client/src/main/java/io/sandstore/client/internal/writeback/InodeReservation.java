@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
@@ -8,6 +7,7 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.internal.Moment;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;

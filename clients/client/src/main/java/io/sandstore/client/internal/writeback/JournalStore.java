@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Failures;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.wire.JournalEntry;
 import io.sandstore.wire.JournalHeader;
 import io.sandstore.wire.JournalRecord;

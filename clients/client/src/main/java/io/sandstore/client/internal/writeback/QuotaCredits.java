@@ -1,10 +1,10 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Outcome;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
@@ -14,6 +13,7 @@ import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;

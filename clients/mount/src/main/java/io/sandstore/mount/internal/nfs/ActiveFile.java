@@ -1,8 +1,8 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

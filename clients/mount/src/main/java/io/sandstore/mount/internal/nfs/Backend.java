@@ -1,6 +1,5 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.Identity;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
@@ -9,6 +8,7 @@ import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.rpc.RpcCall;
 import io.sandstore.mount.internal.rpc.RpcReplies;

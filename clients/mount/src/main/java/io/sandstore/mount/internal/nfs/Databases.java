@@ -1,6 +1,5 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.host.internal.ScopedLock;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.sandstore.client.FileStat;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.collection.internal.LruMap;
 import io.sandstore.host.Failures;
 import io.sandstore.host.LogLimit;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;

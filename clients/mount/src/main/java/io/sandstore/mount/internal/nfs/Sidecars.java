@@ -1,6 +1,5 @@
 package io.sandstore.mount.internal.nfs;
 
-import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandDirectory;
@@ -8,6 +7,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.collection.internal.LruMap;
+import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.mount.internal.nfs.SidecarStore.Contents;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

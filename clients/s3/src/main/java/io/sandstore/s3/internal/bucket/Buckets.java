@@ -1,6 +1,5 @@
 package io.sandstore.s3.internal.bucket;
 
-import io.sandstore.workspaces.WorkspaceHome;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles.Described;
@@ -16,6 +15,7 @@ import io.sandstore.s3.internal.store.KeyDirectories;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.SnapshotKeys;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.WorkspaceHome;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -197,8 +197,7 @@ public record Uploads(ObjectStore store) {
     ClientParts client = store.client().parts();
     Errnos concurrent = GONE.or(Errno.ESTALE, Errno.ENOTEMPTY);
     for (int attempt = 0; attempt < REMOVALS_MAX; attempt++) {
-      if (concurrent.tolerate(
-              () -> SteppedDelete.remove(client, directory))
+      if (concurrent.tolerate(() -> SteppedDelete.remove(client, directory))
           || store.files().find(directory).isEmpty()) {
         return;
       }

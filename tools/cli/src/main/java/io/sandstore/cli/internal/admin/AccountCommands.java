@@ -1,8 +1,5 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.workspaces.AccountFields;
-import io.sandstore.workspaces.Grants;
-import io.sandstore.workspaces.WorkspaceUsers;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.S3Command;
@@ -13,6 +10,9 @@ import io.sandstore.s3.AccessKeys;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
+import io.sandstore.workspaces.AccountFields;
+import io.sandstore.workspaces.Grants;
+import io.sandstore.workspaces.WorkspaceUsers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -249,7 +249,8 @@ public final class AccountCommands {
     protected void run(SandstoreClient client) throws IOException {
       List<Account> all = new AccountBook(client).list(of.kind());
       Set<Long> ended = Grants.ended(client, all);
-      List<Map<String, Object>> rows = all.stream().map(each -> AccountFields.of(each, ended)).toList();
+      List<Map<String, Object>> rows =
+          all.stream().map(each -> AccountFields.of(each, ended)).toList();
       if (json) {
         Output.json(rows);
         return;

@@ -1,8 +1,8 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.host.Subject;
 import io.sandstore.host.Subject.Role;
 import io.sandstore.host.jvm.Authority;

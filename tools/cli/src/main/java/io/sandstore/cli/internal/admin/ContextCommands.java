@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.Context;
 import io.sandstore.cli.internal.connection.Context.Setting;
 import io.sandstore.cli.internal.connection.Contexts;
 import io.sandstore.cli.internal.connection.DefaultCluster;
 import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.rpc.Addresses;
 import io.sandstore.rpc.internal.ErrorText;
@@ -13,7 +13,6 @@ import io.sandstore.s3.AccessKeys;
 import io.sandstore.text.Escapes;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -236,9 +235,23 @@ public final class ContextCommands {
         Output.error("there are no contexts: create one with 'sandstore context add'");
         return;
       }
-      Table table = new Table().left("", 1).fitted("NAME").gap(2).fitted("TARGET").gap(2).fitted("S3").gap(2).left("CERTS");
+      Table table =
+          new Table()
+              .left("", 1)
+              .fitted("NAME")
+              .gap(2)
+              .fitted("TARGET")
+              .gap(2)
+              .fitted("S3")
+              .gap(2)
+              .left("CERTS");
       for (Context context : contexts.all()) {
-        table.row(contexts.isCurrent(context) ? "*" : "", context.name(), cell(context, Setting.TARGET), cell(context, Setting.S3_ENDPOINT), cell(context, Setting.CERTS));
+        table.row(
+            contexts.isCurrent(context) ? "*" : "",
+            context.name(),
+            cell(context, Setting.TARGET),
+            cell(context, Setting.S3_ENDPOINT),
+            cell(context, Setting.CERTS));
       }
       table.print();
       String current = contexts.current();

@@ -1,10 +1,10 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.text.internal.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.control.MemberView;
 import io.sandstore.health.internal.Health;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.Text;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.MemberStatus;

@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.output.OnSignal;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -124,7 +124,8 @@ public final class NodeCommand implements Callable<Integer> {
     }
     if (variables) {
       Table table = new Table().left("", 26).left("", 14).left("");
-      NodeConfig.keys(NodeConfig.profile(settings)).forEach(key -> table.row(key.name(), key.standard(), key.meaning()));
+      NodeConfig.keys(NodeConfig.profile(settings))
+          .forEach(key -> table.row(key.name(), key.standard(), key.meaning()));
       table.print();
       return 0;
     }

@@ -1,8 +1,8 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.replication.Profile;
 import io.sandstore.replication.Settings;
@@ -91,7 +91,8 @@ public final class ProfileCommand {
     Map<String, String> standards = values(untuned(profile));
     Map<String, String> values = values(profile);
     Table table = new Table().gap(2).left("", 24).left("");
-    settings(profile).forEach((key, meaning) -> table.row(key, valued(values, standards, key, meaning)));
+    settings(profile)
+        .forEach((key, meaning) -> table.row(key, valued(values, standards, key, meaning)));
     table.print();
   }
 

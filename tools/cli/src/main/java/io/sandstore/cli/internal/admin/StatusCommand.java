@@ -1,10 +1,9 @@
 package io.sandstore.cli.internal.admin;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.EscapingPrintStream;
 import io.sandstore.cli.internal.output.ExitCode;
-import io.sandstore.text.internal.Text;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.serve.BrokenMounts;
 import io.sandstore.cli.internal.serve.MountJournals;
 import io.sandstore.client.SandstoreClient;
@@ -14,6 +13,7 @@ import io.sandstore.health.internal.Code;
 import io.sandstore.health.internal.Condition;
 import io.sandstore.health.internal.Health;
 import io.sandstore.health.internal.Severity;
+import io.sandstore.text.internal.Text;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Door;
 import io.sandstore.wire.Event;
@@ -96,7 +96,21 @@ public final class StatusCommand extends FileCommand {
   }
 
   private static void print(ClusterStatus all) {
-    Table table = new Table().left("NODE", 12).fitted("ADDRESS").left("ROLE", 9).left("READY", 5).right("TERM", 6).right("APPLIED", 9).right("LAG", 5).right("BLOCKS", 7).right("REPAIR", 7).right("USED", 9).right("FREE", 9).gap(2).left("MEMBERS");
+    Table table =
+        new Table()
+            .left("NODE", 12)
+            .fitted("ADDRESS")
+            .left("ROLE", 9)
+            .left("READY", 5)
+            .right("TERM", 6)
+            .right("APPLIED", 9)
+            .right("LAG", 5)
+            .right("BLOCKS", 7)
+            .right("REPAIR", 7)
+            .right("USED", 9)
+            .right("FREE", 9)
+            .gap(2)
+            .left("MEMBERS");
     long commit =
         all.getNodesList().stream().mapToLong(n -> n.getStatus().getCommitIndex()).max().orElse(0);
     for (ClusterStatus.Entry node : all.getNodesList()) {

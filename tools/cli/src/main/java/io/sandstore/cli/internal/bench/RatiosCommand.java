@@ -1,18 +1,17 @@
 package io.sandstore.cli.internal.bench;
 
-import io.sandstore.cli.internal.output.Table;
-import io.sandstore.text.internal.Text;
 import io.sandstore.bench.BarChart;
 import io.sandstore.bench.BenchResult;
 import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.text.TextFile;
+import io.sandstore.text.internal.Text;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -93,9 +92,23 @@ public final class RatiosCommand implements Callable<Integer> {
           "%s has no operation with both labels, %s and %s".formatted(csv, of, over));
     }
     System.out.printf("throughput of %s relative to %s, per pair of runs%n", of, over);
-    Table table = new Table().left("OPERATION", 16).right("RUNS", 6).right("MIN", 8).right("MEDIAN", 8).right("MAX", 8).gap(2).left("OF CEILING (" + of + ")");
+    Table table =
+        new Table()
+            .left("OPERATION", 16)
+            .right("RUNS", 6)
+            .right("MIN", 8)
+            .right("MEDIAN", 8)
+            .right("MAX", 8)
+            .gap(2)
+            .left("OF CEILING (" + of + ")");
     for (Row row : rows) {
-      table.row(row.operation, row.sorted.size(), Text.hundredths(row.least()), Text.hundredths(row.median()), Text.hundredths(row.greatest()), row.ofCeiling + (below(row) ? "  below " + goal.get() : ""));
+      table.row(
+          row.operation,
+          row.sorted.size(),
+          Text.hundredths(row.least()),
+          Text.hundredths(row.median()),
+          Text.hundredths(row.greatest()),
+          row.ofCeiling + (below(row) ? "  below " + goal.get() : ""));
     }
     table.print();
     if (plot.isPresent()) {

@@ -1,15 +1,15 @@
 package io.sandstore.cli.internal.bench;
 
-import io.sandstore.devcluster.NodeSmoke;
-import io.sandstore.cli.internal.output.Table;
-import io.sandstore.text.internal.Text;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.Latencies;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.Failover;
+import io.sandstore.devcluster.NodeSmoke;
 import io.sandstore.devcluster.Smoke;
+import io.sandstore.text.internal.Text;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -110,8 +110,21 @@ public final class SmokeCommand extends FileCommand {
   }
 
   private static void print(Map<String, Latencies.Row> rows) {
-    Table table = new Table().left("OPERATION", 22).right("COUNT", 6).right("P50 ms", 10).right("P99 ms", 10).right("MAX", 10);
-    rows.forEach((name, row) -> table.row(name, row.count(), Text.hundredths(row.p50()), Text.hundredths(row.p99()), Text.hundredths(row.max())));
+    Table table =
+        new Table()
+            .left("OPERATION", 22)
+            .right("COUNT", 6)
+            .right("P50 ms", 10)
+            .right("P99 ms", 10)
+            .right("MAX", 10);
+    rows.forEach(
+        (name, row) ->
+            table.row(
+                name,
+                row.count(),
+                Text.hundredths(row.p50()),
+                Text.hundredths(row.p99()),
+                Text.hundredths(row.max())));
     table.print();
   }
 }

@@ -1,20 +1,20 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.console.ConsoleServer;
-import io.sandstore.console.GatewayKeys;
-import io.sandstore.cli.internal.connection.Context;
-import io.sandstore.s3.internal.auth.KeyRing;
-import java.util.Optional;
-import io.sandstore.control.StatusJson;
-import io.sandstore.cli.internal.workspace.LocalWorkspace;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import io.sandstore.cli.internal.connection.Context;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.serve.S3Command;
+import io.sandstore.cli.internal.workspace.LocalWorkspace;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.console.ConsoleServer;
+import io.sandstore.console.GatewayKeys;
+import io.sandstore.control.StatusJson;
 import io.sandstore.s3.AccessKeys;
+import io.sandstore.s3.internal.auth.KeyRing;
 import io.sandstore.wire.ClusterStatus;
 import java.io.IOException;
+import java.util.Optional;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;

@@ -1,10 +1,9 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.Text;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
@@ -13,12 +12,13 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.trees.Moves;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.Units;
+import io.sandstore.text.internal.Text;
 import io.sandstore.trees.ClusterFiles;
+import io.sandstore.trees.Moves;
 import io.sandstore.trees.check.SpaceReport;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
@@ -354,15 +354,22 @@ public final class FileCommands {
         FirstLimit.of(s).ifPresent(first -> fields.put("first_limit", first.fields()));
         Output.json(fields);
       } else {
-        Table table = new Table().right("SIZE", 10).right("AVAIL", 10).right("FILES", 10).right("DIRECTORIES", 12).right("BLOCKS", 10).right("UNDER-REPLICATED", 16);
-table.row(
+        Table table =
+            new Table()
+                .right("SIZE", 10)
+                .right("AVAIL", 10)
+                .right("FILES", 10)
+                .right("DIRECTORIES", 12)
+                .right("BLOCKS", 10)
+                .right("UNDER-REPLICATED", 16);
+        table.row(
             Text.bytes(s.getCapacityBytes()),
             Text.bytes(s.getAvailableBytes()),
             s.getFiles(),
             s.getDirectories(),
             s.getBlocks(),
             s.getUnderReplicatedBlocks());
-table.print();
+        table.print();
         FirstLimit.of(s).ifPresent(first -> System.out.println(first.line()));
         print(held);
         boolean nearlyFull = s.getAvailableBytes() <= s.getCapacityBytes() / 10;
@@ -392,7 +399,14 @@ table.print();
     }
 
     private static void printHolders(List<SpaceReport.Holder> holders) {
-      Table table = new Table().left("HOLDER", 18).right("FREES DATA", 11).right("FREES HEAP", 14).right("HELD", 10).gap(2).left("PATH");
+      Table table =
+          new Table()
+              .left("HOLDER", 18)
+              .right("FREES DATA", 11)
+              .right("FREES HEAP", 14)
+              .right("HELD", 10)
+              .gap(2)
+              .left("PATH");
       for (SpaceReport.Holder holder : holders) {
         String more = holder.complete() ? "" : "+";
         table.row(

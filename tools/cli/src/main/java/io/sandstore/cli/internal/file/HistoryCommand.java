@@ -1,13 +1,13 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.Text;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.internal.Text;
 import io.sandstore.trees.history.FileHistory;
 import io.sandstore.trees.history.FileHistory.Row;
 import io.sandstore.wire.Errno;

@@ -2,13 +2,13 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.Text;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Quotas.Quota;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.internal.Text;
 import io.sandstore.trees.check.Diagnostics;
 import io.sandstore.trees.history.Version;
 import io.sandstore.wire.Errno;

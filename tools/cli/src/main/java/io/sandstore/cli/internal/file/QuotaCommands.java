@@ -1,15 +1,15 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.output.Table;
-import io.sandstore.workspaces.QuotaLimits;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.Text;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Quotas.Quota;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.Units;
+import io.sandstore.text.internal.Text;
+import io.sandstore.workspaces.QuotaLimits;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -118,7 +118,14 @@ public final class QuotaCommands {
         Output.json(quotas.stream().map(Report::fields).toList());
         return;
       }
-      Table table = new Table().right("SIZE", 10).right("MAX SIZE", 10).right("FILES", 10).right("MAX FILES", 10).gap(2).left("QUOTA");
+      Table table =
+          new Table()
+              .right("SIZE", 10)
+              .right("MAX SIZE", 10)
+              .right("FILES", 10)
+              .right("MAX FILES", 10)
+              .gap(2)
+              .left("QUOTA");
       for (Quota quota : quotas) {
         table.row(
             Text.bytes(quota.bytes()),

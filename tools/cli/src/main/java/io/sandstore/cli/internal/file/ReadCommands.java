@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.host.internal.FileBytes;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.Units;
 import io.sandstore.trees.ClusterFiles;

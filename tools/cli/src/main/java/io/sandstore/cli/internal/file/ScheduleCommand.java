@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
@@ -103,7 +103,15 @@ final class ScheduleCommand extends FileCommand {
       Output.json(all.stream().map(ScheduleCommand::fields).toList());
       return;
     }
-    Table table = new Table().right("EVERY", 6).right("KEEP", 6).gap(2).left("LAST RUN", 20).right("CREATOR", 8).gap(2).left("DIRECTORY");
+    Table table =
+        new Table()
+            .right("EVERY", 6)
+            .right("KEEP", 6)
+            .gap(2)
+            .left("LAST RUN", 20)
+            .right("CREATOR", 8)
+            .gap(2)
+            .left("DIRECTORY");
     for (Schedule each : all) {
       table.row(
           text(each.every()),

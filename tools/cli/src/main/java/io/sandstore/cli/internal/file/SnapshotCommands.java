@@ -1,15 +1,15 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.Text;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.internal.Text;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -85,7 +85,16 @@ public final class SnapshotCommands {
         Output.json(all.stream().map(Show::fields).toList());
         return;
       }
-      Table table = new Table().left("CREATED", 20).gap(2).left("EXPIRES", 20).right("SIZE", 10).right("FILES", 7).right("HELD", 10).gap(2).left("NAME");
+      Table table =
+          new Table()
+              .left("CREATED", 20)
+              .gap(2)
+              .left("EXPIRES", 20)
+              .right("SIZE", 10)
+              .right("FILES", 7)
+              .right("HELD", 10)
+              .gap(2)
+              .left("NAME");
       for (Snapshots.Details each : all) {
         table.row(
             time(each.created()),

@@ -2,12 +2,12 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.Text;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.internal.Text;
 import io.sandstore.trees.history.FileHistory;
 import io.sandstore.trees.history.MissingEntries;
 import io.sandstore.trees.history.Restoration;

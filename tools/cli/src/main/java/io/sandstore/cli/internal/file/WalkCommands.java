@@ -2,7 +2,6 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.LineBuffer;
-import io.sandstore.text.internal.Text;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.StepBatch;
@@ -10,6 +9,7 @@ import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.internal.ShellPattern;
+import io.sandstore.text.internal.Text;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.wire.Errno;

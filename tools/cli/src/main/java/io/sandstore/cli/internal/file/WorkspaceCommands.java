@@ -1,10 +1,9 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.workspaces.Patches;
-import io.sandstore.cli.internal.output.Output;
-import io.sandstore.cli.internal.output.StandardOutput;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.output.StandardOutput;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.Quotas;
@@ -19,6 +18,7 @@ import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.Patches;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -150,7 +150,9 @@ public final class WorkspaceCommands {
       }
       own.notes().forEach(note -> System.err.println(Escapes.value(note)));
       if (patch) {
-        warnOfOmitted(patches().print(own, own.changes(), each -> line(entry(each)) + details(each.attributes())));
+        warnOfOmitted(
+            patches()
+                .print(own, own.changes(), each -> line(entry(each)) + details(each.attributes())));
         return;
       }
       Lines lines = new Lines();
@@ -180,7 +182,8 @@ public final class WorkspaceCommands {
     private void print(SandstoreClient client, String before, String now, TreeDiff diff)
         throws IOException {
       if (patch) {
-        warnOfOmitted(patches().print(client, before, now, diff, e -> line(e) + details(diff.attributes(e))));
+        warnOfOmitted(
+            patches().print(client, before, now, diff, e -> line(e) + details(diff.attributes(e))));
         return;
       }
       Lines lines = new Lines();

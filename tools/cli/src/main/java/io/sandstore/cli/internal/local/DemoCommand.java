@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.host.internal.FileBytes;
 import io.sandstore.cli.TreeCopy;
 import io.sandstore.cli.TreeCopy.Item;
 import io.sandstore.cli.TreeCopy.Plan;
@@ -8,14 +7,15 @@ import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.text.internal.Text;
 import io.sandstore.cli.internal.transfer.CopyProgress;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.ErrorText;
+import io.sandstore.text.internal.Text;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.Copier;
 import io.sandstore.trees.copy.CopyOptions;

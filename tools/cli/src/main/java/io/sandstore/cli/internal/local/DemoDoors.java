@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.text.internal.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.devcluster.LocalServer;
 import io.sandstore.host.internal.Platform;
 import io.sandstore.rpc.internal.ErrorText;
+import io.sandstore.text.internal.Text;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

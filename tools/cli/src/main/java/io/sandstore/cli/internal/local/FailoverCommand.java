@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.cli.internal.output.Table;
-import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.OnSignal;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
@@ -69,7 +69,7 @@ public final class FailoverCommand implements Callable<Integer> {
     Path work = Files.createTempDirectory("sandstore-failover");
     LocalCluster cluster = LocalNodes.complete(new LocalCluster(work, port, environment), profile);
     try (var _ = OnSignal.run(() -> clean(cluster));
-SandstoreClient client = cluster.client()) {
+        SandstoreClient client = cluster.client()) {
       cluster.startAll();
       cluster.awaitPrimary(cluster.names().size(), LIMIT);
       Thread load = Thread.ofVirtual().unstarted(() -> write(client));
@@ -160,7 +160,14 @@ SandstoreClient client = cluster.client()) {
   }
 
   private static void print(Map<String, Costs> costs) {
-    Table table = new Table().left("KILLED", 10).right("TIMES", 6).gap(2).left("NEXT WRITE: P50, P99, MAX", 32).gap(2).left("READY AGAIN");
+    Table table =
+        new Table()
+            .left("KILLED", 10)
+            .right("TIMES", 6)
+            .gap(2)
+            .left("NEXT WRITE: P50, P99, MAX", 32)
+            .gap(2)
+            .left("READY AGAIN");
     costs.forEach(
         (role, of) ->
             table.row(

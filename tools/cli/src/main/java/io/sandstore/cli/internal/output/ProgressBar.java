@@ -1,7 +1,7 @@
 package io.sandstore.cli.internal.output;
 
-import io.sandstore.text.internal.Text;
 import io.sandstore.backup.Progress;
+import io.sandstore.text.internal.Text;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.util.Locale;

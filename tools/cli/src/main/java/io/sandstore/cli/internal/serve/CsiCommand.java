@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.serve;
 
-import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.connection.Seeds;
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;

@@ -1,7 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.Text;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
@@ -9,6 +8,7 @@ import io.sandstore.client.internal.writeback.JournalContents;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.ErrorText;
+import io.sandstore.text.internal.Text;
 import io.sandstore.wire.JournalEntry;
 import java.io.IOException;
 import java.nio.file.FileSystemException;

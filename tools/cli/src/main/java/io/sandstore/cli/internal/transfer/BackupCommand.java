@@ -1,16 +1,16 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Backups;
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
-import io.sandstore.text.internal.Text;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.internal.Text;
 import io.sandstore.trees.copy.NotCopiedException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.client.FileStat;
@@ -90,7 +90,9 @@ public final class CopyCommands {
               .followLinks(followLinks)
               .outageLimit(Duration.ofSeconds(outageSeconds));
       Copier copier = new Copier(client, direction(), options, progress, failures);
-      try (var _ = OnSignal.runWithin(CLEANUP_LIMIT, "timed out removing the unfinished files", copier::abandon);
+      try (var _ =
+              OnSignal.runWithin(
+                  CLEANUP_LIMIT, "timed out removing the unfinished files", copier::abandon);
           var _ = new OutageWatch(client, progress)) {
         transfer(client, copier);
       }

@@ -1,12 +1,12 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.cli.internal.output.Table;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.Prune;
 import io.sandstore.backup.Retention;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.Text;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.text.Escapes;
+import io.sandstore.text.internal.Text;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -128,7 +128,10 @@ final class PruneOptions {
     Table table = new Table().left("", 6).gap(2).left("").gap(2).left("");
     for (Prune.Decision backup : report.backups()) {
       String reasons = backup.isKept() ? "  (" + String.join(", ", backup.reasons()) + ")" : "";
-      table.row(backup.isKept() ? "keep" : "remove", Escapes.value(backup.name()), Escapes.value(backup.source()) + reasons);
+      table.row(
+          backup.isKept() ? "keep" : "remove",
+          Escapes.value(backup.name()),
+          Escapes.value(backup.source()) + reasons);
     }
     table.print();
     System.out.printf(

@@ -1,13 +1,11 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.workspaces.WorkspaceLifecycle;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.cli.internal.connection.ContextFile;
 import io.sandstore.cli.internal.connection.Seeds;
-import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
@@ -16,6 +14,7 @@ import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.rpc.Token;
 import io.sandstore.wire.Account;
+import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,8 +1,5 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.workspaces.LocalState;
-import io.sandstore.workspaces.WorkspaceLifecycle;
-import io.sandstore.workspaces.WorkspaceNames;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.EmbeddedMount;
 import io.sandstore.cli.internal.serve.MountJournals;
@@ -13,6 +10,9 @@ import io.sandstore.host.internal.Digests;
 import io.sandstore.host.jvm.PrivateFiles;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.LocalState;
+import io.sandstore.workspaces.WorkspaceLifecycle;
+import io.sandstore.workspaces.WorkspaceNames;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;

@@ -1,16 +1,11 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.workspaces.ReviewPrinter;
-import io.sandstore.workspaces.ReviewRecord;
-import io.sandstore.workspaces.WorkspaceLifecycle;
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
-import io.sandstore.text.internal.Text;
-import io.sandstore.text.internal.VisibleText;
 import io.sandstore.cli.internal.serve.MountJournals;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
 import io.sandstore.client.MergeOptions;
@@ -20,9 +15,14 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.Text;
+import io.sandstore.text.internal.VisibleText;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.ReviewPrinter;
+import io.sandstore.workspaces.ReviewRecord;
+import io.sandstore.workspaces.WorkspaceLifecycle;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

@@ -1,19 +1,18 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.workspaces.WorkspaceLifecycle;
-import io.sandstore.workspaces.WorkspaceNames;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.file.QuotaCommands;
-import io.sandstore.workspaces.QuotaLimits;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Output;
-import io.sandstore.text.internal.VisibleText;
 import io.sandstore.cli.internal.serve.ChildCommand;
 import io.sandstore.cli.internal.serve.EmbeddedMount;
 import io.sandstore.cli.internal.serve.MountJournals;
-import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.text.internal.VisibleText;
+import io.sandstore.workspaces.QuotaLimits;
+import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
+import io.sandstore.workspaces.WorkspaceNames;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;

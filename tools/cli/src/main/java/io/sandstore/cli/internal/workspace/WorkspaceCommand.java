@@ -1,14 +1,14 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.workspaces.WorkspaceLifecycle;
-import io.sandstore.workspaces.WorkspaceNames;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
+import io.sandstore.cli.internal.transfer.UndoSnapshots;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.text.internal.Text;
 import io.sandstore.text.internal.VisibleText;
-import io.sandstore.cli.internal.transfer.UndoSnapshots;
+import io.sandstore.workspaces.WorkspaceLifecycle;
 import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
-import io.sandstore.client.SandstoreClient;
+import io.sandstore.workspaces.WorkspaceNames;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;

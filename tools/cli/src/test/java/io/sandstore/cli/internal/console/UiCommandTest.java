@@ -1,16 +1,16 @@
 package io.sandstore.cli.internal.console;
 
-import io.sandstore.console.GatewayKeys;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.cli.internal.connection.Context;
 import io.sandstore.cli.internal.connection.Context.Setting;
+import io.sandstore.console.GatewayKeys;
 import io.sandstore.s3.AccessKeys;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
