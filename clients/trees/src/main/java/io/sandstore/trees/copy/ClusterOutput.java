@@ -2,7 +2,7 @@ package io.sandstore.trees.copy;
 
 import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.metadata.ClientParts;
-import io.sandstore.client.internal.tree.FileBytes;
+import io.sandstore.host.internal.FileBytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
