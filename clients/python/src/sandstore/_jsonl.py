@@ -80,13 +80,7 @@ class JsonlDataset(RangeDataset):
 
     def _tables(self, parts: list[tuple[File, int]]) -> list[bytes]:
         reads = [_request(*part) for part in parts]
-        try:
-            tables = list(_batch_reads.fetch(self.client._transport, self.bucket, reads, route="lines"))
-        except SandstoreError as e:
-            if e.code != "NotImplemented":
-                raise
-            message = f"cannot index {self.bucket}/{parts[0][0].key}: upgrade the gateway to release 0.5.0"
-            raise error_for("NotImplemented", message) from e
+        tables = list(_batch_reads.fetch(self.client._transport, self.bucket, reads, route="lines"))
         for (file, start), table in zip(parts, tables, strict=True):
             if isinstance(table, SandstoreError):
                 raise table

@@ -10,7 +10,7 @@ from webdataset import TarWriter
 from webdataset.tariterators import group_by_keys, tar_file_expander
 
 from sandstore import BatchDataset, ConcatDataset, SandstoreError
-from shards import record_requests, reject_as_release_0_3, tar
+from shards import record_requests, tar
 
 DIRECTORIES = ["", "", "", "./", "/", "a/", "a.b/", "__m__/", "./__m__/", "x\n.y/", "d" * 120 + "/"]
 STEMS = ["0", "0", "1", "2", "", "._0", "__0", "é", "b\udce4r", "b\udcf6r", "x\n", "n" * 90]
@@ -57,10 +57,7 @@ def of_sandstore(client, bucket, key):
 
 
 @pytest.mark.filterwarnings("ignore:in 1 shards")
-@pytest.mark.parametrize("old_gateway", [False, True])
-def test_generated_shards_give_the_same_samples_or_both_fail(client, bucket, monkeypatch, old_gateway):
-    if old_gateway:
-        reject_as_release_0_3(client, monkeypatch)
+def test_generated_shards_give_the_same_samples_or_both_fail(client, bucket):
     rejected = samples = 0
     for seed in range(120):
         shard = generate(random.Random(seed))

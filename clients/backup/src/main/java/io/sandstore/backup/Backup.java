@@ -18,10 +18,9 @@ import java.util.random.RandomGenerator;
  * Writes a point-in-time copy of a directory tree to a repository. Data that the repository already
  * has, from an earlier or an interrupted backup, is reused if it has the cluster's checksum.
  *
- * <p>From feature level 11 a backup reads a snapshot, and that of a large tree keeps it for up to
- * eight days so that the next one can skip unchanged subtrees. If the cluster is too full for a
- * snapshot, the backup reads the live tree and reports a warning. Memory does not grow with the
- * number of files.
+ * <p>A backup reads a snapshot, and that of a large tree keeps it for up to eight days so that the
+ * next one can skip unchanged subtrees. If the cluster is too full for a snapshot, the backup reads
+ * the live tree and reports a warning. Memory does not grow with the number of files.
  */
 public final class Backup {
 
@@ -37,8 +36,7 @@ public final class Backup {
   /**
    * @param parallel the number of blocks to read concurrently
    * @param packBytes see {@link #PACK_BYTES}
-   * @param large see {@link SandstoreClient#freeze}; from feature level 11 it only releases the
-   *     snapshot
+   * @param large releases the snapshot
    * @param anew copy every block, even if the repository has it
    */
   public record Settings(

@@ -65,7 +65,7 @@ public record AttributeChange(
   }
 
   /**
-   * To the nanosecond, once the cluster is at feature level 3; before, to the millisecond.
+   * To the nanosecond.
    *
    * @throws ArithmeticException if the time is more than 292 million years away
    */

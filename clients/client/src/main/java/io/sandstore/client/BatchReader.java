@@ -30,8 +30,7 @@ import org.jspecify.annotations.Nullable;
  * or fails alone, and has the bytes of one version of its file. The batch is not a snapshot.
  *
  * <p>The reader consumes its items lazily and holds at most 4 MiB of their data, so a batch can
- * have any size. It streams an item of more than 1 MiB as an ordinary read. Needs feature level 10.
- * Not thread-safe.
+ * have any size. It streams an item of more than 1 MiB as an ordinary read. Not thread-safe.
  */
 public final class BatchReader implements Closeable {
 

@@ -16,7 +16,7 @@ import java.util.List;
 
 /**
  * Packs small files into one block and creates them with one atomic command: all appear at the same
- * moment, or none does. Their directories must exist. Needs feature level 10. Not thread-safe.
+ * moment, or none does. Their directories must exist. Not thread-safe.
  */
 public final class BatchWriter {
 
@@ -102,8 +102,8 @@ public final class BatchWriter {
    * empty afterwards.
    *
    * @throws RejectedException if a file cannot be created, or its path occurs twice
-   * @throws PosixException for a malformed path or attribute; EPROTO below feature level 10. After
-   *     ETIMEDOUT, either all files or none may exist
+   * @throws PosixException for a malformed path or attribute. After ETIMEDOUT, either all files or
+   *     none may exist
    */
   public List<FileStat> commit() throws IOException {
     List<CompoundPacker.Item> batch = List.copyOf(files);

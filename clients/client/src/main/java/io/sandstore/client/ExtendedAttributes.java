@@ -17,7 +17,7 @@ import java.util.List;
  * bytes of UTF-8 with values of 0 to 65,536 bytes. Every call asks the cluster anew.
  *
  * <p>All calls fail with ENOENT or, of what is open, ESTALE if the file is gone, and with ERANGE
- * for a name of another length. A cluster below feature level 3 refuses changes with EPROTO.
+ * for a name of another length.
  */
 public final class ExtendedAttributes {
 

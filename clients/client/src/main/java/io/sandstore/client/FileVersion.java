@@ -3,7 +3,7 @@ package io.sandstore.client;
 import io.sandstore.wire.Attributes;
 
 /**
- * Identifies a file's contents within one cluster, from feature level 10 on.
+ * Identifies a file's contents within one cluster.
  *
  * @param overwrites see {@link WholeFiles#overwrites}
  */

@@ -4,13 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
-import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Mkdir;
-import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Rmdir;
 import java.io.IOException;
 import java.util.Arrays;
@@ -19,10 +16,10 @@ import java.util.List;
 /**
  * Directories that exist only to hold files, as the prefixes of an object store do, and may be
  * removed once they are empty. A directory stops being implicit when its mode or owner changes or
- * it gets an extended attribute. From feature level 12 on, it also does when an unconditional
- * unlink, an rmdir or a rename empties it. Thread-safe.
+ * it gets an extended attribute. It also does when an unconditional unlink, an rmdir or a rename
+ * empties it. Thread-safe.
  *
- * <p>From feature level 10 on, creating and removing one are atomic.
+ * <p>Creating and removing one are atomic.
  */
 public final class ImplicitDirectories {
 
@@ -36,9 +33,9 @@ public final class ImplicitDirectories {
   }
 
   /**
-   * Creates one. Fails as {@link SandstoreClient#mkdir} does. From feature level 12 on, it takes
-   * the mode and group of a parent that a group or everyone may write, and the parent's owner if
-   * that user could not write it otherwise.
+   * Creates one. Fails as {@link SandstoreClient#mkdir} does. It takes the mode and group of a
+   * parent that a group or everyone may write, and the parent's owner if that user could not write
+   * it otherwise.
    */
   public void create(String path, int mode) throws IOException {
     Mkdir.Builder op =
@@ -46,13 +43,7 @@ public final class ImplicitDirectories {
             .setLocation(MetadataClient.location(path))
             .setMode(client.metadata().applyUmask(mode))
             .setImplicit(true);
-    Outcome outcome = client.metadata().mutate(Command.newBuilder().setMkdir(op));
-    if (outcome.getValue() == 0) {
-      FileStat created = FromWire.stat(outcome.getAttributes());
-      // Another client may have removed it already.
-      Attempts.run(
-          () -> client.inode(created.inode()).xattrs().set(MARK, mark(created)), Errno.ESTALE);
-    }
+    client.metadata().mutate(Command.newBuilder().setMkdir(op));
   }
 
   /**
@@ -93,17 +84,14 @@ public final class ImplicitDirectories {
 
   /**
    * Removes an empty directory if it is implicit or has no settings, such as a grant, a quota, an
-   * extended attribute or a private mode. Below feature level 12, only if it is implicit.
+   * extended attribute or a private mode.
    *
    * @return false if it stays for that reason
    * @throws PosixException as {@link #remove}
    */
   public boolean removeIfPlain(String path) throws IOException {
-    return client.level.includes(ClusterLevel.RELEASE_0_5)
-        ? Attempts.run(
-            () -> rmdir(path, Rmdir.newBuilder().setOnlyImplicit(true).setOrPlain(true)),
-            Errno.EEXIST)
-        : remove(path);
+    return Attempts.run(
+        () -> rmdir(path, Rmdir.newBuilder().setOnlyImplicit(true).setOrPlain(true)), Errno.EEXIST);
   }
 
   private void rmdir(String path, Rmdir.Builder op) throws IOException {

@@ -90,7 +90,7 @@ public final class InodeCache {
     this.metadata = client.metadata();
     this.session = client.cache;
     this.smallReads = new ReadPieces(client.cluster);
-    this.listings = new ListingPrefetcher(clock, client.level, session);
+    this.listings = new ListingPrefetcher(clock, session);
     this.files = new FilePrefetcher(client.host, client.cluster, session, smallReads);
   }
 

@@ -65,7 +65,7 @@ public final class NewFile {
         exactMode);
   }
 
-  /** Sets the access time. A cluster below feature level 11 ignores it. */
+  /** Sets the access time. */
   public NewFile withAtime(Instant atime) {
     return new NewFile(
         step.toBuilder()
@@ -95,7 +95,7 @@ public final class NewFile {
 
   /**
    * Returns a copy that is rejected with EEXIST while another path leads to a regular file. That
-   * path's directory must exist. An atomic batch accepts it from feature level 12 on.
+   * path's directory must exist.
    */
   public NewFile unlessFileAt(String otherPath) {
     return with(publish().setUnlessFile(Location.newBuilder().setPath(otherPath)));

@@ -27,7 +27,7 @@ import java.util.OptionalLong;
  * one fails with EDQUOT, also for root. Bytes are file sizes, whether or not blocks are shared.
  * Every directory and every name of a file counts as one file.
  *
- * <p>Only root sets and lists quotas (EPERM), from feature level 10 on (EPROTO). Thread-safe.
+ * <p>Only root sets and lists quotas (EPERM). Thread-safe.
  */
 public final class Quotas {
   /** The value of a limit that is not set. */
@@ -58,8 +58,7 @@ public final class Quotas {
    * steps, and this returns when the limits are in force. If it is interrupted, the cluster
    * completes the steps.
    *
-   * @throws PosixException EXDEV if one of its files also has a name outside it; below feature
-   *     level 11, E2BIG if it gets its first quota and has more than 100,000 entries
+   * @throws PosixException EXDEV if one of its files also has a name outside it
    */
   public void setForDirectory(String directory, long bytesMax, long filesMax) throws IOException {
     setForDirectory(location(directory), bytesMax, filesMax);

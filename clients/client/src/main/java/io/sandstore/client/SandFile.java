@@ -503,8 +503,7 @@ public final class SandFile implements Closeable {
    * @param length the maximum number of bytes; the copy stops at the end of the source
    * @return the number of bytes copied, 0 at the end of the source
    * @throws PosixException EINVAL if ranges in one file overlap; EXDEV if the source belongs to
-   *     another client; EBADF if a handle has the wrong access mode or this one appends; EPROTO
-   *     while the cluster may contain a node that predates this command
+   *     another client; EBADF if a handle has the wrong access mode or this one appends
    */
   public long copyFrom(SandFile source, long sourceOffset, long offset, long length)
       throws IOException {
@@ -535,7 +534,7 @@ public final class SandFile implements Closeable {
     try {
       copyFrom(source, 0, 0, Long.MAX_VALUE);
     } catch (PosixException e) {
-      if (e.errno() != Errno.EXDEV && e.errno() != Errno.EPROTO) {
+      if (e.errno() != Errno.EXDEV) {
         throw e;
       }
       ByteBuffer chunk = ByteBuffer.allocate(COPY_BUFFER_BYTES);
@@ -558,7 +557,7 @@ public final class SandFile implements Closeable {
    *
    * @param length at least 1; the range must end at or before 2^60
    * @throws PosixException EINVAL for an invalid range; EFBIG if the file would be too long; EBADF
-   *     if it is not open for writing; EPROTO below feature level 3
+   *     if it is not open for writing
    */
   public void allocate(long offset, long length, boolean keepSize) throws IOException {
     allocate(offset, length, Allocate.How.EXTEND, keepSize);
@@ -602,9 +601,8 @@ public final class SandFile implements Closeable {
    * @param timeout how long to wait; zero means no wait
    * @return false if a conflicting lock was held until the timeout
    * @throws PosixException EDEADLK if waiting would deadlock; ENOLCK if this file or client has too
-   *     many locks or waiters (4,096; 256; 65,536); EPROTO if the cluster's feature level has no
-   *     locks; ETIMEDOUT if the cluster does not respond, in which case the lock may be held until
-   *     it is unlocked or the handle is closed
+   *     many locks or waiters (4,096; 256; 65,536); ETIMEDOUT if the cluster does not respond, in
+   *     which case the lock may be held until it is unlocked or the handle is closed
    * @throws java.io.InterruptedIOException if the thread is interrupted while it waits; the lock is
    *     then not held
    */
@@ -617,9 +615,9 @@ public final class SandFile implements Closeable {
 
   /**
    * Groups this handle with others, of any file, for deadlock detection: waiting for one of them
-   * counts as waiting for all. From feature level 7, two programs that each wait for a file that
-   * the other has locked then get EDEADLK. As with fcntl(2), which tracks only processes, a program
-   * with independent threads may get a spurious EDEADLK.
+   * counts as waiting for all. Two programs that each wait for a file that the other has locked
+   * then get EDEADLK. As with fcntl(2), which tracks only processes, a program with independent
+   * threads may get a spurious EDEADLK.
    *
    * @param party a group ID of this client's choice; 0 removes the handle from its group
    */

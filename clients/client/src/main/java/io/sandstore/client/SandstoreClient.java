@@ -141,14 +141,14 @@ public final class SandstoreClient implements Closeable {
     cluster =
         new ClusterClient(
             host, config, handover == null ? ClusterRecord.none() : handover.cluster());
-    level = new ClusterLevel(host.clock(), cluster);
+    level = cluster.level();
     watch = new ClusterWatch(host, config, cluster);
     admin = new AdminClient(host.clock(), cluster);
     cache = new CacheSession(host, cluster);
     session = new Session(host, cluster, cache, handover);
     batchPacker = new CompoundPacker(cluster, config.inlineBytes());
     flushPacker = new CompoundPacker(cluster, config.inlineBytes());
-    groupCommit = new GroupCommit(host, level, flushPacker);
+    groupCommit = new GroupCommit(host, flushPacker);
     writeBack = new AtomicReference<>();
     metadata =
         new MetadataClient(
@@ -160,8 +160,7 @@ public final class SandstoreClient implements Closeable {
     Semaphore readAheadPermits = new Semaphore(host.buffers().size() / 2);
     // Every lock wait takes a command, so no ticket of a predecessor exceeds its sequence number.
     long lastTicket = handover == null ? 0 : handover.sequence();
-    delegations =
-        new LockDelegations(host, level, session, cache, metadata, closing::get, handover);
+    delegations = new LockDelegations(host, session, cache, metadata, closing::get, handover);
     cache.onLockRecall(delegations::recalled);
     lockKeeper =
         new LockKeeper(host, cluster, session, closing::get, metadata, delegations, lastTicket);
@@ -209,7 +208,7 @@ public final class SandstoreClient implements Closeable {
   /**
    * Returns a view of this client that acts for an identity. The cluster checks that identity's
    * permissions and makes it the owner of new files. Only an admin may act for others: users and
-   * readers always act as themselves. A cluster below feature level 3 ignores the identity.
+   * readers always act as themselves.
    *
    * <p>Access to a file is checked only when it is opened. The view shares this client's
    * connections, buffers and limits, and closing either one closes both.
@@ -231,7 +230,7 @@ public final class SandstoreClient implements Closeable {
 
   /**
    * Returns the uid and gid that own the files that this client creates: a user's are those of its
-   * account. The result has no other groups. Nodes before release 0.4.0 always report root.
+   * account. The result has no other groups.
    */
   public Identity effectiveIdentity() throws IOException {
     Credentials caller =
@@ -300,7 +299,7 @@ public final class SandstoreClient implements Closeable {
    * like O_TMPFILE. The file is deleted on close unless {@link #link(SandFile, String)} names it.
    *
    * @param mode the permission bits
-   * @throws PosixException ENOTDIR; EMFILE as for {@link #open}; EPROTO below feature level 3
+   * @throws PosixException ENOTDIR; EMFILE as for {@link #open}
    */
   public SandFile createUnnamed(String directory, int mode) throws IOException {
     return opener.createUnnamed(metadata, location(directory), mode);
@@ -388,8 +387,7 @@ public final class SandstoreClient implements Closeable {
   /**
    * Swaps two files, directories or symbolic links atomically.
    *
-   * @throws PosixException ENOENT if one is missing; EINVAL if one is an ancestor of the other;
-   *     EPROTO below feature level 3
+   * @throws PosixException ENOENT if one is missing; EINVAL if one is an ancestor of the other
    */
   public void exchange(String first, String second) throws IOException {
     root().exchange(first, root(), second);
@@ -399,7 +397,7 @@ public final class SandstoreClient implements Closeable {
    * Creates a hard link. If {@code existing} is a symbolic link, the new name refers to that link.
    *
    * @throws PosixException EEXIST if the name exists; EPERM for a directory; EMLINK if the file has
-   *     too many links; EPROTO below feature level 3
+   *     too many links
    */
   public void link(String existing, String name) throws IOException {
     link(existing, name, false);
@@ -440,8 +438,7 @@ public final class SandstoreClient implements Closeable {
    *
    * @param mode the permission bits
    * @param device the device number, or 0 for other types
-   * @throws PosixException EEXIST if the name exists; EINVAL for a type that has its own method;
-   *     EPROTO below feature level 3
+   * @throws PosixException EEXIST if the name exists; EINVAL for a type that has its own method
    */
   public void makeNode(String path, FileStat.Type type, int mode, long device) throws IOException {
     root().makeNode(path, type, mode, device);
@@ -480,8 +477,7 @@ public final class SandstoreClient implements Closeable {
    * @param large raises the limit on the cluster's heap use from 32 MiB (about 100,000 small files)
    *     to 256 MiB. Other clients may then wait for seconds, and an in-memory cluster may declare
    *     its members dead.
-   * @throws PosixException E2BIG if the tree exceeds the limit; EPERM unless the caller is root;
-   *     EPROTO below feature level 8
+   * @throws PosixException E2BIG if the tree exceeds the limit; EPERM unless the caller is root
    */
   public FrozenTree freeze(String directory, boolean large) throws IOException {
     return FrozenTree.freeze(
@@ -582,17 +578,14 @@ public final class SandstoreClient implements Closeable {
     return cluster.clusterId();
   }
 
-  /**
-   * Returns true if the cluster accepts batch writes, which need feature level 10. May miss a rise
-   * of the level within the last 10 seconds.
-   */
+  /** Returns true: every cluster that this client works with accepts batches. */
   public boolean supportsBatches() throws IOException {
-    return level.includes(ClusterLevel.RELEASE_0_3);
+    return true;
   }
 
-  /** Returns true if snapshots are copy-on-write and of any size, which needs feature level 11. */
+  /** Returns true: in every cluster that this client works with, snapshots may have any size. */
   public boolean supportsLargeSnapshots() throws IOException {
-    return level.includesNow(ClusterLevel.RELEASE_0_4);
+    return true;
   }
 
   /** Sends a request that does no work, to measure the cost of the network and the framing. */
@@ -802,8 +795,7 @@ public final class SandstoreClient implements Closeable {
             caller -> metadata.as(caller, 0),
             lockKeeper::breakLocks);
     journal.load(session.numbers());
-    WriteBackCache changes =
-        new WriteBackCache(host, cluster, level, session, cache, metadata, journal);
+    WriteBackCache changes = new WriteBackCache(host, cluster, session, cache, metadata, journal);
     cache.setOwner(changes);
     writeBack.set(changes);
     if (handover == null) { // A successor must first learn which requests are unanswered.
@@ -823,12 +815,11 @@ public final class SandstoreClient implements Closeable {
       var layouts = new LayoutSource(clock, cache, caller, inode);
       var ahead =
           new ReadAhead(clock, cluster, readAheadPermits, readCopyPermits, loans, openFiles, id);
-      var reader = new HandleReader(clock, cluster, level, layouts, ahead);
+      var reader = new HandleReader(clock, cluster, layouts, ahead);
       var writer =
           new HandleWriter(
               host,
               config,
-              level,
               session.numbers(),
               writeBuffers,
               new BlockUploads(

@@ -4,7 +4,6 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
@@ -29,7 +28,7 @@ import java.util.concurrent.TimeUnit;
  * with its creator's rights, follows the directory when it is renamed, and ends when the directory
  * is removed or the creator is revoked.
  *
- * <p>Below feature level 11 there are no schedules, and changes fail with EPROTO. Thread-safe.
+ * <p>Thread-safe.
  */
 public final class Schedules {
 
@@ -84,7 +83,7 @@ public final class Schedules {
 
   private List<Schedule> list(ListSchedules.Builder op) throws IOException {
     List<Schedule> all = new ArrayList<>();
-    boolean more = areSupported();
+    boolean more = true;
     while (more) {
       Answer page = metadata.query(Query.newBuilder().setListSchedules(op));
       for (ScheduleRecord schedule : page.getSchedulesList()) {
@@ -94,10 +93,6 @@ public final class Schedules {
       more = page.getMore();
     }
     return all;
-  }
-
-  private boolean areSupported() throws IOException {
-    return client.level.includes(ClusterLevel.RELEASE_0_4);
   }
 
   private static Schedule describe(ScheduleRecord schedule) {
@@ -135,9 +130,7 @@ public final class Schedules {
    */
   public void purge(SandDirectory directory) throws IOException {
     Location location = location(directory.inode());
-    if (areSupported()) {
-      Attempts.run(() -> remove(location, 0), Errno.ENOENT);
-    }
+    Attempts.run(() -> remove(location, 0), Errno.ENOENT);
     for (Snapshots.Details snapshot : new Snapshots(client).listWithoutSizes(directory)) {
       if (snapshot.scheduled()) {
         var op = DeleteSnapshot.newBuilder().setDirectory(location).setName(snapshot.name());

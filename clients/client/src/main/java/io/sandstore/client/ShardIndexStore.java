@@ -246,9 +246,9 @@ public final class ShardIndexStore {
     return read(name, (file, size) -> ShardTables.decodeSamples(file, size, UNCACHED_BYTES_MAX));
   }
 
-  /** A small shard takes one read. Below feature level 10, a version does not identify contents. */
+  /** A small shard takes one read. */
   private boolean isWorthStoring(PinnedFile shard) throws IOException {
-    return shard.version().size() > ShardScanner.BUFFER_BYTES && client.supportsBatches();
+    return shard.version().size() > ShardScanner.BUFFER_BYTES;
   }
 
   private ShardIndex loadOrScan(PinnedFile shard, Scope scope, ShardIndexes.Scan scan)

@@ -4,7 +4,6 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.internal.cache.CachedNames;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.SnapshotRestore;
 import io.sandstore.rpc.PosixException;
@@ -33,8 +32,7 @@ import java.util.concurrent.TimeUnit;
  * source and is readable at {@code DIRECTORY/.snapshots/NAME}. Listings omit {@code .snapshots},
  * and changes below it fail with EROFS. A directory that has named snapshots cannot be removed.
  *
- * <p>Every method is atomic, except for a large {@link #restore}, and fails with EPROTO below
- * feature level 10. Thread-safe.
+ * <p>Every method is atomic, except for a large {@link #restore}. Thread-safe.
  */
 public final class Snapshots {
   /** The name of the hidden directory that holds a directory's snapshots. */
@@ -105,12 +103,10 @@ public final class Snapshots {
 
   private final SandstoreClient client;
   private final MetadataClient metadata;
-  private final ClusterLevel level;
 
   public Snapshots(SandstoreClient client) {
     this.client = client;
     this.metadata = client.metadata();
-    this.level = client.level;
   }
 
   /** Returns the path at which a snapshot can be read. */
@@ -136,18 +132,9 @@ public final class Snapshots {
   /**
    * Postpones the expiry of a snapshot to at least a time from now. It never shortens a lifetime,
    * and a snapshot without one keeps none. The caller needs the permission to {@link #delete} it.
-   *
-   * @throws PosixException EPROTO below feature level 12
    */
   public void renew(String directory, String name, Duration ttl) throws IOException {
     long millis = positiveMillis(ttl);
-    // An older primary would ignore the lifetime, and delete the snapshot.
-    if (!level.includesNow(ClusterLevel.RELEASE_0_5)) {
-      throw new PosixException(
-          Errno.EPROTO,
-          "renewing snapshot %s needs feature level %d: finalize the upgrade"
-              .formatted(name, ClusterLevel.RELEASE_0_5));
-    }
     var op = DeleteSnapshot.newBuilder().setDirectory(location(directory)).setName(name);
     metadata.mutate(Command.newBuilder().setDeleteSnapshot(op.setKeepForMs(millis)));
   }
@@ -223,11 +210,8 @@ public final class Snapshots {
         tree.getRemovedPath());
   }
 
-  /** Returns what the snapshots hold that the caller can list. Nothing below feature level 11. */
+  /** Returns what the snapshots hold that the caller can list. */
   public Held held() throws IOException {
-    if (!level.includes(ClusterLevel.RELEASE_0_4)) {
-      return new Held(0, 0, List.of());
-    }
     Query.Builder query = Query.newBuilder().setGetHeldSpace(GetHeldSpace.getDefaultInstance());
     HeldSpace space = metadata.query(query).getHeldSpace();
     return new Held(
@@ -251,7 +235,7 @@ public final class Snapshots {
    * restores only that path.
    *
    * <p>Above 100,000 changed entries or 64 MiB of metadata it takes several commands, and is not
-   * atomic. If it fails midway, call it again. Below feature level 11 it fails with E2BIG instead.
+   * atomic. If it fails midway, call it again.
    *
    * @throws PosixException ENOTEMPTY if it would remove a subdirectory that has snapshots; EPERM if
    *     a subdirectory would lose a grant or quota

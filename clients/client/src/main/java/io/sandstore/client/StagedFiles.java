@@ -31,8 +31,8 @@ public final class StagedFiles {
   }
 
   /**
-   * Like {@link #mkdir}, for the parts of one upload. The directory needs room for one file. From
-   * feature level 11 on, neither it nor the regular files in it count toward a file limit.
+   * Like {@link #mkdir}, for the parts of one upload. The directory needs room for one file.
+   * Neither it nor the regular files in it count toward a file limit.
    */
   public void mkdirForParts(String path, int mode, long destination) throws IOException {
     mkdir(path, mode, destination, true);

@@ -75,8 +75,7 @@ public final class TreeDiff {
   /**
    * Prepares to list what a clone has changed since it was created. That needs no access to its
    * source. A file that was written again may count as changed although it has its old bytes.
-   * {@link #nextPage} fails with EINVAL for any other directory, and with EPROTO below feature
-   * level 12.
+   * {@link #nextPage} fails with EINVAL for any other directory.
    */
   public static TreeDiff sinceCloned(SandstoreClient client, String clone, String after) {
     var op = ListCloneChanges.newBuilder().setWorkspace(location(clone)).setAfter(after);

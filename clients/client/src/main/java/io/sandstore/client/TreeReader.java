@@ -31,7 +31,7 @@ import java.util.List;
 
 /**
  * Reads all metadata and the blocks of a snapshot, a {@link FrozenTree} or a live directory, as a
- * backup does. Needs root (EPERM) and feature level 8. Thread-safe.
+ * backup does. Needs root (EPERM) . Thread-safe.
  */
 public final class TreeReader {
 
@@ -82,7 +82,7 @@ public final class TreeReader {
     return top.build();
   }
 
-  /** Returns the records of the top directory's snapshots, without sizes. Needs level 11. */
+  /** Returns the records of the top directory's snapshots, without sizes. */
   public List<TreeRecord> snapshots() throws IOException {
     List<TreeRecord> all = new ArrayList<>();
     var op = ListSnapshots.newBuilder().setDirectory(location(root)).setWithoutSizes(true);

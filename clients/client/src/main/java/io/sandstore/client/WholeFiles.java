@@ -8,9 +8,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.metadata.PermissionKeeper;
 import io.sandstore.client.internal.metadata.Subtree;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
@@ -47,9 +45,8 @@ import java.util.stream.IntStream;
  * attributes, on condition if that is wanted, and is read together with these. Others see a file as
  * it was before or as it is afterwards.
  *
- * <p>Changes fail with EPROTO below feature level 6. Attributes are asked for by their names, which
- * begin with {@code user.}: at most five, or four below feature level 12. What a file does not have
- * is not in the answer.
+ * <p>Attributes are asked for by their names, which begin with {@code user.}: at most five. What a
+ * file does not have is not in the answer.
  */
 public final class WholeFiles {
 
@@ -65,12 +62,12 @@ public final class WholeFiles {
   public static final String ARRIVED = "sandstore.arrived";
 
   /**
-   * As many bytes as {@link #publish(String, byte[], int, Map, Condition)} takes at any feature
-   * level.
+   * As many bytes as {@link #publish(String, byte[], int, Map, Condition)} sends in a command of
+   * its own.
    */
   public static final int PUBLISHED_BYTES_MAX = GroupCommit.PLAIN_BYTES;
 
-  /** As many bytes as it takes from feature level 10 on. */
+  /** As many bytes as it takes. */
   public static final int SHARED_BYTES_MAX = CompoundPacker.WRITE_BYTES_MAX;
 
   private final SandstoreClient client;
@@ -96,7 +93,6 @@ public final class WholeFiles {
   /**
    * Returns a view in which a new file takes the owner, group and mode of the regular file that it
    * replaces. A caller that may not write the old file stays the owner, and no group gains access.
-   * Below feature level 10 this takes extra requests, and only root preserves another's ownership.
    *
    * @param modeMask the permission bits that may carry over
    * @param otherName a file in the same directory that counts as replaced if the name is free; may
@@ -124,7 +120,7 @@ public final class WholeFiles {
 
   /**
    * Returns a view in which publishing fails with ESTALE once a second file, such as a lock file,
-   * has been removed. The cluster checks this from feature level 10 on.
+   * has been removed.
    *
    * @param inode of the second file; 0 requires nothing
    */
@@ -134,7 +130,7 @@ public final class WholeFiles {
 
   /**
    * Returns a view in which publishing fails with EEXIST while a second path leads to a regular
-   * file. The cluster checks this from feature level 11 on.
+   * file.
    */
   public WholeFiles publishingUnlessFileAt(String path) throws IOException {
     return with(options.toBuilder().setUnlessFile(MetadataClient.location(path)));
@@ -142,7 +138,7 @@ public final class WholeFiles {
 
   /**
    * Returns a view in which an unnamed file gets the time of its publication as its modification
-   * time, from feature level 11 on.
+   * time.
    */
   public WholeFiles publishingWithCurrentTime() {
     return with(options.toBuilder().setTouch(true));
@@ -161,8 +157,8 @@ public final class WholeFiles {
   }
 
   /**
-   * Returns how often bytes of a regular file were overwritten or removed, counted from feature
-   * level 10 on. While the count stays the same, the file has only been appended to.
+   * Returns how often bytes of a regular file were overwritten or removed. While the count stays
+   * the same, the file has only been appended to.
    *
    * @param xattrs the result of a call that requested {@link #OVERWRITES}
    */
@@ -173,11 +169,11 @@ public final class WholeFiles {
 
   /**
    * Returns a time since which a path has led to the same contents. Unlike the modification time,
-   * it cannot be set back. From feature level 11 on, it also advances when the file or a directory
-   * above it is renamed, linked, cloned or restored.
+   * it cannot be set back. It also advances when the file or a directory above it is renamed,
+   * linked, cloned or restored.
    *
    * @param xattrs the result of a call that requested {@link #ARRIVED} for a path
-   * @return empty if a node of release 0.3.0 or earlier answered
+   * @return empty if the call did not request it
    */
   public static Optional<Instant> arrived(Map<String, byte[]> xattrs) {
     return Optional.ofNullable(xattrs.get(ARRIVED))
@@ -231,7 +227,7 @@ public final class WholeFiles {
 
   /**
    * Returns those paths that lead to a regular file, or to something that the caller may not read,
-   * all at one point in time. Follows symbolic links. Needs feature level 10.
+   * all at one point in time. Follows symbolic links.
    *
    * @param paths 1 to 256
    */
@@ -319,8 +315,7 @@ public final class WholeFiles {
    * @param bytes at most {@link #SHARED_BYTES_MAX}
    * @param mode permission bits
    * @throws PosixException EEXIST or ENOENT if the condition does not hold, ENOENT also without the
-   *     directory, EISDIR if one has the name; EPROTO if the cluster does not take more than {@link
-   *     #PUBLISHED_BYTES_MAX} now, in which case an unnamed file can be published instead
+   *     directory, EISDIR if one has the name
    */
   public FileStat publish(
       String path, byte[] bytes, int mode, Map<String, byte[]> xattrs, Condition condition)
@@ -376,9 +371,7 @@ public final class WholeFiles {
         (name, value) ->
             op.addXattrs(Xattr.newBuilder().setName(name).setValue(ByteString.copyFrom(value))));
     expected(condition).ifPresent(op::setExpected);
-    return op.hasKeep() && !client.level.includes(ClusterLevel.RELEASE_0_3)
-        ? PermissionKeeper.publish(client.metadata(), op, this::send)
-        : FromWire.stat(send(op).getAttributes());
+    return FromWire.stat(send(op).getAttributes());
   }
 
   private Outcome send(Publish.Builder op) throws IOException {
@@ -403,12 +396,9 @@ public final class WholeFiles {
    * link to the same file.
    *
    * @throws PosixException as {@link SandstoreClient#rename}; EEXIST if the source is no regular
-   *     file, or if the target exists and must not be replaced; EPROTO below feature level 12
+   *     file, or if the target exists and must not be replaced
    */
   public void move(String from, String to, boolean replace) throws IOException {
-    if (!client.level.includesNow(ClusterLevel.RELEASE_0_5)) {
-      throw new PosixException(Errno.EPROTO, "cannot move " + from + " below feature level 12");
-    }
     Rename.Builder op =
         Rename.newBuilder()
             .setFrom(MetadataClient.location(from))

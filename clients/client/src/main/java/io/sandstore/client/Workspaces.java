@@ -34,8 +34,7 @@ import java.util.Optional;
  *
  * <p>A {@link #version}, and the changes of one promotion, may cover 100,000 entries and 64 MiB of
  * metadata, or a tenth of that in an in-memory cluster (E2BIG). The contents of directories that
- * are new in the clone do not count. Below feature level 11 that is the limit for the whole tree.
- * Every method fails with EPROTO below feature level 10. Thread-safe.
+ * are new in the clone do not count. Thread-safe.
  */
 public final class Workspaces {
   /**
@@ -63,6 +62,10 @@ public final class Workspaces {
    */
   public record Merged(
       Optional<String> snapshot, List<MergePlan.Branch> branches, Optional<Undo> workspace) {
+    public Merged(Optional<String> snapshot, List<MergePlan.Branch> branches) {
+      this(snapshot, branches, Optional.empty());
+    }
+
     private Merged(Landed landed) {
       this(landed.snapshot(), landed.branches(), landed.workspace());
     }
@@ -81,8 +84,8 @@ public final class Workspaces {
    * the copies. Root preserves the owners. Snapshots, quotas and the extended attributes of the top
    * directory are not copied.
    *
-   * <p>From feature level 11 the tree may have any size. A large one is copied in many commands, as
-   * it was when the call began, and appears with the last one.
+   * <p>The tree may have any size. A large one is copied in many commands, as it was when the call
+   * began, and appears with the last one.
    *
    * @throws PosixException EEXIST if the target exists; EDQUOT if the copy exceeds a quota
    */
@@ -97,15 +100,14 @@ public final class Workspaces {
 
   /**
    * Creates a clone that keeps the old contents of the files that it changes, so that a merge can
-   * combine two edits of one file. That base counts toward no quota. Below feature level 12 this is
-   * an ordinary {@link #clone(String, String) clone}.
+   * combine two edits of one file. That base counts toward no quota.
    *
    * @param owner of all copies; for root
    */
   public void create(String source, String target, Optional<Owner> owner) throws IOException {
     CloneTree.Builder op = cloneOf(source, target);
     owner.ifPresent(ids -> op.setUid(ids.uid()).setGid(ids.gid()));
-    create(op.setKeepBase(client.level.includesNow(ClusterLevel.RELEASE_0_5)));
+    create(op.setKeepBase(true));
   }
 
   private void create(CloneTree.Builder op) throws IOException {
@@ -193,8 +195,8 @@ public final class Workspaces {
   /**
    * Atomically applies a clone's changes to its source, and removes the clone. Unchanged files and
    * directories of the source keep their inodes, owners, quotas and grants. The caller needs the
-   * permissions for each change. From feature level 12 the source gets a snapshot {@code
-   * before-promote-NUMBER} in the same step, as in every merge.
+   * permissions for each change. The source gets a snapshot {@code before-promote-NUMBER} in the
+   * same step, as in every merge.
    *
    * @throws PosixException ESTALE if the source has changed since the clone was created; EPERM if a
    *     directory with a grant or quota would be moved or removed
@@ -218,8 +220,8 @@ public final class Workspaces {
 
   /**
    * Atomically applies only the clone's own changes to its source, and removes the clone. Changes
-   * that others made to the source stay. Needs feature level 11. From level 12 this applies a
-   * {@link #plan} in which ignored files land, and plans again if another merge lands first.
+   * that others made to the source stay. This applies a {@link #plan} in which ignored files land,
+   * and plans again if another merge lands first.
    *
    * @param version fail with ESTALE unless the clone has this {@link #version}, or its plan has
    * @throws PosixException ESTALE, listing the paths, if there are conflicts; nothing is changed
@@ -234,8 +236,8 @@ public final class Workspaces {
    * nothing. See docs/reference/merging.md.
    *
    * @throws PosixException EINVAL for a resolution of a path without a conflict; E2BIG above
-   *     300,000 changed paths, or 100,000 in one new directory that lands; EPROTO below feature
-   *     level 12
+   *     300,000 changed paths, or 100,000 in one new directory that lands; EPROTO for a clone that
+   *     was created below feature level 11
    */
   public MergePlan plan(String workspace, MergeOptions options) throws IOException {
     return plan(workspace, source(workspace), options);
@@ -280,7 +282,7 @@ public final class Workspaces {
    * Takes a snapshot of the source, which expires after seven days, and promotes the clone over any
    * changes. Either both happen or neither.
    *
-   * @return the name of the snapshot; empty below feature level 11, which takes none
+   * @return the name of the snapshot
    */
   public Optional<String> forcePromote(String workspace, String source, Optional<String> version)
       throws IOException {
@@ -289,9 +291,8 @@ public final class Workspaces {
 
   /**
    * Removes a clone of any size, after saving it in a snapshot. Its snapshots move to its parent.
-   * This is atomic, except for a clone that one command cannot check: above 100,000 entries below
-   * feature level 11, and otherwise above 500,000 entries in directories with subdirectories,
-   * unless the caller is root.
+   * This is atomic, except for a clone that one command cannot check: above 500,000 entries in
+   * directories with subdirectories, unless the caller is root.
    *
    * @throws PosixException EINVAL if the directory is not a clone
    */

@@ -20,7 +20,9 @@ import org.junit.jupiter.api.Test;
 /** Readers of files that others overwrite meanwhile, and of very long ones. */
 class ReadTest {
 
-  private static final int BLOCK_BYTES = 64 << 10;
+  /** Too large for a fragmented read, so that each block takes a request. */
+  private static final int BLOCK_BYTES = 256 << 10;
+
   private static final int BLOCKS = 8;
   private static final Duration LIMIT = Duration.ofSeconds(8);
 

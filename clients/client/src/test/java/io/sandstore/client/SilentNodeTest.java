@@ -84,7 +84,11 @@ class SilentNodeTest {
   void aSilentHolderIsAskedForOneBlockAndNotForEach() throws Exception {
     write();
     silence();
-    assertThat(read(content.length)).isEqualTo(content);
+    ByteBuffer start = ByteBuffer.allocate(7 * BLOCK_BYTES); // Eight would be one fragmented read.
+    try (SandFile file = client.open("/file", EnumSet.of(OpenFlag.O_RDONLY), 0)) {
+      assertThat(file.read(start)).isEqualTo(start.capacity());
+    }
+    assertThat(content).startsWith(start.array());
     assertThat(reads.get()).isLessThanOrEqualTo(1);
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
@@ -70,7 +71,6 @@ public final class StandIn implements Closeable {
   private final Map<Long, byte[]> blocks = new HashMap<>();
   private final List<Write> writes = new ArrayList<>();
   private long nextBlock = 1;
-  private volatile int level;
   private volatile boolean onlyLengths;
   private volatile int extentsPerAnswer = 1000;
   private volatile String withoutRanges = "";
@@ -93,10 +93,6 @@ public final class StandIn implements Closeable {
 
   public String seeds() {
     return String.join(",", addresses);
-  }
-
-  public void reportLevel(int featureLevel) {
-    level = featureLevel;
   }
 
   public void before(Before todo) {
@@ -295,10 +291,14 @@ public final class StandIn implements Closeable {
 
     @Override
     public HelloReply hello(Caller caller, Hello hello) {
+      return describe();
+    }
+
+    private HelloReply describe() {
       return HelloReply.newBuilder()
           .setName(name)
           .setClusterId("stand-in")
-          .setFeatureLevel(level)
+          .setFeatureLevel(ClusterLevel.RELEASE_0_6)
           .build();
     }
 
@@ -330,6 +330,7 @@ public final class StandIn implements Closeable {
                         .setReadBlockReply(ReadBlockReply.getDefaultInstance())
                         .build(),
                     ByteBuffer.wrap(read(request.getReadBlock()))));
+        case PING -> Reply.of(Header.newBuilder().setHelloReply(describe()));
         case READ_RANGES -> {
           ReadRangesReply.Builder reply = ReadRangesReply.newBuilder();
           if (name.equals(withoutRanges)) {

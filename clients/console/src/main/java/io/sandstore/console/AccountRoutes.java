@@ -75,8 +75,7 @@ record AccountRoutes(SandstoreClient client, AccountBook book, GatewayKeys keys)
   }
 
   private boolean isWorkspace(String path) throws IOException {
-    return Attempts.get(() -> new Workspaces(client).origin(path).isPresent(), Errno.EPROTO)
-        .orElse(false);
+    return new Workspaces(client).origin(path).isPresent();
   }
 
   private Map<String, String> addKey(Call call) throws IOException {

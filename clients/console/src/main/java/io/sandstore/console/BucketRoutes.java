@@ -42,7 +42,7 @@ record BucketRoutes(SandstoreClient client, String root) {
   private BucketPage list(Call call) throws IOException {
     var found = buckets().page("", call.optional("after"), PAGE_BUCKETS + 1, false);
     List<Account> users =
-        Attempts.get(() -> new AccountBook(client).list(KindCase.USER), Errno.EACCES, Errno.EPROTO)
+        Attempts.get(() -> new AccountBook(client).list(KindCase.USER), Errno.EACCES)
             .orElse(List.of());
     List<FileInfo> entries = new ArrayList<>();
     List<List<String>> members = new ArrayList<>();

@@ -5,7 +5,6 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.RequestPipeline;
 import io.sandstore.trees.SubtreeCopies;
@@ -115,13 +114,12 @@ record CopySearch(SandstoreClient client) {
 
   /** Returns false if the cluster does not list copies for this caller. */
   private boolean list(String top, Consumer<ListedCopy> receiver) throws IOException {
-    return client.parts().level().includes(ClusterLevel.RELEASE_0_5)
-        && Attempts.run(
-            () ->
-                SubtreeCopies.forEach(
-                    client.parts(), Location.newBuilder().setPath(top).build(), receiver),
-            Errno.EPERM,
-            Errno.EACCES);
+    return Attempts.run(
+        () ->
+            SubtreeCopies.forEach(
+                client.parts(), Location.newBuilder().setPath(top).build(), receiver),
+        Errno.EPERM,
+        Errno.EACCES);
   }
 
   private <T> Found<T> scan(String top, int depth, Examination<T> examine) throws IOException {

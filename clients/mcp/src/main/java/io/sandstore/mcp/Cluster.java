@@ -121,7 +121,7 @@ final class Cluster implements Closeable {
 
   /**
    * Plans a merge that lands ignored files, as {@code sandstore promote --merge} does. Returns
-   * empty if the cluster or the clone is too old for a plan, or its changes are too many.
+   * empty if the clone is too old for a plan, or its changes are too many.
    */
   Optional<MergePlan> plan(String clone, String source) throws IOException {
     MergeOptions options = new MergeOptions(true, Map.of());
@@ -130,7 +130,7 @@ final class Cluster implements Closeable {
 
   /** Returns the origin of a clone, or empty if the directory is not one or is unreadable. */
   Optional<Workspaces.Origin> origin(String directory) throws IOException {
-    return Attempts.get(() -> workspaces().origin(directory), Errno.EACCES, Errno.EPROTO)
+    return Attempts.get(() -> workspaces().origin(directory), Errno.EACCES)
         .orElse(Optional.empty());
   }
 

@@ -1,7 +1,6 @@
 package io.sandstore.mcp;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.sandstore.client.BatchEntry;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
 import io.sandstore.client.SandstoreClient;
@@ -180,8 +179,7 @@ final class Search {
             .filter(this::isRead)
             .map(entry -> BatchItem.of(entry.below(top)))
             .toList();
-    boolean batched = cluster.client().supportsBatches();
-    try (BatchReader reader = new BatchReader(cluster.client(), batched ? files : List.of())) {
+    try (BatchReader reader = new BatchReader(cluster.client(), files)) {
       for (int i = 0; i < batch.size(); i++) {
         TreeEntry entry = batch.get(i).entry();
         int line = i > 0 && isLate() ? 1 : addMatches(entry, reader);
@@ -200,7 +198,7 @@ final class Search {
     if (text.pattern().isEmpty()) {
       return page.add(hit.put("type", Json.word(entry.stat().type()))) ? 0 : 1;
     }
-    Optional<String> contents = isRead(entry) ? contents(entry, reader) : Optional.empty();
+    Optional<String> contents = isRead(entry) ? contents(reader) : Optional.empty();
     if (contents.isEmpty() && entry.stat().isFile()) {
       skippedFiles++;
     }
@@ -220,11 +218,10 @@ final class Search {
     return 0;
   }
 
-  /** Returns empty for a file that is skipped. The reader is empty below feature level 10. */
-  private Optional<String> contents(TreeEntry entry, BatchReader reader) throws IOException {
-    BatchEntry file = reader.hasNext() ? reader.next() : null;
+  /** Returns empty for a file that is skipped. */
+  private Optional<String> contents(BatchReader reader) throws IOException {
     try {
-      return file == null ? FileText.of(cluster, entry.below(top)) : FileText.of(file);
+      return FileText.of(reader.next());
     } catch (PosixException e) {
       if (!UNREADABLE.contains(e.errno())) {
         throw e;

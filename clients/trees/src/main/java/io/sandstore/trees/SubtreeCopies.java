@@ -13,7 +13,7 @@ import java.util.function.Consumer;
 public final class SubtreeCopies {
   private SubtreeCopies() {}
 
-  /** For root (EPERM). The caller checks that the cluster has feature level 12. */
+  /** For root (EPERM). */
   public static void forEach(ClientParts client, Location top, Consumer<ListedCopy> receiver)
       throws IOException {
     var op = ListSnapshots.newBuilder().setDirectory(top).setSubtreeAfter(0);

@@ -59,13 +59,6 @@ class ArchitectureTest {
   /** Where a text says that Raft's leader is meant. */
   private static final String EXPLAINED = "of Raft: the leader";
 
-  /** Marks a paragraph that declares or tests an alias kept for an earlier release. */
-  private static final Pattern DEPRECATED = Pattern.compile("(?i)deprecat");
-
-  /** Files that consist of such aliases, their tests, or the record of earlier releases. */
-  private static final Pattern OF_EARLIER_RELEASES =
-      Pattern.compile("/Deprecated\\w+\\.java$|^testing/checks/.*/compatibility/");
-
   private static final List<String> SAID_IN =
       List.of(
           "bin",
@@ -375,12 +368,6 @@ class ArchitectureTest {
         .that()
         .areDeclaredInClassesThat()
         .resideOutsideOfPackages(RAFT)
-        .and()
-        .areNotAnnotatedWith(Deprecated.class)
-        // protoc does not annotate every member of an alias; the next test reads the .proto files.
-        .and()
-        .areDeclaredInClassesThat()
-        .resideOutsideOfPackage("io.sandstore.wire")
         .should()
         .haveNameMatching(RAFTS_ROLES)
         .check(all);
@@ -398,17 +385,13 @@ class ArchitectureTest {
       try (Stream<Path> files = Files.walk(ROOT.resolve(place))) {
         for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
           String path = ROOT.relativize(file).toString().replace('\\', '/');
-          if (OF_RAFT.matcher(path).find()
-              || OF_EARLIER_RELEASES.matcher(path).find()
-              || !TEXT.matcher(path).find()) {
+          if (OF_RAFT.matcher(path).find() || !TEXT.matcher(path).find()) {
             continue;
           }
           read++;
           List<String> lines = Files.readAllLines(file, ISO_8859_1); // also what is no text
           for (int i = 0; i < lines.size(); i++) {
-            if (LEADER.matcher(lines.get(i)).find()
-                && !lines.get(i).contains(EXPLAINED)
-                && !DEPRECATED.matcher(paragraphAround(lines, i)).find()) {
+            if (LEADER.matcher(lines.get(i)).find() && !lines.get(i).contains(EXPLAINED)) {
               said.add("%s:%d: %s".formatted(path, i + 1, lines.get(i).strip()));
             }
           }
@@ -417,15 +400,6 @@ class ArchitectureTest {
     }
     assertThat(read).as("files read").isGreaterThan(300);
     assertThat(said).isEmpty();
-  }
-
-  /** Returns the run of non-blank lines that contains the given line. */
-  private static String paragraphAround(List<String> lines, int line) {
-    int from = line;
-    while (from > 0 && !lines.get(from - 1).isBlank()) {
-      from--;
-    }
-    return String.join("\n", lines.stream().skip(from).takeWhile(l -> !l.isBlank()).toList());
   }
 
   @Test

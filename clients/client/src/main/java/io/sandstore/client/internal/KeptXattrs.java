@@ -14,9 +14,9 @@ import java.util.TreeMap;
 public final class KeptXattrs {
   private static final String CACHE_MARK = "user.sandstore.cache";
 
-  /** The file may be unreadable or gone, and the oldest nodes do not know the query. */
+  /** The file may be unreadable or gone. */
   private static final Errno[] UNAVAILABLE = {
-    Errno.EACCES, Errno.ENODATA, Errno.ENOENT, Errno.EINVAL, Errno.EPROTO
+    Errno.EACCES, Errno.ENODATA, Errno.ENOENT, Errno.EINVAL
   };
 
   private KeptXattrs() {}

@@ -86,11 +86,7 @@ public final class Diagnostics {
         .ofFile(client.stat(path).inode(), 0);
   }
 
-  /**
-   * Returns the grant through which each user reaches a path. A user gets only its own.
-   *
-   * @throws PosixException EPROTO if the primary runs a release before 0.4.0
-   */
+  /** Returns the grant through which each user reaches a path. A user gets only its own. */
   public List<UserGrant> grants(String path) throws IOException {
     List<UserGrant> all = new ArrayList<>();
     GetGrants.Builder op = GetGrants.newBuilder().setLocation(location(path));

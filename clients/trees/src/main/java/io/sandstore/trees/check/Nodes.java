@@ -6,11 +6,9 @@ import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.CheckNode;
 import io.sandstore.wire.CheckNodeReply;
-import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Inspect;
@@ -55,14 +53,7 @@ final class Nodes {
 
   /** Reads the cluster's current metadata. */
   Inspected inspect(Inspect.Builder op) throws IOException {
-    try {
-      return metadata.query(Query.newBuilder().setInspect(op)).getInspected();
-    } catch (PosixException e) {
-      throw e.errno() != Errno.EPROTO
-          ? e
-          : new PosixException(
-              Errno.EOPNOTSUPP, "cannot check the cluster: upgrade its nodes to 0.4.0 or later");
-    }
+    return metadata.query(Query.newBuilder().setInspect(op)).getInspected();
   }
 
   /** Reads an extent as a program would, and throws if that fails. */

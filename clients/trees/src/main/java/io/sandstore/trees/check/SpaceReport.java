@@ -1,7 +1,6 @@
 package io.sandstore.trees.check;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.wire.GetHeldSpace;
 import io.sandstore.wire.HeldSpace;
 import io.sandstore.wire.Query;
@@ -25,11 +24,8 @@ public final class SpaceReport {
 
   private SpaceReport() {}
 
-  /** Returns the holders that the caller may see. Nodes before release 0.5 report none. */
+  /** Returns the holders that the caller may see. */
   public static List<Holder> holders(SandstoreClient client) throws IOException {
-    if (!client.parts().level().includes(ClusterLevel.RELEASE_0_4)) {
-      return List.of();
-    }
     var op = GetHeldSpace.newBuilder().setRanked(RANKED).setMeasure(true);
     HeldSpace space =
         client.parts().metadata().query(Query.newBuilder().setGetHeldSpace(op)).getHeldSpace();

@@ -5,7 +5,6 @@ import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.ModeLimit;
@@ -56,12 +55,11 @@ final class ClusterWrites {
         || (file.isTop() && (options.resumes() || file.stat().size() > UNLISTED_BYTES_MAX))) {
       return false;
     } else if (old == null) {
-      return context.outages().get(client::supportsBatches);
+      return true;
     }
     return old.isFile()
         && options.way != CopyOptions.Way.IN_PLACE
-        && (options.preserve || (old.mode() & 0777) == options.mode(file))
-        && client.parts().level().isKnownToInclude(ClusterLevel.RELEASE_0_5);
+        && (options.preserve || (old.mode() & 0777) == options.mode(file));
   }
 
   List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories) throws IOException {

@@ -16,12 +16,11 @@ record ContentComparison(CopyContext context, CopySource source, CopySource targ
   @Override
   public Set<String> equalAmong(List<CopyStep> files) throws IOException {
     Set<String> equal = ConcurrentHashMap.newKeySet();
-    boolean batched = context.outages().get(context.client()::supportsBatches);
     try (Workers workers = context.workers()) {
       FileBatches<CopyStep> batches =
           new FileBatches<>(batch -> workers.startBatch(() -> compare(batch, equal)));
       for (CopyStep file : files) {
-        if (batched && file.stat().size() <= FileBatches.BYTES_MAX) {
+        if (file.stat().size() <= FileBatches.BYTES_MAX) {
           batches.add(file, file.stat().size());
         } else {
           workers.start(Workers.STREAM, () -> compareAlone(file, equal));

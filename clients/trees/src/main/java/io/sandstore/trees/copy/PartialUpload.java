@@ -19,7 +19,7 @@ import java.io.InterruptedIOException;
 import java.util.EnumSet;
 
 /**
- * An unnamed file that the cluster keeps for a day after its last use. Needs feature level 12.
+ * An unnamed file that the cluster keeps for a day after its last use.
  *
  * @param earlier the inode of the last attempt with the same path and version, or 0
  */

@@ -5,7 +5,6 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.trees.write.FileBatches;
 import io.sandstore.wire.Errno;
@@ -15,9 +14,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Uploads a large file so that a later attempt can continue it. From feature level 12 on, the
- * cluster keeps the partial file for a day without a name. Below that level it needs a name, and
- * only a sync or {@code --resume} leaves one.
+ * Uploads a large file so that a later attempt can continue it. The cluster keeps the partial file
+ * for a day without a name. A partial file that an earlier release has left under a name is
+ * continued too.
  */
 record ResumableUpload(
     CopyContext context, String path, CopySource.Reader in, Rest rest, AtomicFile atomic) {
@@ -29,14 +28,13 @@ record ResumableUpload(
   Optional<FileStat> tryWrite() throws IOException {
     SandstoreClient client = context.client();
     boolean large = in.version().size() > FileBatches.BYTES_MAX;
-    boolean unnamed = large && client.parts().level().includes(ClusterLevel.RELEASE_0_5);
     if (context.options().resumes()) {
       String partial = PartialFiles.ofUpload(context.options(), path, in.version());
-      if ((large && !unnamed) || Attempts.run(() -> client.lstat(partial), Errno.ENOENT)) {
+      if (Attempts.run(() -> client.lstat(partial), Errno.ENOENT)) {
         return Optional.of(writeNamed(partial));
       }
     }
-    return unnamed ? Optional.of(writeUnnamed()) : Optional.empty();
+    return large ? Optional.of(writeUnnamed()) : Optional.empty();
   }
 
   private FileStat writeNamed(String partial) throws IOException {

@@ -10,7 +10,6 @@ import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.wire.Extent;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 
@@ -46,9 +45,6 @@ final class SmallReads {
   /** See {@link CopySource#read}. */
   static List<Optional<byte[]>> read(SandstoreClient client, List<CopySource.SmallFile> files)
       throws IOException {
-    if (!client.supportsBatches()) {
-      return Collections.nCopies(files.size(), Optional.empty());
-    }
     SmallReads reads = new SmallReads(client.parts().cluster());
     for (CopySource.SmallFile file : files) {
       reads.add(file);

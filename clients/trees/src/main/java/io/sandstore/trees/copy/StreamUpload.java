@@ -3,7 +3,6 @@ package io.sandstore.trees.copy;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Outages;
 import java.io.IOException;
@@ -32,20 +31,16 @@ final class StreamUpload {
     this.in = in;
   }
 
-  /** Below feature level 12, an outage fails a stream of 1 MiB or more. */
   void publish(CopyContext context, String path, @Nullable FileStat old) throws IOException {
     AtomicFile atomic = new AtomicFile(context.client(), path).replacing(old);
     Outages outages = context.outages();
     readChunk();
     if (ended) {
       outages.runOnFile(path, () -> atomic.write(this::writeTo));
-    } else if (outages.get(
-        () -> context.client().parts().level().includes(ClusterLevel.RELEASE_0_5))) {
+    } else {
       int mode = old != null && old.isFile() ? AtomicFile.PRIVATE : DefaultMode.FILE;
       PartialUpload partial = outages.get(() -> PartialUpload.create(context, path, mode, ""));
       outages.runOnFile(path, () -> partial.complete(this::writeTo, atomic, false));
-    } else {
-      atomic.write(this::writeTo);
     }
   }
 

@@ -35,8 +35,8 @@ import java.util.function.Consumer;
 
 /**
  * Brings files and directories back from a snapshot with the caller's rights, and reports their
- * paths. The server restores them in place. This class copies them if they get another name, if
- * some must be skipped as unreadable, or if the cluster is below feature level 12.
+ * paths. The server restores them in place. This class copies them if they get another name, or if
+ * some must be skipped as unreadable.
  */
 public final class Restoration {
   private static final String SNAPSHOTS = "/.snapshots/";
@@ -129,7 +129,7 @@ public final class Restoration {
   private boolean undelete(String source, String live) throws IOException {
     SnapshotRestore server = new SnapshotRestore(client, notes);
     int at = source.lastIndexOf(SNAPSHOTS);
-    if (at < 0 || !server.canUndelete()) {
+    if (at < 0) {
       return false;
     }
     String top = at == 0 ? "/" : source.substring(0, at);

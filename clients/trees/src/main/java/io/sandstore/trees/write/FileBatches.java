@@ -137,7 +137,7 @@ public final class FileBatches<T> {
   }
 
   /**
-   * Creates files durably and independently of each other. Needs feature level 10.
+   * Creates files durably and independently of each other.
    *
    * @return the attributes of each file, or empty if it was rejected. Writing it alone gives the
    *     error

@@ -98,6 +98,13 @@ record Release(String version, String commit, List<String> modules) {
 
   private void generateMessages(Path sources) throws IOException, InterruptedException {
     List<Path> protos = files(sources, ".proto");
+    for (Path proto : protos) { // protoc does not mark the alias of an enum value as deprecated.
+      Files.write(
+          proto,
+          Files.readAllLines(proto).stream()
+              .filter(line -> !line.matches(".*(allow_alias|deprecated) = true.*"))
+              .toList());
+    }
     Path include = sources.resolve(modules.getFirst()).resolve("src/main/proto");
     Path timestamp =
         Files.createDirectories(include.resolve("google/protobuf")).resolve("timestamp.proto");

@@ -60,8 +60,8 @@ class TreeFrontEndsTest {
     TestCluster.await(
         () ->
             client.status().getNodesList().stream()
-                .allMatch(node -> node.getStatus().getFeatureLevel() >= ClusterLevel.RELEASE_0_5));
-    TestCluster.await(() -> client.parts().level().includesNow(ClusterLevel.RELEASE_0_5));
+                .allMatch(node -> node.getStatus().getFeatureLevel() >= ClusterLevel.FLOOR));
+    TestCluster.await(() -> client.parts().level().includesNow(ClusterLevel.FLOOR));
     console = new ConsoleApi(ConsoleCluster.serve(client));
     Duration hour = Duration.ofHours(1);
     mcp =

@@ -11,7 +11,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.console.ConsoleServer;
 import io.sandstore.console.GatewayKeys;
 import io.sandstore.integration.ShortTempDir;
@@ -79,7 +78,6 @@ class DeletionContractTest {
     cluster = new TestCluster(directory.resolve("cluster"), Map.of());
     client = cluster.client();
     snapshots = new Snapshots(client);
-    TestCluster.await(() -> client.parts().level().includesNow(ClusterLevel.RELEASE_0_5));
     GatewayKeys keys =
         () -> AccessKeys.parse(List.of("gateway 4fJq9ZrT2mWx7KdB8vLp3NcY6hGs"), "the test");
     console = UiCommand.serve(client, new ConsoleServer.Options("lab", "/buckets", keys, 0));

@@ -12,8 +12,6 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
@@ -398,25 +396,6 @@ class OwnersTest {
           cluster.awaitAll(host);
           assertThat(digests(cluster, host)).isEqualTo(before).hasSize(1);
           assertThat(people.anne.readdir("/shared/anne")).hasSize(1);
-        });
-  }
-
-  @Test
-  void belowTheFeatureLevelItDoesNotMatterWhoAsks() throws Exception {
-    CalmCluster cluster =
-        new CalmCluster(Map.of(), new Build(FeatureLevel.MERGE, Duration.ofHours(1)));
-    cluster.run(
-        host -> {
-          cluster.awaitAll(host);
-          SandstoreClient tool = CalmCluster.client(host);
-          SandstoreClient anne = tool.as(ANNE);
-          anne.mkdir("/directory", 0700);
-          assertThat(tool.stat("/directory").uid()).isZero();
-          make(tool.as(BERT), "/directory/file", 0600);
-          tool.as(BERT).open("/directory/file", WRITE, 0).close();
-          anne.setattr("/directory/file", AttributeChange.NONE.withOwner(7, 8));
-          assertThat(anne.stat("/directory/file").uid()).isEqualTo(7);
-          tool.close();
         });
   }
 

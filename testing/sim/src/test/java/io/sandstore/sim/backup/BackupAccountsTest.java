@@ -14,8 +14,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.Simulated;
 import io.sandstore.wire.Account;
@@ -24,7 +22,6 @@ import io.sandstore.wire.BackupTree;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -34,8 +31,6 @@ import java.util.Random;
 import java.util.Set;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /** Backups that include users, groups and keys. */
 class BackupAccountsTest {
@@ -129,12 +124,10 @@ class BackupAccountsTest {
         });
   }
 
-  @ParameterizedTest
-  @EnumSource(names = {"RELEASE_0_3", "RELEASE_0_4"})
-  void quotasGrantsAndBucketSettingsFollowTheirDirectories(FeatureLevel level) throws Exception {
+  @Test
+  void quotasGrantsAndBucketSettingsFollowTheirDirectories() throws Exception {
     byte[] policy = {'{', '}'};
     Simulated.cluster(
-        new Build(level, Duration.ofHours(1)),
         (host, client) -> {
           Quotas quotas = new Quotas(client);
           AccountBook book = new AccountBook(client);

@@ -17,8 +17,6 @@ import io.sandstore.client.Schedules;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.Simulated;
 import io.sandstore.wire.Account;
@@ -178,21 +176,6 @@ class BackupTotalLossTest {
           assertReported(restore(client, "/copy"), "/copy: ", "still runs on /data");
           assertReported(restore(client, "/data", Restore.Option.OVERWRITE), "another lifetime");
           assertThat(schedules(client)).containsExactly("/data 0 PT1H PT24H");
-        });
-  }
-
-  @Test
-  void backupOfAnOlderClusterHasSchedulesAndReportsThatItListsNoSnapshots() throws Exception {
-    Simulated.cluster(
-        new Build(FeatureLevel.RELEASE_0_4, HOUR),
-        (host, client) -> {
-          populate(client);
-          backup(client, "/data");
-        });
-    Simulated.cluster(
-        (host, client) -> {
-          assertReported(restore(client, "/back"), "snapshots", "feature level 12");
-          assertThat(schedules(client)).containsExactly("/back 0 PT1H PT24H");
         });
   }
 

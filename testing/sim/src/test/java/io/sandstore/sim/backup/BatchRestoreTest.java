@@ -10,13 +10,10 @@ import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
 import io.sandstore.client.AttributeChange;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.sim.BatchCluster;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.wire.Header.BodyCase;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Map;
@@ -25,7 +22,6 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Restoring small files with batch writes. */
 class BatchRestoreTest {
@@ -159,14 +155,8 @@ class BatchRestoreTest {
         });
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void attributesLinksAndHolesAreRestoredWithAndWithoutBatches(boolean supported) throws Exception {
-    if (!supported) {
-      cluster =
-          new BatchCluster(
-              new CalmCluster(Map.of(), new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1))));
-    }
+  @Test
+  void attributesLinksAndHolesAreRestored() throws Exception {
     cluster.run(
         () -> {
           cluster.write("/d/empty", 0, new byte[0]);

@@ -10,7 +10,6 @@ import io.sandstore.health.internal.Code;
 import io.sandstore.health.internal.Condition;
 import io.sandstore.health.internal.Health;
 import io.sandstore.host.DiskFile;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
 import io.sandstore.rpc.PosixException;
@@ -148,21 +147,6 @@ class LostBlocksTest {
           awaitHealed();
         });
     cluster.awaitWhole();
-  }
-
-  @Test
-  void belowLevel11ANewDiskBecomesReadyWithoutARecord() {
-    start("raft", new Build(FeatureLevel.RELEASE_0_3, Duration.ofHours(1)));
-    cluster.inClient(
-        () -> {
-          replaceDiskAfterCorruptingTheOthers();
-          assertLost();
-          assertThat(cluster.inspections()).noneMatch(node -> node.blocks().isLost(block));
-
-          flip("n-1");
-          await("healing", 60, () -> !codes().contains(Code.DATA_LOST));
-          awaitHealed();
-        });
   }
 
   @Test

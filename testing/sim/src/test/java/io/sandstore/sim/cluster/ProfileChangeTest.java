@@ -383,7 +383,7 @@ class ProfileChangeTest {
 
   @Test
   void nodesJoinAnUpgradedClusterFromASnapshot() {
-    cluster.build = new Build(FeatureLevel.BASE, Duration.ofSeconds(1));
+    cluster.build = new Build(FeatureLevel.RELEASE_0_5, Duration.ofSeconds(1));
     cluster.inClient(
         () -> {
           write("/old", 1);

@@ -8,8 +8,6 @@ import io.sandstore.client.LockHolder;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.session.LockRecord;
 import io.sandstore.lock.internal.FileLocks.Delegation;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.node.internal.auth.RequestLabels;
 import io.sandstore.sim.SimCluster;
 import io.sandstore.sim.locks.LockingClient.Handle;
@@ -181,14 +179,6 @@ class LockDelegationTest {
     }
     assertThat(count("delegate_locks")).isBetween(2, 6);
     assertThat(count("return_locks")).isBetween(1, 6);
-  }
-
-  @Test
-  void clusterBelowLevelElevenGetsEveryLockAsACommand() {
-    cluster.build = new Build(FeatureLevel.RELEASE_0_3, Build.THIS.grace());
-    lookUp(10, database(mount));
-    assertThat(count("lock_file")).isEqualTo(40);
-    assertThat(count("delegate_locks")).isZero();
   }
 
   @Test

@@ -5,10 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.Snapshots;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.rpc.internal.Waits;
-import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.ColdTreeFixture;
 import io.sandstore.sim.SimulatedNfs;
 import io.sandstore.wire.Errno;
@@ -18,7 +15,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -197,21 +193,6 @@ class PrefetchTest extends ColdTreeFixture {
 
           new Snapshots(other).delete("/d", "s");
           assertFails(() -> mount.stat(".snapshots"), Errno.ENOENT);
-        });
-  }
-
-  @Test
-  void olderClusterPrefetchesOnlyFilesAndCommitsLinks() throws Exception {
-    run(
-        new CalmCluster(Map.of(), new Build(FeatureLevel.RELEASE_0_4, Duration.ZERO)),
-        () -> {
-          List<String> paths = tree(5, 20, 100);
-          assertThat(walk(mount, "t")).hasSize(107);
-          readAll(paths, 100);
-          assertThat(reads).isLessThanOrEqualTo(10);
-          mount.link(paths.getFirst(), "t/p0/s0/link");
-          assertThat(other.stat("/d/t/p0/s0/link").links()).isEqualTo(2);
-          assertThat(steps).isZero();
         });
   }
 

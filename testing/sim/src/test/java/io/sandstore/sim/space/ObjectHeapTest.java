@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.node.Build;
 import io.sandstore.s3.internal.server.SimRequest;
@@ -82,11 +81,5 @@ class ObjectHeapTest {
   @Test
   void packingSavesTheRowOfItsBlock() throws Exception {
     assertThat(bytesPerObject(Build.THIS, Duration.ofSeconds(160))).isLessThanOrEqualTo(430);
-  }
-
-  @Test
-  void belowLevel11ItCountsAsMuchAsOnAMemberOfTheEarlierRelease() throws Exception {
-    assertThat(bytesPerObject(new Build(FeatureLevel.RELEASE_0_3, Duration.ZERO), Duration.ZERO))
-        .isEqualTo(640);
   }
 }

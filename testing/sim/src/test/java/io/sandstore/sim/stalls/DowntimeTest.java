@@ -7,8 +7,6 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.CacheFiles;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.wire.Errno;
@@ -80,14 +78,6 @@ class DowntimeTest {
     create("/tick");
   }
 
-  private void assertLivesForItsTtl(String path) throws Exception {
-    confirmClocks();
-    sleep(TTL.toSeconds() - 40);
-    assertThat(exists(path)).as("before its TTL").isTrue();
-    sleep(60);
-    assertThat(exists(path)).as("after its TTL").isFalse();
-  }
-
   @ParameterizedTest
   @EnumSource
   void firstFileAfterAnOutageHasTheCurrentDate(Outage outage) throws Exception {
@@ -110,21 +100,6 @@ class DowntimeTest {
           sleep(25);
           assertThat(exists("/c/old")).as("its TTL passed during the outage").isFalse();
           assertThat(exists("/c/new")).isTrue();
-        });
-  }
-
-  /** Below level 10 the date lags as it does in release 0.2.0. */
-  @Test
-  void fileCreatedAfterDowntimeAtLevel9LivesForItsTtl() throws Exception {
-    Build level9 = new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1));
-    cluster = new CalmCluster(Map.of(), level9);
-    cluster.run(
-        client -> {
-          begin(client);
-          setClocks(MONTH);
-          cluster.restartAll();
-          create("/c/new");
-          assertLivesForItsTtl("/c/new");
         });
   }
 

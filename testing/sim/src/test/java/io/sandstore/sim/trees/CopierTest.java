@@ -34,6 +34,7 @@ import io.sandstore.trees.copy.CopyOptions.Way;
 import io.sandstore.trees.copy.CopyPlan;
 import io.sandstore.trees.copy.EntryFailures;
 import io.sandstore.trees.copy.LocalWalk;
+import io.sandstore.trees.copy.NamedPartials;
 import io.sandstore.trees.write.FileBatches;
 import io.sandstore.trees.write.NewEntry;
 import io.sandstore.wire.Account;
@@ -307,8 +308,7 @@ class CopierTest {
   }
 
   @ParameterizedTest
-  @ValueSource(
-      strings = {"raft", "large", "user", "RELEASE_0_4", "RELEASE_0_3", "ACCOUNTS", "POSIX"})
+  @ValueSource(strings = {"raft", "large", "user", "RELEASE_0_5"})
   void treeSurvivesChangesInEveryDirection(String setting) throws Exception {
     for (String path : List.of("a/b/c", "a-b", "a.b/x", "a0", "gone/deep/x", "kind/x", "same")) {
       file(path, 100);
@@ -435,14 +435,14 @@ class CopierTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "large", "user", "RELEASE_0_4"})
+  @ValueSource(strings = {"raft", "large", "user"})
   void interruptedSyncContinuesALargeFile(String setting) throws Exception {
     file("large", LARGE);
     run(
         setting,
         () -> {
           interrupt(() -> up(sync()));
-          assertThat(admin.readdir("/d/t")).hasSize(setting.equals("RELEASE_0_4") ? 1 : 0);
+          assertThat(admin.readdir("/d/t")).isEmpty();
           up(sync());
           assertThat(mebibytesMoved()).isLessThanOrEqualTo(8);
           assertThat(admin.readdir("/d/t")).hasSize(1);
@@ -559,9 +559,10 @@ class CopierTest {
   void partialFileOfAnotherCopyIsKeptForADay() throws Exception {
     Path large = file("large", LARGE);
     run(
-        "RELEASE_0_4",
+        "raft",
         () -> {
-          interrupt(() -> up(sync()));
+          admin.mkdirs("/d/t");
+          namedPartial(large, "/d/t/large");
           new AtomicFile(admin, "/d/t/.sandstore-part-" + new UUID(1, 2)).write(new byte[1]);
           up(sync().delete(true).exclude(List.of("large")));
           assertThat(admin.readdir("/d/t")).hasSize(2);
@@ -680,12 +681,12 @@ class CopierTest {
 
   @Test
   void partialFileIsPrivateAndIsNotContinuedIfOthersCanReachIt() throws Exception {
-    file("sub/large", LARGE);
+    Path large = file("sub/large", LARGE);
     run(
-        "RELEASE_0_4",
+        "raft",
         () -> {
-          interrupt(() -> up(sync()));
-          String partial = "/d/t/sub/" + admin.readdir("/d/t/sub").getFirst().name();
+          admin.mkdirs("/d/t/sub");
+          String partial = namedPartial(large, "/d/t/sub/large");
           admin.setattr(partial, AttributeChange.NONE.withOwner(7, 8));
           long foreign = admin.stat(partial).inode();
           up(sync());
@@ -1010,5 +1011,17 @@ class CopierTest {
           assertThat(admin.stat("/d/t/z/same").inode()).isEqualTo(inode);
           assertThat(admin.readAll("/d/t/z/new")).hasSize(1);
         });
+  }
+
+  /**
+   * Creates the partial file that an interrupted sync of release 0.4.0 leaves, and returns its
+   * path.
+   */
+  private String namedPartial(Path file, String target) throws IOException {
+    String partial = NamedPartials.path(sync(), target, file);
+    new AtomicFile(admin, partial)
+        .mode(AtomicFile.PRIVATE)
+        .write(Arrays.copyOf(Files.readAllBytes(file), MIB));
+    return partial;
   }
 }

@@ -13,8 +13,6 @@ import io.sandstore.client.internal.tree.StepBatch.Target;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.host.Host;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.SimNetwork;
@@ -23,7 +21,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -49,14 +46,8 @@ class TreeChangesTest {
     void run() throws Exception;
   }
 
-  /** Takes a profile or a feature level. */
   private void run(String kind, Action action) throws Exception {
-    cluster =
-        Arrays.stream(FeatureLevel.values())
-            .filter(level -> kind.equals("level " + level.number()))
-            .findFirst()
-            .map(level -> new CalmCluster(Map.of(), new Build(level, Duration.ofHours(1))))
-            .orElseGet(() -> new CalmCluster(Map.of("SANDSTORE_PROFILE", kind)));
+    cluster = new CalmCluster(Map.of("SANDSTORE_PROFILE", kind));
     cluster.run(
         test -> {
           host = test;
@@ -96,7 +87,7 @@ class TreeChangesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "large", "level 10"})
+  @ValueSource(strings = {"raft", "large"})
   void nestedStepsTakeOneCommandPer512(String kind) throws Exception {
     run(
         kind,
@@ -121,7 +112,7 @@ class TreeChangesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "level 9"})
+  @ValueSource(strings = {"raft", "large"})
   void rejectedStepsFailOnlyThoseThatDependOnThem(String kind) throws Exception {
     run(
         kind,
@@ -211,19 +202,19 @@ class TreeChangesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "level 9", "level 2"})
+  @ValueSource(strings = {"raft", "large"})
   void fileIsReplacedAtomicallyAndKeepsItsPermissions(String kind) throws Exception {
     run(
         kind,
         () -> {
           new AtomicFile(client, "/d/f").exclusive().write(BYTES);
-          assertThat(commands).isEqualTo(kind.equals("level 2") ? 3 : 1);
+          assertThat(commands).isEqualTo(1);
           FileStat old = other.setattr("/d/f", AttributeChange.NONE.withOwner(7, 8).withMode(0640));
           AtomicFile.Content broken =
               file -> {
                 file.write(ByteBuffer.allocate(9));
                 file.fsync();
-                assertThat(names()).hasSize(kind.equals("level 2") ? 2 : 1);
+                assertThat(names()).hasSize(1);
                 throw new IOException("source failed");
               };
           assertThatThrownBy(() -> new AtomicFile(client, "/d/f").write(broken))

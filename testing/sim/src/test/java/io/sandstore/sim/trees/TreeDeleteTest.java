@@ -50,7 +50,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Recursive deletes on both metadata engines and at older feature levels. */
+/** Recursive deletes on both metadata engines and at the previous release's feature level. */
 class TreeDeleteTest extends WriteBackFixture {
   private static final Duration DAY = Duration.ofDays(1);
 
@@ -128,7 +128,7 @@ class TreeDeleteTest extends WriteBackFixture {
   }
 
   @ParameterizedTest
-  @CsvSource({"raft, 4, 2", "large, 4, 2", "12, 5, 1", "11, 91, 2"})
+  @CsvSource({"raft, 4, 2", "large, 4, 2", "12, 5, 1"})
   void usersTreeTakesFewRequestsAndFreesItsQuota(String kind, int queriesMax, int commits)
       throws Exception {
     runOn(
@@ -159,7 +159,7 @@ class TreeDeleteTest extends WriteBackFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "11", "10"})
+  @ValueSource(strings = {"raft", "12"})
   void obstacleAtTheEndOfTheTreeLeavesEverything(String kind) throws Exception {
     runOn(
         kind,
@@ -193,7 +193,7 @@ class TreeDeleteTest extends WriteBackFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"large", "11"})
+  @ValueSource(strings = {"large", "raft"})
   void onlyAnAdminDeletesAnAdminsScheduleAndTheParentSavesTheTree(String kind) throws Exception {
     runOn(
         kind,
@@ -205,15 +205,15 @@ class TreeDeleteTest extends WriteBackFixture {
           assertThat(new Snapshots(other).list("/d")).isEmpty();
           assertRemoved(other);
           String saved = new Snapshots(other).list("/d").getLast().name();
-          String late = kind.equals("11") ? "/t/late" : "/late";
+          String late = "/late";
           assertThat(other.readAll(Snapshots.path("/d", saved) + late)).hasSize(3);
-          assertThat(new Snapshots(other).list("/d")).hasSize(kind.equals("11") ? 1 : 2);
+          assertThat(new Snapshots(other).list("/d")).hasSize(2);
           assertThat(new Schedules(other).list()).isEmpty();
         });
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"1", "9", "raft"})
+  @ValueSource(strings = {"12", "raft"})
   void rootIsEmptiedAtAnyLevel(String kind) throws Exception {
     runOn(
         kind,
@@ -355,11 +355,10 @@ class TreeDeleteTest extends WriteBackFixture {
         });
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"12", "11"})
-  void snapshotsThatUndoAnEarlierDeleteGoOnlyOnRequest(String kind) throws Exception {
+  @Test
+  void snapshotsThatUndoAnEarlierDeleteGoOnlyOnRequest() throws Exception {
     runOn(
-        kind,
+        "12",
         () -> {
           String file = fill(other, 1, 1).getFirst();
           new Schedules(other).set("/d/t/0", DAY, DAY);

@@ -9,8 +9,6 @@ import io.sandstore.client.Identity;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.WriteBackFixture;
 import io.sandstore.wire.Answer;
@@ -20,7 +18,6 @@ import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadTree;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -31,18 +28,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * The walker returns the same entries on both metadata engines, and on a cluster without ReadTree.
- */
+/** The walker returns the same entries on both metadata engines. */
 class TreeWalkTest extends WriteBackFixture {
   private int queries;
 
   private void runOn(String kind, Action action) throws Exception {
-    run(
-        kind.equals("old")
-            ? new CalmCluster(Map.of(), new Build(FeatureLevel.RELEASE_0_4, Duration.ofHours(1)))
-            : new CalmCluster(Map.of("SANDSTORE_PROFILE", kind)),
-        action);
+    run(new CalmCluster(Map.of("SANDSTORE_PROFILE", kind)), action);
   }
 
   private TreeWalk walk() throws IOException {
@@ -86,7 +77,7 @@ class TreeWalkTest extends WriteBackFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "large", "old"})
+  @ValueSource(strings = {"raft", "large"})
   void randomTreeIsListedInOrderWithAnyOptionsAndThroughAnOutage(String kind) throws Exception {
     runOn(
         kind,
@@ -98,7 +89,7 @@ class TreeWalkTest extends WriteBackFixture {
               sent ->
                   queries += sent.from().name.equals("walker") && sent.header().hasAsk() ? 1 : 0);
           assertThat(paths(whole)).isEqualTo(all);
-          assertThat(queries).isLessThanOrEqualTo(kind.equals("old") ? 600 : 3);
+          assertThat(queries).isLessThanOrEqualTo(3);
 
           assertThat(paths(walk(), path -> path.endsWith("7")))
               .isEqualTo(all.stream().filter(path -> !path.contains("7/")).toList());
@@ -131,7 +122,7 @@ class TreeWalkTest extends WriteBackFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "old"})
+  @ValueSource(strings = {"raft", "large"})
   void unreadableDirectoryFailsTheWalkUnlessAccepted(String kind) throws Exception {
     runOn(
         kind,
@@ -153,7 +144,7 @@ class TreeWalkTest extends WriteBackFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "old"})
+  @ValueSource(strings = {"raft", "large"})
   void directoryThatIsRemovedDuringTheWalkAppearsEmpty(String kind) throws Exception {
     runOn(
         kind,

@@ -429,18 +429,4 @@ class ReviewedMergeTest {
           assertThat(new Snapshots(client).list("/src")).isEmpty();
         });
   }
-
-  @Test
-  void belowLevel12MergesAreByPathAndPlansAreRejected() throws Exception {
-    run(
-        new CalmCluster(Map.of(), new Build(FeatureLevel.RELEASE_0_4, Duration.ofSeconds(1))),
-        () -> {
-          create("/w");
-          write("/w/new", "");
-          assertFails(Errno.EPROTO, () -> plan("/w"));
-          workspaces.merge("/w", "/src", Optional.of(workspaces.version("/w")));
-          assertThat(names("/src")).containsExactly("d", "new");
-          assertThat(new Snapshots(client).list("/src")).isEmpty();
-        });
-  }
 }

@@ -24,9 +24,7 @@ import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Namespace;
-import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.KernelCalls;
@@ -362,21 +360,6 @@ class WorkspaceTest {
           sleep(120);
           assertThat(snapshots.list("/src")).map(Snapshots.Snapshot::name).containsExactly("kept");
           assertFails(Errno.ENOENT, () -> snapshots.renew("/src", "job", Duration.ofMinutes(1)));
-        });
-  }
-
-  @Test
-  void renewalBelowLevel12FailsAndKeepsTheSnapshot() throws Exception {
-    cluster = new CalmCluster(Map.of(), new Build(FeatureLevel.RELEASE_0_4, Duration.ofHours(1)));
-    cluster.run(
-        test -> {
-          cluster.awaitAll(test);
-          admin = CalmCluster.client(test);
-          snapshots = new Snapshots(admin);
-          admin.mkdirs("/src", 0755);
-          snapshots.create("/src", "job", Duration.ofMinutes(1));
-          assertFails(Errno.EPROTO, () -> snapshots.renew("/src", "job", Duration.ofDays(1)));
-          assertThat(snapshots.list("/src")).hasSize(1);
         });
   }
 

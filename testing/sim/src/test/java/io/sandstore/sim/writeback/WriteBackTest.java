@@ -10,8 +10,6 @@ import io.sandstore.client.InodeCache;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.AuditEvents;
 import io.sandstore.sim.CalmCluster;
@@ -272,19 +270,6 @@ class WriteBackTest extends WriteBackFixture {
           sync();
           assertThat(text("/d/sub/file")).isEqualTo("text");
           assertThat(warnings).isEmpty();
-        });
-  }
-
-  @Test
-  void clusterBelowFeatureLevelTenIsWrittenThrough() throws Exception {
-    run(
-        new CalmCluster(Map.of(), new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1))),
-        () -> {
-          mount.mkdir("sub", 0755);
-          mount.create("sub/file", 0644, "text");
-          cluster.end("mount");
-          assertThat(text("/d/sub/file")).isEqualTo("text");
-          assertThat(steps).isZero();
         });
   }
 

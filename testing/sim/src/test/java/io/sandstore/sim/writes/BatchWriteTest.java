@@ -4,16 +4,12 @@ import static io.sandstore.sim.BatchCluster.content;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.client.BatchItem;
-import io.sandstore.client.BatchReader;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Identity;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.sim.BatchCluster;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.wire.Errno;
@@ -140,20 +136,6 @@ class BatchWriteTest {
           }
           assertThat(blockLengths).startsWith(4 << 20).endsWith(65_536);
           assertThat(cluster.client.readAll("/d/0")).isEqualTo(content(0, 65_536));
-        });
-  }
-
-  @Test
-  void batchesAreRejectedBelowLevelTen() throws Exception {
-    cluster =
-        new BatchCluster(
-            new CalmCluster(Map.of(), new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1))));
-    cluster.run(
-        () -> {
-          assertThatThrownBy(() -> cluster.fill(2, 1)).hasMessageContaining("feature level");
-          assertThatThrownBy(
-                  () -> new BatchReader(cluster.client, List.of(BatchItem.of("/d/0"))).next())
-              .hasMessageContaining("feature level");
         });
   }
 }

@@ -7,8 +7,6 @@ import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.host.Host;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.wire.Errno;
@@ -161,39 +159,6 @@ class GroupPublishTest {
               together(i -> publish(client, i == 9 ? invalid : "/d/" + i, 110_000));
           assertThat(outcomes.get(9)).isEqualTo(Errno.ENAMETOOLONG);
           assertThat(outcomes).filteredOn(Errno.OK::equals).hasSize(FILES - 1);
-        });
-  }
-
-  @Test
-  void groupingStartsWhenTheLevelRisesUnderAConnectedClient() throws Exception {
-    cluster = new CalmCluster(Map.of(), new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1)));
-    run(
-        () -> {
-          for (String name : cluster.names()) {
-            cluster.kill(name);
-            cluster.start(name, Build.THIS);
-            cluster.awaitAll(host);
-          }
-          host.clock().sleep(Duration.ofSeconds(10));
-          assertThat(publish(client, "/d/a", 110_000).join()).isEqualTo(Errno.EPROTO);
-          assertThat(blocks).isZero();
-          other.finalizeUpgrade();
-          host.clock().sleep(Duration.ofSeconds(3));
-          commands = 0;
-          assertThat(together(i -> publish(client, "/d/" + i, 40_000))).containsOnly(Errno.OK);
-          assertThat(commands).isEqualTo(2);
-        });
-  }
-
-  @Test
-  void belowLevelTenSmallFilesGoAloneAndLargerOnesAreRefused() throws Exception {
-    cluster = new CalmCluster(Map.of(), new Build(FeatureLevel.ACCOUNTS, Duration.ofHours(1)));
-    run(
-        () -> {
-          assertThat(together(i -> publish(client, "/d/" + i, 100))).containsOnly(Errno.OK);
-          assertStored(100);
-          assertThat(publish(client, "/d/a", 110_000).join()).isEqualTo(Errno.EPROTO);
-          assertThat(blocks).as("uploads").isZero();
         });
   }
 

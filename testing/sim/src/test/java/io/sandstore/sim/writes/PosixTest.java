@@ -13,8 +13,6 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.host.Host;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.node.Inspection;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
@@ -585,32 +583,5 @@ class PosixTest {
       }
     }
     return found;
-  }
-
-  // --- Before all members know it ---
-
-  @Test
-  void belowTheLevelWhatCameWithItIsRefusedAndTheRestIsAsBefore() throws Exception {
-    CalmCluster cluster =
-        new CalmCluster(Map.of(), new Build(FeatureLevel.MERGE, Duration.ofHours(1)));
-    cluster.run(
-        host -> {
-          SandstoreClient client = CalmCluster.client(host);
-          write(client, "/f", "text");
-          assertRefused(Errno.EPROTO, () -> client.link("/f", "/g"));
-          assertRefused(Errno.EPROTO, () -> client.exchange("/f", "/f"));
-          assertRefused(Errno.EPROTO, () -> client.makeNode("/n", FileStat.Type.FIFO, 0600, 0));
-          assertRefused(Errno.EPROTO, () -> client.createUnnamed("/", 0600));
-          assertRefused(Errno.EPROTO, () -> client.xattrs("/f").set("user.a", bytes("1")));
-          try (SandFile file = client.open("/f", WRITE, 0)) {
-            assertRefused(Errno.EPROTO, () -> file.punchHole(0, 1));
-          }
-          Instant time = Instant.parse("2001-02-03T04:05:06.123456789Z");
-          client.setattr("/f", AttributeChange.NONE.withMtime(time));
-          assertThat(client.stat("/f").mtime())
-              .isEqualTo(Instant.parse("2001-02-03T04:05:06.123Z"));
-          assertThat(text(client, "/f")).isEqualTo("text");
-          client.close();
-        });
   }
 }

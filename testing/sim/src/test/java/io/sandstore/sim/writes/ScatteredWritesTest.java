@@ -12,8 +12,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
-import io.sandstore.namespace.FeatureLevel;
-import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.SimulatedKernel;
@@ -54,11 +52,7 @@ class ScatteredWritesTest {
   }
 
   private void run(Action action) throws Exception {
-    run(FeatureLevel.newest(), action);
-  }
-
-  private void run(FeatureLevel level, Action action) throws Exception {
-    cluster = new CalmCluster(Map.of(), new Build(level, Duration.ofHours(1)));
+    cluster = new CalmCluster(Map.of());
     cluster.run(
         test -> {
           host = test;
@@ -246,11 +240,9 @@ class ScatteredWritesTest {
   }
 
   /** With small blocks, reads meet buffered, uploading and committed bytes. */
-  @ParameterizedTest
-  @ValueSource(ints = {10, 11})
-  void handleMatchesAByteArray(int level) throws Exception {
+  @Test
+  void handleMatchesAByteArray() throws Exception {
     run(
-        FeatureLevel.numbered(level).orElseThrow(),
         () -> {
           SandFile file = CalmCluster.client(cluster.begin("mount")).open("/d/f", CREATE, 0644);
           for (int step = 0; step < 600; step++) {

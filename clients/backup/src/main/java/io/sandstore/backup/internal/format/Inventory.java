@@ -5,7 +5,6 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.metadata.ClientParts;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.trees.SubtreeCopies;
 import io.sandstore.wire.BackupInventory;
 import io.sandstore.wire.BackupOmission;
@@ -16,10 +15,7 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/**
- * Records the schedules of a tree, and lists the snapshots and clones that its backup omits. Both
- * need a feature level at which a backup has the live inode numbers.
- */
+/** Records the schedules of a tree, and lists the snapshots and clones that its backup omits. */
 public final class Inventory {
   public static final int VERSION = 1;
 
@@ -60,10 +56,6 @@ public final class Inventory {
   }
 
   private void readCopies(ClientParts parts, long top) throws IOException {
-    if (!parts.level().includes(ClusterLevel.RELEASE_0_5)) {
-      inventory.setCopiesUnknown(parts.level().includes(ClusterLevel.RELEASE_0_3));
-      return;
-    }
     SubtreeCopies.forEach(parts, location(top), this::add);
     omissions.values().forEach(omission -> inventory.addOmissions(omission));
   }

@@ -55,8 +55,7 @@ public final class QuotaRestore {
   }
 
   private static @Nullable Map<Long, Quotas.Quota> listExisting(Quotas quotas) throws IOException {
-    List<Quotas.Quota> all =
-        Attempts.get(quotas::list, Errno.EPERM, Errno.EACCES, Errno.EPROTO).orElse(null);
+    List<Quotas.Quota> all = Attempts.get(quotas::list, Errno.EPERM, Errno.EACCES).orElse(null);
     if (all == null) {
       return null;
     }
@@ -134,7 +133,7 @@ public final class QuotaRestore {
 
   private boolean isFree(String subject, long key, QuotaRecord wanted) {
     if (existing == null) {
-      log.warn(subject + ": its quota was not restored, which needs an admin and feature level 10");
+      log.warn(subject + ": its quota was not restored, which needs an admin ");
       return false;
     }
     Quotas.Quota present = existing.get(key);

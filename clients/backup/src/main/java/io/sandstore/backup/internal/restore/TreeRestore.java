@@ -285,9 +285,7 @@ public final class TreeRestore implements Closeable {
     }
     List<File> missing = window.files.stream().filter(file -> file.inode == 0).toList();
     shared.stage(missing, parallel);
-    if (client.supportsBatches()) {
-      createInBatches(missing.stream().filter(file -> batches.accepts(file.entry)).toList());
-    }
+    createInBatches(missing.stream().filter(file -> batches.accepts(file.entry)).toList());
     List<File> remaining = new ArrayList<>();
     for (File file : window.files) {
       if (file.needsRequests()) {

@@ -12,12 +12,10 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.QuotaRecord;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.LongUnaryOperator;
 
 /**
  * Records the quotas of directories and, if the caller may list them, a cluster's groups, users, S3
@@ -37,8 +35,7 @@ public final class AccountBackup {
    */
   AccountBackup(SandstoreClient client, boolean required) throws IOException {
     Optional<List<Account>> listed = accountsOf(client);
-    // There are no quotas below feature level 10.
-    this.quotas = Attempts.get(new Quotas(client)::list, Errno.EPROTO).orElse(List.of());
+    this.quotas = new Quotas(client).list();
     this.withAccounts =
         required
             || listed
@@ -54,45 +51,20 @@ public final class AccountBackup {
     this.omitsAccounts = listed.isEmpty();
   }
 
-  /** Returns the live inodes of the directories that have a grant or a quota. */
-  Set<Long> directories() {
-    Set<Long> directories = new HashSet<>();
-    for (Account account : accounts) {
-      account.getUser().getTreesList().forEach(grant -> directories.add(grant.getDirectory()));
-    }
-    quotas.forEach(quota -> directories.add(quota.directory()));
-    directories.remove(0L);
-    return directories;
-  }
-
-  /**
-   * Adds the accounts and quotas to a manifest.
-   *
-   * @param stored translates the inode of a live directory
-   */
-  void addTo(BackupTree.Builder tree, LongUnaryOperator stored) {
+  /** Adds the accounts and quotas to a manifest. */
+  void addTo(BackupTree.Builder tree) {
     tree.getInventoryBuilder().setAccountsOmitted(omitsAccounts).addAllTokenOwners(tokenOwners);
     for (Quotas.Quota quota : quotas) {
       QuotaRecord.Builder record =
           QuotaRecord.newBuilder().setBytesMax(quota.bytesMax()).setFilesMax(quota.filesMax());
       if (quota.isOfUser() && withAccounts) {
         tree.addQuotas(record.setId(Integer.toUnsignedLong(quota.uid())));
-      } else if (!quota.isOfUser() && stored.applyAsLong(quota.directory()) != 0) {
-        tree.addQuotas(record.setDirectory(stored.applyAsLong(quota.directory())));
+      } else if (!quota.isOfUser()) {
+        tree.addQuotas(record.setDirectory(quota.directory()));
       }
     }
     if (withAccounts) {
-      BackupAccounts.Builder record = BackupAccounts.newBuilder();
-      for (Account account : accounts) {
-        Account.Builder copy = account.toBuilder();
-        if (account.hasUser()) {
-          for (Account.Grant.Builder grant : copy.getUserBuilder().getTreesBuilderList()) {
-            grant.setDirectory(stored.applyAsLong(grant.getDirectory()));
-          }
-        }
-        record.addAccounts(copy);
-      }
-      tree.setAccounts(record);
+      tree.setAccounts(BackupAccounts.newBuilder().addAllAccounts(accounts));
     }
   }
 
@@ -105,7 +77,7 @@ public final class AccountBackup {
           all.addAll(book.list(KindCase.USER));
           all.addAll(book.list(KindCase.GROUP));
         };
-    boolean allowed = Attempts.run(() -> Attempts.run(list, Errno.EPROTO), Errno.EACCES);
+    boolean allowed = Attempts.run(list, Errno.EACCES);
     return allowed ? Optional.of(all) : Optional.empty();
   }
 }

@@ -97,13 +97,13 @@ public final class BackupRun {
     String name = BackupFiles.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
     try (BackupSource source = new BackupSource(client, path, outages, warnings::add)) {
       tree.setInventory(Inventory.read(client, path, source.directory()));
-      source.capture(name, settings.large(), accounts.directories());
+      source.capture(name);
       EncryptedPlace.requireNoKeyNeeded(place);
       tree.setClusterId(client.clusterId())
           .setSource(path)
           .setTimeMs(time.toEpochMilli())
           .setLive(source.isLive());
-      accounts.addTo(tree, source::storedDirectory);
+      accounts.addTo(tree);
       try (RepositoryLock lock = RepositoryLock.ofBackup(place, name);
           ReusableRanges reusable = new ReusableRanges(place, tree.getClusterId())) {
         lock.take();

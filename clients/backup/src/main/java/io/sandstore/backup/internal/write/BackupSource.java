@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.client.FrozenTree;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeReader;
 import io.sandstore.client.internal.Attempts;
@@ -20,7 +19,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -30,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The tree that one backup reads. From feature level 11 it is a snapshot that is named after the
- * backup, and below that a {@link FrozenTree}. If the cluster rejects either, it is the live tree.
+ * The tree that one backup reads. It is a snapshot that is named after the backup, or if the
+ * cluster rejects that, the live tree.
  */
 public final class BackupSource implements AutoCloseable {
 
@@ -53,15 +51,11 @@ public final class BackupSource implements AutoCloseable {
   private final long directory;
   private final TreeReader liveTree;
   private TreeReader reader;
-  private boolean named;
   private boolean live;
   private @Nullable TreeRecord snapshot;
 
   /** The snapshot that {@link #close} deletes. It may exist as soon as it has been requested. */
   private @Nullable String unfinished;
-
-  private @Nullable FrozenTree copy;
-  private Map<Long, Long> copiedDirectories = Map.of();
 
   BackupSource(SandstoreClient client, String path, Outages outages, Consumer<String> warnings)
       throws IOException {
@@ -84,27 +78,11 @@ public final class BackupSource implements AutoCloseable {
     return name.startsWith(PREFIX) ? name.substring(PREFIX.length()) : "";
   }
 
-  /**
-   * Fixes the point in time.
-   *
-   * @param large see {@link SandstoreClient#freeze}
-   * @param directories the live inodes that {@link #storedDirectory} must translate
-   */
-  void capture(String backup, boolean large, Set<Long> directories) throws IOException {
-    named = client.supportsLargeSnapshots();
+  /** Fixes the point in time. */
+  void capture(String backup) throws IOException {
     try {
-      if (named) {
-        takeSnapshot(backup);
-      } else {
-        takeCopy(large, directories);
-      }
+      takeSnapshot(backup);
     } catch (PosixException e) {
-      if (e.errno() == Errno.E2BIG && !named && !large) {
-        throw new PosixException(
-            Errno.E2BIG,
-            "cannot take a snapshot of %s: %s; use --large, or finish the upgrade to level 11"
-                .formatted(path, e.getMessage()));
-      }
       if (!READ_LIVE_AFTER.contains(e.errno())) {
         throw e;
       }
@@ -133,15 +111,6 @@ public final class BackupSource implements AutoCloseable {
     } else {
       unfinished = null;
     }
-  }
-
-  private void takeCopy(boolean large, Set<Long> directories) throws IOException {
-    DirectoryPaths paths = new DirectoryPaths(client, directory, directories);
-    FrozenTree frozen = client.freeze(path, large);
-    copy = frozen;
-    long root = frozen.root().getAttributes().getInode();
-    reader = new TreeReader(client, root);
-    copiedDirectories = paths.inCopy(root, warnings);
   }
 
   private Optional<TreeRecord> findSnapshot(Predicate<TreeRecord> wanted) throws IOException {
@@ -212,11 +181,6 @@ public final class BackupSource implements AutoCloseable {
     return stored.build();
   }
 
-  /** Returns the number that a live directory has if it is in the backup. */
-  long storedDirectory(long inode) {
-    return copy == null ? inode : copiedDirectories.getOrDefault(inode, 0L);
-  }
-
   boolean exists(long inode) throws IOException {
     return readUnlessGone(() -> client.directory(inode).readdir("", 1)).isPresent();
   }
@@ -233,11 +197,10 @@ public final class BackupSource implements AutoCloseable {
 
   /** Returns the error for a tree that disappeared during the backup. */
   PosixException gone() {
-    String cause =
-        copy != null
-            ? "the cluster released this backup after 30 s without contact"
-            : "%s or its snapshot was removed during the backup".formatted(path);
-    return new PosixException(Errno.ESTALE, cause + ": run the backup again to resume it");
+    return new PosixException(
+        Errno.ESTALE,
+        "%s or its snapshot was removed during the backup: run the backup again to resume it"
+            .formatted(path));
   }
 
   /**
@@ -247,15 +210,13 @@ public final class BackupSource implements AutoCloseable {
    * @param keepLatest leave the latest snapshot as the base of the next backup
    */
   void deleteSnapshots(Set<String> backups, boolean keepLatest) throws IOException {
-    if (named) {
-      List<TreeRecord> complete = snapshotsOf(backups);
-      complete.stream()
-          .skip(keepLatest ? 1 : 0)
-          .forEach(record -> delete(record.getName(), warnings));
-      unfinished = null;
-      if (keepLatest && !complete.isEmpty()) {
-        new AutomaticSnapshots(client).keepAsBase(complete.getFirst());
-      }
+    List<TreeRecord> complete = snapshotsOf(backups);
+    complete.stream()
+        .skip(keepLatest ? 1 : 0)
+        .forEach(record -> delete(record.getName(), warnings));
+    unfinished = null;
+    if (keepLatest && !complete.isEmpty()) {
+      new AutomaticSnapshots(client).keepAsBase(complete.getFirst());
     }
   }
 
@@ -269,13 +230,11 @@ public final class BackupSource implements AutoCloseable {
     }
   }
 
-  /** Releases the copy, or the snapshot of a backup that failed. */
+  /** Releases the snapshot of a backup that failed. */
   @Override
   public void close() {
     boolean interrupted = Thread.interrupted();
-    if (copy != null) {
-      copy.close();
-    } else if (unfinished != null) {
+    if (unfinished != null) {
       delete(unfinished, LOG::warn); // A failed backup has no report.
     }
     if (interrupted) {

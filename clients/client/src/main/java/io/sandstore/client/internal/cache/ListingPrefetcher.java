@@ -1,7 +1,6 @@
 package io.sandstore.client.internal.cache;
 
 import io.sandstore.client.internal.Uninterrupted;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Clock;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Answer;
@@ -42,7 +41,6 @@ public final class ListingPrefetcher {
   }
 
   private final Clock clock;
-  private final ClusterLevel level;
   private final CacheSession cache;
 
   // Guarded by this.
@@ -51,9 +49,8 @@ public final class ListingPrefetcher {
   private long credit = PAGE_MAX;
   private int lastMissCredit;
 
-  public ListingPrefetcher(Clock clock, ClusterLevel level, CacheSession cache) {
+  public ListingPrefetcher(Clock clock, CacheSession cache) {
     this.clock = clock;
-    this.level = level;
     this.cache = cache;
   }
 
@@ -107,7 +104,7 @@ public final class ListingPrefetcher {
     CompletableFuture<Boolean> arrived = new CompletableFuture<>();
     Optional<ReadTree> query = Optional.empty();
     synchronized (this) {
-      if (inFlight.isDone() && level.isKnownToInclude(ClusterLevel.RELEASE_0_5)) {
+      if (inFlight.isDone()) {
         query = cache.read(Duration.ZERO, store -> plan(store, directory, name));
         inFlight = query.isPresent() ? arrived : inFlight;
       }

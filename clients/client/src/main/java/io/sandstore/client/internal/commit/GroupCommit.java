@@ -1,7 +1,6 @@
 package io.sandstore.client.internal.commit;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
@@ -38,9 +37,6 @@ public final class GroupCommit {
   /** A single file of up to this size is published with a plain command. */
   public static final int PLAIN_BYTES = 32 << 10;
 
-  /** The most data that a plain command can carry. */
-  public static final int PLAIN_BYTES_MAX = 64 << 10;
-
   /** Commands in flight in one lane. Steps that arrive meanwhile form the next command. */
   private static final int SENDERS = 2;
 
@@ -61,7 +57,6 @@ public final class GroupCommit {
       implements CommitQueue.Step {}
 
   private final Host host;
-  private final ClusterLevel level;
   private final CompoundPacker packer;
   private final AtomicInteger flushes = new AtomicInteger();
 
@@ -69,9 +64,8 @@ public final class GroupCommit {
   @GuardedBy("this")
   private final Map<LaneId, Lane> lanes = new HashMap<>();
 
-  public GroupCommit(Host host, ClusterLevel level, CompoundPacker packer) {
+  public GroupCommit(Host host, CompoundPacker packer) {
     this.host = host;
-    this.level = level;
     this.packer = packer;
   }
 
@@ -91,19 +85,7 @@ public final class GroupCommit {
 
   /** Publishes a new file whose data is inline, however long that is. */
   public Outcome publish(Requester caller, Publish op) throws IOException {
-    boolean fitsPlain = op.getData().size() <= PLAIN_BYTES_MAX;
-    if (fitsPlain
-        ? level.includes(ClusterLevel.RELEASE_0_3)
-        : level.includesNow(ClusterLevel.RELEASE_0_3)) {
-      return submit(caller, Compound.Step.newBuilder().setPublish(op).build());
-    }
-    if (!fitsPlain) {
-      throw new PosixException(
-          Errno.EPROTO,
-          "cannot publish %d bytes with one command below feature level 10"
-              .formatted(op.getData().size()));
-    }
-    return caller.mutate(Command.newBuilder().setPublish(op));
+    return submit(caller, Compound.Step.newBuilder().setPublish(op).build());
   }
 
   private Outcome submit(Requester caller, Compound.Step step) throws IOException {

@@ -1,7 +1,6 @@
 package io.sandstore.client.internal.io;
 
 import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
@@ -37,7 +36,6 @@ public final class HandleReader {
 
   private final Clock clock;
   private final ClusterClient cluster;
-  private final ClusterLevel level;
   private final LayoutSource layouts;
   private final ReadAhead readAhead;
   private final ReadStreams streams = new ReadStreams();
@@ -71,14 +69,9 @@ public final class HandleReader {
   private long contentsVersion;
 
   public HandleReader(
-      Clock clock,
-      ClusterClient cluster,
-      ClusterLevel level,
-      LayoutSource layouts,
-      ReadAhead readAhead) {
+      Clock clock, ClusterClient cluster, LayoutSource layouts, ReadAhead readAhead) {
     this.clock = clock;
     this.cluster = cluster;
-    this.level = level;
     this.layouts = layouts;
     this.readAhead = readAhead;
   }
@@ -256,7 +249,7 @@ public final class HandleReader {
       return false;
     }
     FragmentedRead read = new FragmentedRead(layout.getExtentsList(), offset, length);
-    if (!read.isWorthwhile() || !level.includes(ClusterLevel.RELEASE_0_3)) {
+    if (!read.isWorthwhile()) {
       return false;
     }
     readAhead.clear();

@@ -4,7 +4,6 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Numbers;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -29,7 +28,6 @@ public final class HandleWriter {
   public static final long FILE_BYTES_MAX = 1L << 60;
 
   private final ClientConfig config;
-  private final ClusterLevel level;
   private final Numbers numbers;
   private final WriteBuffers writeBuffers;
   private final BlockUploads uploads;
@@ -44,16 +42,12 @@ public final class HandleWriter {
   private final AppendPosition position = new AppendPosition();
   private final HandleFlusher flusher;
 
-  /** Caches a positive result of {@link #supportsRanges}. */
-  private boolean supportsRanges;
-
   /**
    * @param handoverRecord tracks unflushed bytes for a successor process; null if there is none
    */
   public HandleWriter(
       Host host,
       ClientConfig config,
-      ClusterLevel level,
       Numbers numbers,
       WriteBuffers writeBuffers,
       BlockUploads uploads,
@@ -62,7 +56,6 @@ public final class HandleWriter {
       boolean append,
       HandoverState.@Nullable Open handoverRecord) {
     this.config = config;
-    this.level = level;
     this.numbers = numbers;
     this.writeBuffers = writeBuffers;
     this.uploads = uploads;
@@ -103,13 +96,6 @@ public final class HandleWriter {
     committer.inherit();
   }
 
-  /** Returns true if a write command may have several ranges per block, and a time. */
-  private boolean supportsRanges() throws IOException {
-    supportsRanges =
-        supportsRanges || flusher.runBlocking(() -> level.includes(ClusterLevel.RELEASE_0_4));
-    return supportsRanges;
-  }
-
   // --- Buffering ---
 
   /** Accepts all remaining bytes of {@code from} and returns their number. */
@@ -122,7 +108,7 @@ public final class HandleWriter {
       return count;
     }
     committer.addCallersFences();
-    if (needsNewBuffer(offset, count)) {
+    if (needsNewBuffer(count)) {
       uploadBuffer(true);
     }
     while (from.hasRemaining()) {
@@ -160,15 +146,10 @@ public final class HandleWriter {
     }
   }
 
-  private boolean needsNewBuffer(long offset, int count) throws IOException {
+  /** An appended record either fits in the current block or starts a new one. */
+  private boolean needsNewBuffer(int count) {
     DirtyRanges current = buffer.get();
-    if (current == null) {
-      return false;
-    }
-    // A record either fits in the current block or starts a new one.
-    return append
-        ? count > config.blockBytes() - current.bytes()
-        : (offset < current.start() || offset > current.end()) && !supportsRanges();
+    return append && current != null && count > config.blockBytes() - current.bytes();
   }
 
   /** Prefers a small buffer to a block buffer. */
@@ -260,7 +241,7 @@ public final class HandleWriter {
    * Otherwise flushes and returns null. With write-back, a flush usually sends no request.
    */
   @Nullable DirtyRanges bufferForStat() throws IOException {
-    if (buffer.getIfAlone() == null || committer.writesBack() || !supportsRanges()) {
+    if (buffer.getIfAlone() == null || committer.writesBack()) {
       flushIfDirty();
     }
     return buffer.get();

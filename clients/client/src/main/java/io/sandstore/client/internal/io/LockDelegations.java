@@ -8,7 +8,6 @@ import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.LockRecord;
 import io.sandstore.client.internal.session.Session;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
@@ -99,7 +98,6 @@ public final class LockDelegations {
   }
 
   private final Host host;
-  private final ClusterLevel level;
   private final Session clientSession;
   private final CacheSession cache;
   private final MetadataClient metadata;
@@ -124,14 +122,12 @@ public final class LockDelegations {
    */
   public LockDelegations(
       Host host,
-      ClusterLevel level,
       Session clientSession,
       CacheSession cache,
       MetadataClient metadata,
       BooleanSupplier closing,
       @Nullable HandoverState handover) {
     this.host = host;
-    this.level = level;
     this.clientSession = clientSession;
     this.cache = cache;
     this.metadata = metadata;
@@ -401,7 +397,7 @@ public final class LockDelegations {
   }
 
   private boolean supportsDelegations() {
-    return recoverable && cache.isEnabled() && level.isKnownToInclude(ClusterLevel.RELEASE_0_4);
+    return recoverable && cache.isEnabled();
   }
 
   private synchronized boolean mayRequest(File file) {

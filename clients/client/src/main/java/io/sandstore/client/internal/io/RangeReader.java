@@ -24,7 +24,7 @@ import java.util.function.Predicate;
 
 /**
  * Fetches many small ranges of blocks, with one concurrent request per node that is needed. The
- * nodes verify the checksums. Needs feature level 10.
+ * nodes verify the checksums.
  */
 public final class RangeReader {
 

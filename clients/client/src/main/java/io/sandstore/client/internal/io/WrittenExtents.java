@@ -18,7 +18,7 @@ import java.util.Optional;
 record WrittenExtents(MetadataClient metadata, ReadPieces cache) {
 
   void committed(Write write, Outcome outcome) throws PosixException {
-    // From feature level 10, every change of the bytes changes the size or the overwrite count.
+    // Every change of the bytes changes the size or the overwrite count.
     Optional<Answer> layout =
         metadata
             .cached(MetadataClient.wholeLayoutQuery(write.getInode()).build())

@@ -60,7 +60,8 @@ final class ChangeListing {
 
   /**
    * @param sourceChanges also list the paths that only the source has changed
-   * @throws PosixException E2BIG above the limit; EPROTO if the cluster or the clone is too old
+   * @throws PosixException E2BIG above the limit; EPROTO if the clone is from below feature level
+   *     11
    */
   static ChangeListing read(
       SandstoreClient client, String workspace, String source, boolean sourceChanges, Limits limits)

@@ -30,8 +30,7 @@ import java.util.TreeSet;
  * index of each repository in a tree. Paths are relative to the tree.
  *
  * <p>A tracked path is never ignored. In doubt a path is not ignored either: outside a repository,
- * if an index or a file of patterns cannot be read, and below feature level 10. Each file is read
- * once. Not thread-safe.
+ * or if an index or a file of patterns cannot be read. Each file is read once. Not thread-safe.
  */
 public final class IgnoreRules {
   /** Bounds the patterns of all files together. A file that exceeds it counts as unreadable. */
@@ -191,8 +190,7 @@ public final class IgnoreRules {
       }
       source.ifPresent(top -> probes.add(join(top, join(path, DOT_GIT))));
     }
-    Map<String, Contents> found =
-        GitFiles.read(client, client.supportsBatches() ? probes : List.of(), IgnoreFile.BYTES_MAX);
+    Map<String, Contents> found = GitFiles.read(client, probes, IgnoreFile.BYTES_MAX);
 
     Map<String, Directory> loaded = new HashMap<>();
     Map<String, Directory> gitignores = new LinkedHashMap<>();

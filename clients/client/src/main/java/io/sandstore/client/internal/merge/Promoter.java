@@ -9,7 +9,6 @@ import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.DescribeTree;
 import io.sandstore.wire.Errno;
@@ -100,7 +99,8 @@ public final class Promoter {
    * Each change is from the base to the clone. The version covers them all, so it is valid for
    * {@link #promote} and for {@link #merge(String, String, Optional)}.
    *
-   * @throws PosixException E2BIG if there are too many; EPROTO if the cluster or the clone is old
+   * @throws PosixException E2BIG if there are too many; EPROTO if the clone is from below feature
+   *     level 11
    */
   public MergePlan ownChanges(String workspace, String source) throws IOException {
     PlannedMerge planned = planned(workspace, source, LAND_ALL);
@@ -114,12 +114,6 @@ public final class Promoter {
 
   private PlannedMerge planned(String workspace, String source, MergeOptions options)
       throws IOException {
-    if (!client.parts().level().includesNow(ClusterLevel.RELEASE_0_5)) {
-      throw new PosixException(
-          Errno.EPROTO,
-          "cannot plan the merge of %s: that needs feature level %d; finalize the upgrade"
-              .formatted(workspace, ClusterLevel.RELEASE_0_5));
-    }
     return new PlannedMerge(new PlannedMerge.Request(client, workspace, source, options, limits));
   }
 
@@ -223,7 +217,7 @@ public final class Promoter {
         .filter(version.get()::equals);
   }
 
-  /** Returns empty below feature level 12, and for a clone from below level 11. */
+  /** Returns empty for a clone from below feature level 11. */
   private Optional<PlannedMerge> plannedIfSupported(String workspace, String source)
       throws IOException {
     return Attempts.get(() -> planned(workspace, source, LAND_ALL), Errno.EPROTO);

@@ -166,7 +166,7 @@ final class PromotionSender {
   Optional<String> send() throws IOException {
     ClusterLevel level = client.parts().level();
     boolean saves = mode == Undo.Mode.SNAPSHOT;
-    op.setUndoable(saves && !op.getForce() && level.includes(ClusterLevel.RELEASE_0_5));
+    op.setUndoable(saves && !op.getForce());
     if (level.includes(ClusterLevel.RELEASE_0_6)) {
       op.setWithoutSnapshot(!saves).setWorkspaceInode(inode);
     }
@@ -187,7 +187,7 @@ final class PromotionSender {
     try {
       return sendSavingIfPossible(Errno.ENOSPC);
     } catch (PosixException e) {
-      if (e.errno() != Errno.E2BIG || !client.parts().level().includes(ClusterLevel.RELEASE_0_4)) {
+      if (e.errno() != Errno.E2BIG) {
         throw e;
       }
       return sendPrepared();

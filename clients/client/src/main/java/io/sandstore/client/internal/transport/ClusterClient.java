@@ -20,10 +20,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.UntrustedException;
-import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
-import io.sandstore.wire.Answer;
-import io.sandstore.wire.Ask;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Header;
@@ -31,11 +28,9 @@ import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Ping;
-import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadBlockReply;
 import io.sandstore.wire.ReadRanges;
-import io.sandstore.wire.StatFs;
 import io.sandstore.wire.WriteBlock;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.Closeable;
@@ -46,7 +41,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -71,7 +65,7 @@ public final class ClusterClient implements Closeable {
   private final Host host;
   private final Clock clock;
   private final Duration timeout;
-  private final AtomicInteger level = new AtomicInteger();
+  private final ClusterLevel level;
   private final Routes routes;
   private final HedgeDelay hedges = new HedgeDelay();
   private final ReplicaSelector replicas;
@@ -100,6 +94,7 @@ public final class ClusterClient implements Closeable {
     this.clock = host.clock();
     this.timeout = config.timeout();
     this.routes = new Routes(host, config, this::hello);
+    this.level = new ClusterLevel(clock, timeout, this::awaitHandshake, this::sendAtAnyLevel);
     this.replicas = new ReplicaSelector(routes, host.random(), turn);
     this.readers = new Readers(host);
     this.uploads = new Transfers(clock, config.timeout());
@@ -136,15 +131,8 @@ public final class ClusterClient implements Closeable {
     }
   }
 
-  /** Returns the highest feature level that a node has reported, or 0. */
-  int reportedLevel() {
-    return level.get();
-  }
-
-  void reportLevel(int reported) {
-    if (reported > level.get()) {
-      level.accumulateAndGet(reported, Math::max);
-    }
+  public ClusterLevel level() {
+    return level;
   }
 
   /** Whose nodes these are; empty before the first of them has answered. */
@@ -193,14 +181,10 @@ public final class ClusterClient implements Closeable {
           HelloReply nodes = response.header().getHelloReply();
           if (nodes.getClusterId().equals(clusterId)) {
             replaced = false;
-            reportLevel(nodes.getFeatureLevel());
+            level.report(nodes.getFeatureLevel());
             if (nodes.getNodesCount() > 0 && routes.polled(nodes)) {
               record.write(nodes);
             }
-            return true;
-          }
-          if (response.header().hasDone()) {
-            routes.pollUnsupported();
             return true;
           }
         } catch (PosixException e) {
@@ -241,7 +225,11 @@ public final class ClusterClient implements Closeable {
   }
 
   private Hello hello() {
-    return Hello.newBuilder().setClusterId(clusterId).setToken(host.network().token()).build();
+    return Hello.newBuilder()
+        .setClusterId(clusterId)
+        .setToken(host.network().token())
+        .setKnownLevel(ClusterLevel.RELEASE_0_6)
+        .build();
   }
 
   /**
@@ -286,15 +274,14 @@ public final class ClusterClient implements Closeable {
     routes.peers().stream()
         .map(RpcClient::greeting)
         .filter(Objects::nonNull)
-        .forEach(greeting -> reportLevel(greeting.getFeatureLevel()));
+        .forEach(greeting -> level.report(greeting.getFeatureLevel()));
   }
 
-  /** Waits until a node answers a query. */
-  void awaitService(Deadline deadline) throws IOException, InterruptedException {
-    Query.Builder any = Query.newBuilder().setStatFs(StatFs.getDefaultInstance());
-    Answer answer =
-        call(Header.newBuilder().setAsk(Ask.newBuilder().setQuery(any)), deadline).getAnswer();
-    Responses.check(answer);
+  private Header sendAtAnyLevel(Header.Builder request, Deadline deadline)
+      throws IOException, InterruptedException {
+    try (Frame response = send(request, Frame.NO_PAYLOAD, deadline, preferred, false)) {
+      return response.header();
+    }
   }
 
   /** True if who orders commands, as far as is known, lets clients keep answers. */
@@ -504,8 +491,18 @@ public final class ClusterClient implements Closeable {
   Frame call(
       Header.Builder request, ByteBuffer payload, Deadline deadline, RpcClient first, boolean bulk)
       throws IOException, InterruptedException {
+    if (request.hasPing() || request.hasStatusRequest()) {
+      routes.meet(deadline);
+    } else {
+      level.requireFloor(deadline);
+    }
+    return send(request, payload, deadline, first, bulk);
+  }
+
+  private Frame send(
+      Header.Builder request, ByteBuffer payload, Deadline deadline, RpcClient first, boolean bulk)
+      throws IOException, InterruptedException {
     Duration pause = RETRY_MIN;
-    routes.meet(deadline);
     List<RpcClient> order = order(first);
     boolean mayHaveHappened = false;
     int untrusted = 0;
@@ -598,7 +595,7 @@ public final class ClusterClient implements Closeable {
     }
     HelloReply greeting = peer.greeting();
     routes.heard(greeting);
-    reportLevel(greeting == null ? 0 : greeting.getFeatureLevel());
+    level.report(greeting == null ? 0 : greeting.getFeatureLevel());
     if (clusterId.isEmpty() && greeting != null && !greeting.getClusterId().isEmpty()) {
       record.write(greeting);
       clusterId = greeting.getClusterId();

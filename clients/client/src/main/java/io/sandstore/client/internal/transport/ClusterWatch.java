@@ -1,6 +1,7 @@
 package io.sandstore.client.internal.transport;
 
 import io.sandstore.client.ClientConfig;
+import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.Logs;
 import io.sandstore.host.internal.ScopedLock;
@@ -139,7 +140,9 @@ public final class ClusterWatch {
   /** Only in-memory clusters count generations. A new cluster on disks is not followed. */
   private Probe probe() {
     try (ClusterClient probe = new ClusterClient(host, config)) {
-      probe.awaitService(probe.deadline());
+      Deadline deadline = probe.deadline();
+      probe.awaitHandshake(deadline);
+      probe.level().awaitService(deadline);
       boolean replaced =
           !probe.clusterId().equals(cluster.clusterId())
               && new AdminClient(host.clock(), probe)

@@ -21,7 +21,7 @@ public record DoorSign(String kind, String name, IntSupplier users) {
     try {
       while (!closing.getAsBoolean()) {
         var door = Door.newBuilder().setKind(kind).setName(name).setClients(users.getAsInt());
-        cluster.tryCall(Header.newBuilder().setDoor(door), EVERY); // Older releases reject it.
+        cluster.tryCall(Header.newBuilder().setDoor(door), EVERY);
         clock.sleep(EVERY);
       }
     } catch (InterruptedException e) {

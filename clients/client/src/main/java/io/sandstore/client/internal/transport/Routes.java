@@ -202,11 +202,6 @@ final class Routes implements Closeable {
     return true;
   }
 
-  /** Relies on handshakes again, because releases until 0.3.0 list their nodes only there. */
-  void pollUnsupported() {
-    polled = false;
-  }
-
   /** Returns true if a connection is open to a node of this cluster other than {@code except}. */
   boolean reaches(String clusterId, RpcClient except) {
     return peers.stream()

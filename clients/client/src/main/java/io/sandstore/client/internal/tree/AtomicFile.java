@@ -3,27 +3,22 @@ package io.sandstore.client.internal.tree;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.tree.internal.NewModes;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.EnumSet;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a file that gets its name only when its contents and attributes are complete and durable.
- * Until then it has no name, so a killed writer leaves nothing to list. Only below feature level 6
- * does it need a temporary name.
+ * Until then it has no name, so a killed writer leaves nothing to list.
  *
  * <p>Set the options, then call {@code write}, {@link #publish} or {@link #renameFrom}. A symbolic
  * link at the path is replaced, not followed. Not thread-safe.
@@ -31,8 +26,6 @@ import org.jspecify.annotations.Nullable;
 public final class AtomicFile {
   /** The mode of a file until it has its final group. */
   public static final int PRIVATE = 0600;
-
-  private static final int PUBLISH_LEVEL = 6;
 
   /** The cluster's limit for one publish command. */
   private static final int PUBLISHED_XATTRS_MAX = 16;
@@ -118,9 +111,7 @@ public final class AtomicFile {
 
   /** Writes a small file without explicit attributes with one command. */
   public FileStat write(byte[] bytes) throws IOException {
-    if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX
-        && attributes.equals(NewAttributes.NONE)
-        && publishes()) {
+    if (bytes.length <= WholeFiles.PUBLISHED_BYTES_MAX && attributes.equals(NewAttributes.NONE)) {
       Map<String, byte[]> all = allXattrs();
       if (all.size() <= PUBLISHED_XATTRS_MAX) {
         return publisher(old != null).publish(at.location(), bytes, initialMode(), all, condition);
@@ -132,10 +123,6 @@ public final class AtomicFile {
   /** Returns the attributes of the new file. */
   public FileStat write(Content content) throws IOException {
     String directory = at.sibling("");
-    if (!publishes()) {
-      long random = client.parts().host().random().nextLong();
-      return writeNamed(directory + ".sandstore-put-%016x".formatted(random), content);
-    }
     try (SandFile file =
         directory.isEmpty()
             ? at.directory().createUnnamed(initialMode())
@@ -145,7 +132,7 @@ public final class AtomicFile {
     }
   }
 
-  /** Names an unnamed file that has its contents, and leaves it open. Needs feature level 6. */
+  /** Names an unnamed file that has its contents, and leaves it open. */
   public FileStat publish(SandFile file) throws IOException {
     // The cluster keeps the owner, group and mode only together.
     boolean keptByCluster =
@@ -169,27 +156,6 @@ public final class AtomicFile {
     at.directory()
         .rename(temporary, at.directory(), at.path(), condition.equals(WholeFiles.NOTHING));
     return complete;
-  }
-
-  private FileStat writeNamed(String temporary, Content content) throws IOException {
-    Set<OpenFlag> create = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
-    try (SandFile file = at.directory().open(temporary, create, initialMode())) {
-      content.writeTo(file);
-      return renameFrom(temporary, file);
-    } catch (IOException | RuntimeException e) {
-      try {
-        Uninterrupted.finish(client.parts().host(), () -> at.directory().unlink(temporary));
-      } catch (IOException notRemoved) {
-        e.addSuppressed(notRemoved);
-      }
-      throw e;
-    }
-  }
-
-  /** A rename cannot check a version, so an old cluster rejects such a write. */
-  private boolean publishes() throws IOException {
-    return condition instanceof WholeFiles.Condition.Unchanged
-        || client.parts().level().includes(PUBLISH_LEVEL);
   }
 
   private WholeFiles publisher(boolean keepPermissions) {

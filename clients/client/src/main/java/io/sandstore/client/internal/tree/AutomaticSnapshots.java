@@ -125,9 +125,6 @@ public final class AutomaticSnapshots {
   }
 
   List<Found> of(TreeEntry directory) throws IOException {
-    if (!parts.level().includes(ClusterLevel.RELEASE_0_3)) {
-      return List.of();
-    }
     return Attempts.get(() -> all(location(directory.stat().inode())), Errno.ESTALE, Errno.EACCES)
         .orElse(List.of())
         .stream()
@@ -192,9 +189,7 @@ public final class AutomaticSnapshots {
 
   /** Records that a backup is complete, so that its snapshot no longer prevents a delete. */
   public void keepAsBase(TreeRecord snapshot) throws IOException {
-    if (parts.level().includes(ClusterLevel.RELEASE_0_5)) {
-      send(deletion(snapshot).setKeepAsBase(true));
-    }
+    send(deletion(snapshot).setKeepAsBase(true));
   }
 
   private static DeleteSnapshot.Builder deletion(TreeRecord snapshot) {

@@ -3,7 +3,6 @@ package io.sandstore.client.internal.tree;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.CheckedDeletion;
 import io.sandstore.wire.Errno;
@@ -34,9 +33,7 @@ public record DeletionCheck(
     ClientParts parts = client.parts();
     Query.Builder query = Query.newBuilder().setCheckDeletion(entry.toDeletion());
     Optional<CheckedDeletion> answer =
-        parts.level().includes(ClusterLevel.RELEASE_0_5)
-            ? Attempts.get(() -> parts.metadata().query(query).getDeletion(), Errno.E2BIG)
-            : Optional.empty();
+        Attempts.get(() -> parts.metadata().query(query).getDeletion(), Errno.E2BIG);
     CheckedDeletion found =
         answer.isPresent() ? answer.get() : new WalkedCheck(client, entry).run();
     return new DeletionCheck(

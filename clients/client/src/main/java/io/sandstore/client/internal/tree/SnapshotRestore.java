@@ -5,7 +5,6 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.tree.internal.SnapshotPurposes;
@@ -52,11 +51,6 @@ public final class SnapshotRestore {
     this.client = client;
     this.notices = notices;
     this.metadata = client.parts().metadata();
-  }
-
-  /** Returns true if the cluster's feature level allows {@link #undelete}. */
-  public boolean canUndelete() throws IOException {
-    return client.parts().level().includes(ClusterLevel.RELEASE_0_5);
   }
 
   /**
@@ -119,11 +113,7 @@ public final class SnapshotRestore {
       var _ = send(op);
     } catch (PosixException e) {
       // Each part frees the saved rows that it revives, so parts may fit where the whole does not.
-      boolean inParts =
-          e.errno() == Errno.E2BIG
-              ? client.parts().level().includes(ClusterLevel.RELEASE_0_4)
-              : lacksMemory(e) && canUndelete();
-      if (!inParts) {
+      if (e.errno() != Errno.E2BIG && !lacksMemory(e)) {
         throw explained(e, op);
       }
       restoreInParts(op);
@@ -134,30 +124,29 @@ public final class SnapshotRestore {
     return RestoreSnapshot.newBuilder()
         .setDirectory(location(directory))
         .setName(name)
-        .setAwaitDeletion(canUndelete());
+        .setAwaitDeletion(true);
   }
 
   private void restoreInParts(RestoreSnapshot.Builder op) throws IOException {
     // Only an undelete waits. A restore would discard what others have written during the outage.
     Outages outages =
         new Outages(client, op.hasUndelete() ? OUTAGE_LIMIT : Duration.ZERO, notices::accept);
-    boolean revives = outages.get(this::canUndelete);
     op.setAfter("");
     try {
       do {
-        op.setAfter(outages.get(() -> sendPart(op, revives)).getResumeAfter());
+        op.setAfter(outages.get(() -> sendPart(op)).getResumeAfter());
       } while (!op.getAfter().isEmpty());
     } catch (PosixException e) {
       throw explained(e, op);
     }
   }
 
-  private Outcome sendPart(RestoreSnapshot.Builder op, boolean awaitsMemory) throws IOException {
+  private Outcome sendPart(RestoreSnapshot.Builder op) throws IOException {
     for (int pauses = 0; ; pauses++) {
       try {
         return send(op);
       } catch (PosixException e) {
-        if (!lacksMemory(e) || !awaitsMemory || pauses == MEMORY_PAUSES_MAX) {
+        if (!lacksMemory(e) || pauses == MEMORY_PAUSES_MAX) {
           throw e;
         }
         Waits.sleep(client.parts().host().clock(), PAUSE);

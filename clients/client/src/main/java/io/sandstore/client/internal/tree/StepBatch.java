@@ -6,7 +6,6 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
@@ -28,8 +27,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies changes to names and attributes in order, up to 512 with one command. Below feature level
- * 10, and with write-back, each step is a command of its own.
+ * Applies changes to names and attributes in order, up to 512 with one command. With write-back,
+ * each step is a command of its own.
  *
  * <p>A step whose result is already in place counts as applied: the directory exists, the link has
  * that target, or the name is gone. Every call can therefore be repeated after a timeout. A call
@@ -109,7 +108,6 @@ public final class StepBatch {
     }
   }
 
-  private final ClusterLevel level;
   private final MetadataClient metadata;
   private final ArrayDeque<Step> pending = new ArrayDeque<>();
 
@@ -120,7 +118,6 @@ public final class StepBatch {
   private long reservedEnd;
 
   public StepBatch(ClientParts client) {
-    this.level = client.level();
     this.metadata = client.metadata();
   }
 
@@ -211,9 +208,7 @@ public final class StepBatch {
     Step first = pending.getFirst();
     if (first.base.inode == 0) {
       rejectFirst(new PosixException(Errno.ENOENT, "it or its directory could not be created"));
-    } else if ((pending.size() == 1 && first.created != null)
-        || !level.includes(ClusterLevel.RELEASE_0_3)
-        || metadata.writeBack() != null) {
+    } else if ((pending.size() == 1 && first.created != null) || metadata.writeBack() != null) {
       sendFirstAlone();
     } else {
       sendCompound();

@@ -20,9 +20,9 @@ import java.util.Set;
  * Deletes files and trees for every front end (decision 97). It checks a whole tree, applies the
  * {@link Protection}, and only then removes the tree.
  *
- * <p>From feature level 12 the removal is one atomic command. Otherwise, and if the cluster cannot
- * afford that command, it is a {@link SteppedDelete}. Symbolic links are not followed. Use one
- * instance for one command of a user. Not thread-safe.
+ * <p>The removal is one atomic command. If the cluster cannot afford that command, it is a {@link
+ * SteppedDelete}. Symbolic links are not followed. Use one instance for one command of a user. Not
+ * thread-safe.
  */
 public final class TreeDelete {
   /** Receives the error of a path, whose message names it. Returns to continue with the others. */

@@ -11,7 +11,7 @@ import io.sandstore.wire.DirectoryEntry;
  * @param parent the inode of its directory, or 0 for the top
  * @param depth 0 for the top
  * @param listed the entry with the details that the walk requested. The first entry of a walk has
- *     none, and below feature level 12 link targets and layouts are missing
+ *     none
  * @param leaving true for the second visit of a directory, after its contents
  */
 public record TreeEntry(

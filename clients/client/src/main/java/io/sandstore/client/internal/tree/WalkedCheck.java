@@ -5,27 +5,22 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
-import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Access;
-import io.sandstore.wire.Answer;
 import io.sandstore.wire.CheckedDeletion;
-import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Lookup;
-import io.sandstore.wire.Query;
 import io.sandstore.wire.SnapshotPurpose;
-import io.sandstore.wire.StatFs;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;
 
 /**
- * Makes the checks of {@code DeleteTree} in the client, for a cluster below feature level 12 or a
- * tree that is too large for one query. Takes a walk and up to two queries per directory.
+ * Makes the checks of {@code DeleteTree} in the client, for a tree that is too large for one query.
+ * Takes a walk and up to two queries per directory.
  */
 final class WalkedCheck {
   private static final int STICKY = 01000;
@@ -36,7 +31,6 @@ final class WalkedCheck {
   private final boolean lasting;
   private final CheckedDeletion.Builder result = CheckedDeletion.newBuilder();
 
-  /** Also 0 if nodes before release 0.4.0 do not report it. Only the removal checks owners then. */
   private final int uid;
 
   WalkedCheck(SandstoreClient client, NamedEntry top) throws IOException {
@@ -44,12 +38,7 @@ final class WalkedCheck {
     this.snapshots = new AutomaticSnapshots(client);
     this.top = top;
     this.lasting = client.parts().level().includes(ClusterLevel.RELEASE_0_6);
-    MetadataClient metadata = client.parts().metadata();
-    Answer answer = metadata.query(Query.newBuilder().setStatFs(StatFs.getDefaultInstance()));
-    this.uid =
-        answer.hasCaller()
-            ? answer.getCaller().getUid()
-            : metadata.credentials().map(Credentials::getUid).orElse(0);
+    this.uid = client.effectiveIdentity().uid();
   }
 
   CheckedDeletion run() throws IOException {
@@ -92,8 +81,7 @@ final class WalkedCheck {
             .setInode(directory)
             .setMask(SandstoreClient.WRITE | SandstoreClient.EXECUTE);
     try {
-      // Release 0.1.0 has neither this query nor permissions.
-      Attempts.run(() -> client.metadata().access(op), Errno.ESTALE, Errno.EPROTO);
+      Attempts.run(() -> client.metadata().access(op), Errno.ESTALE);
     } catch (PosixException e) {
       throw new PosixException(e.errno(), path + ": " + e.getMessage());
     }

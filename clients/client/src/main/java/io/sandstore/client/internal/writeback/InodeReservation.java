@@ -1,9 +1,7 @@
 package io.sandstore.client.internal.writeback;
 
 import io.sandstore.client.internal.commit.Requester;
-import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.internal.Moment;
@@ -18,9 +16,8 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /**
- * The inode numbers for local creates. From feature level 12 on they belong to a row in the cluster
- * that also records the journal's progress, so every local change needs a reservation. Below that
- * level they belong to the session. Thread-safe.
+ * The inode numbers for local creates. They belong to a row in the cluster that also records the
+ * journal's progress, so every local change needs a reservation. Thread-safe.
  */
 final class InodeReservation {
 
@@ -36,8 +33,6 @@ final class InodeReservation {
 
   private final Clock clock;
   private final ClusterClient cluster;
-  private final ClusterLevel level;
-  private final Session clientSession;
   private final Journal journal;
   private final ScopedLock renewing = new ScopedLock();
 
@@ -47,16 +42,9 @@ final class InodeReservation {
   private long next;
   private long end;
 
-  InodeReservation(
-      Clock clock,
-      ClusterClient cluster,
-      ClusterLevel level,
-      Session clientSession,
-      Journal journal) {
+  InodeReservation(Clock clock, ClusterClient cluster, Journal journal) {
     this.clock = clock;
     this.cluster = cluster;
-    this.level = level;
-    this.clientSession = clientSession;
     this.journal = journal;
     this.renewable = clock.deadline(Duration.ZERO);
   }
@@ -107,19 +95,14 @@ final class InodeReservation {
 
   private void reserve(Requester caller) throws IOException {
     Deadline deadline = cluster.deadline();
-    long session = clientSession.id(deadline); // If it expires meanwhile, the numbers stay unused.
-    boolean hasRow = level.isKnownToInclude(ClusterLevel.RELEASE_0_5);
     Moment requested = Moment.now(clock);
-    long first = caller.commit(command(COUNT, hasRow), deadline).getValue();
+    long first = caller.commit(command(COUNT, true), deadline).getValue();
     synchronized (journal) {
       long losses = journal.losses(); // The cause of a loss may be that the row is gone.
-      valid =
-          hasRow
-              ? () -> requested.isLessAgoThan(ROW_USABLE) && losses == journal.losses()
-              : () -> clientSession.isConfirmed(session);
+      valid = () -> requested.isLessAgoThan(ROW_USABLE) && losses == journal.losses();
       next = first;
       end = first + COUNT;
-      if (!journal.begin(cluster.clusterId(), hasRow ? first : 0)) {
+      if (!journal.begin(cluster.clusterId(), first)) {
         backOff();
       }
     }

@@ -185,7 +185,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     stepsMax = replaying ? 1 : stepsMax; // Small batches make progress on a slow link too.
     if (replaying && header.getRow() == 0) {
       unresolved =
-          new Failure(new IOException("replaying a journal needs feature level 12"), false);
+          new Failure(
+              new IOException("cannot replay a journal that was written below feature level 12"),
+              false);
     } else if (replaying && store.isUndecided()) {
       String reason = "an earlier process met a conflict while the journal's disk was full";
       unresolved = new Failure(new PosixException(Errno.EINVAL, reason), false);

@@ -11,7 +11,6 @@ import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Host;
 import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
@@ -102,7 +101,6 @@ public final class WriteBackCache implements CacheSession.Owner {
 
   private final Host host;
   private final ClusterClient cluster;
-  private final ClusterLevel level;
   private final Session session;
   private final CacheSession cache;
   private final Journal journal;
@@ -127,7 +125,6 @@ public final class WriteBackCache implements CacheSession.Owner {
   public WriteBackCache(
       Host host,
       ClusterClient cluster,
-      ClusterLevel level,
       Session session,
       CacheSession cache,
       Requester client,
@@ -135,11 +132,10 @@ public final class WriteBackCache implements CacheSession.Owner {
     this.client = client;
     this.host = host;
     this.cluster = cluster;
-    this.level = level;
     this.session = session;
     this.cache = cache;
     this.journal = journal;
-    this.numbers = new InodeReservation(host.clock(), cluster, level, session, journal);
+    this.numbers = new InodeReservation(host.clock(), cluster, journal);
     this.credits = new QuotaCredits(host.clock(), cluster, journal);
     this.leases = new ExclusiveLeases(host.clock());
   }
@@ -365,7 +361,6 @@ public final class WriteBackCache implements CacheSession.Owner {
       throws IOException {
     if (caller.credentials().isEmpty()
         || !LocalCommands.mayHandle(command)
-        || (command.hasLink() && !level.isKnownToInclude(ClusterLevel.RELEASE_0_5))
         || session.numbers().isRepeating()) {
       return Optional.empty();
     }

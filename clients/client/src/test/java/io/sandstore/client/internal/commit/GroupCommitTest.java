@@ -7,7 +7,6 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.StandIn;
 import io.sandstore.client.internal.transport.ClusterClient;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
@@ -111,12 +110,7 @@ class GroupCommitTest {
   void withdrawnFileIsNotSentAgainAfterItsGroupIsRejected() throws Exception {
     try (StandIn nodes = new StandIn(1);
         ClusterClient cluster = new ClusterClient(real, ClientConfig.of(nodes.seeds()))) {
-      nodes.reportLevel(ClusterLevel.RELEASE_0_3);
-      GroupCommit group =
-          new GroupCommit(
-              steppedHost(),
-              new ClusterLevel(real.clock(), cluster),
-              new CompoundPacker(cluster, 0));
+      GroupCommit group = new GroupCommit(steppedHost(), new CompoundPacker(cluster, 0));
       publish(group, "/first");
       beforeRejection = publish(group, "/withdrawn");
       publish(group, "/last");

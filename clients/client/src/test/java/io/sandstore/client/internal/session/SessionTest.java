@@ -7,6 +7,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.StandIn;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.transport.ClusterClient;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.rpc.Caller;
@@ -85,7 +86,11 @@ class SessionTest {
       if (distrustful) {
         throw new PosixException(Errno.EACCES, "the certificate ended");
       }
-      return HelloReply.newBuilder().setName("n-0").setClusterId("c").build();
+      return HelloReply.newBuilder()
+          .setFeatureLevel(ClusterLevel.FLOOR)
+          .setName("n-0")
+          .setClusterId("c")
+          .build();
     }
 
     @Override

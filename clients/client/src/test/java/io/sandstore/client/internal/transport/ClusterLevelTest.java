@@ -1,6 +1,9 @@
 package io.sandstore.client.internal.transport;
 
+import static io.sandstore.client.internal.transport.ClusterLevel.FLOOR;
+import static io.sandstore.client.internal.transport.ClusterLevel.RELEASE_0_6;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.StandIn;
@@ -8,13 +11,18 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.rpc.Caller;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
 import io.sandstore.rpc.RpcServer;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Hello;
 import io.sandstore.wire.HelloReply;
+import io.sandstore.wire.Mutate;
 import io.sandstore.wire.NodeStatus;
+import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.ByteBuffer;
@@ -26,13 +34,22 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ClusterLevelTest {
   private final Host host = JvmHost.create(2);
   private final StandIn.LeapingClock clock = new StandIn.LeapingClock(host.clock());
   private final AtomicInteger requests = new AtomicInteger();
-  private volatile int actual = 9;
-  private volatile boolean oldRelease;
+  private volatile int actual = FLOOR;
+
+  /**
+   * The level in the status of the primary, which is another node; negative while there is none.
+   */
+  private volatile int ofPrimary = FLOOR;
+
+  private final AtomicInteger commands = new AtomicInteger();
+  private volatile boolean unknownInHandshake;
   private RpcServer server;
   private ClusterClient cluster;
   private ClusterLevel level;
@@ -47,8 +64,21 @@ class ClusterLevelTest {
       return HelloReply.newBuilder()
           .setName("n")
           .setClusterId("c")
-          .setFeatureLevel(oldRelease ? 0 : actual)
+          .setFeatureLevel(unknownInHandshake ? 0 : actual)
           .build();
+    }
+
+    private ClusterStatus statusOfAll() {
+      ClusterStatus.Builder all = ClusterStatus.newBuilder();
+      all.addNodesBuilder().getStatusBuilder().setName("n").setPrimary("p").setFeatureLevel(actual);
+      if (ofPrimary >= 0) {
+        all.addNodesBuilder()
+            .getStatusBuilder()
+            .setName("p")
+            .setPrimary("p")
+            .setFeatureLevel(ofPrimary);
+      }
+      return all.build();
     }
 
     @Override
@@ -66,7 +96,12 @@ class ClusterLevelTest {
       return Reply.of(
           switch (request.getBodyCase()) {
             case STATUS_REQUEST ->
-                response.setNodeStatus(NodeStatus.newBuilder().setFeatureLevel(actual));
+                request.getStatusRequest().getAll()
+                    ? response.setClusterStatus(statusOfAll())
+                    : response.setNodeStatus(NodeStatus.newBuilder().setFeatureLevel(actual));
+            case MUTATE ->
+                response.setOutcome(Outcome.newBuilder().setValue(commands.incrementAndGet()));
+            case FINALIZE_UPGRADE -> response.setOutcome(Outcome.newBuilder().setValue(FLOOR));
             case PING -> response.setHelloReply(describe());
             default -> response.setAnswer(Answer.getDefaultInstance());
           });
@@ -80,8 +115,8 @@ class ClusterLevelTest {
       address = "127.0.0.1:" + free.getLocalPort();
     }
     server = new RpcServer(host, address, new Node());
-    cluster = new ClusterClient(host, ClientConfig.of(address));
-    level = new ClusterLevel(clock, cluster);
+    cluster = new ClusterClient(StandIn.with(host, clock), ClientConfig.of(address));
+    level = cluster.level();
   }
 
   @AfterEach
@@ -92,14 +127,14 @@ class ClusterLevelTest {
 
   @Test
   void levelFromTheHandshakeCostsNoRequest() throws Exception {
-    assertThat(level.includesNow(9)).isTrue();
+    assertThat(level.includesNow(FLOOR)).isTrue();
     assertThat(requests).hasValue(0);
   }
 
   @Test
-  void concurrentCallersShareOneQueryOfAnOldNode() throws Exception {
-    oldRelease = true;
-    Callable<Boolean> caller = () -> level.includes(10);
+  void concurrentCallersShareOneQuery() throws Exception {
+    unknownInHandshake = true;
+    Callable<Boolean> caller = () -> level.includes(RELEASE_0_6);
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (var result : threads.invokeAll(Collections.nCopies(16, caller))) {
         assertThat(result.get()).isFalse();
@@ -110,32 +145,83 @@ class ClusterLevelTest {
 
   @Test
   void pollRaisesTheLevelAndLaggingNodeDoesNotLowerIt() throws Exception {
-    assertThat(level.includes(10)).isFalse();
-    for (int reported : new int[] {10, 9}) {
+    assertThat(level.includes(RELEASE_0_6)).isFalse();
+    for (int reported : new int[] {RELEASE_0_6, FLOOR}) {
       actual = reported;
       cluster.pollNodes(0);
-      assertThat(level.includes(10)).isTrue();
+      assertThat(level.includes(RELEASE_0_6)).isTrue();
     }
   }
 
   @Test
-  void oldNodeIsQueriedPeriodicallyUntilItsLevelSuffices() throws Exception {
-    oldRelease = true;
-    assertThat(level.includes(10)).isFalse();
-    actual = 10;
-    assertThat(level.includes(10)).isFalse();
+  void nodeIsQueriedPeriodicallyUntilItsLevelSuffices() throws Exception {
+    unknownInHandshake = true;
+    assertThat(level.includes(RELEASE_0_6)).isFalse();
+    actual = RELEASE_0_6;
+    assertThat(level.includes(RELEASE_0_6)).isFalse();
     assertThat(requests).hasValue(2);
     for (int i = 0; i < 2; i++) {
       clock.leap(Duration.ofSeconds(10));
-      assertThat(level.includes(10)).isTrue();
+      assertThat(level.includes(RELEASE_0_6)).isTrue();
       assertThat(requests).hasValue(4);
     }
   }
 
   @Test
   void callerWithoutFallbackSeesARiseImmediately() throws Exception {
-    assertThat(level.includes(10)).isFalse();
-    actual = 10;
-    assertThat(level.includesNow(10)).isTrue();
+    assertThat(level.includes(RELEASE_0_6)).isFalse();
+    actual = RELEASE_0_6;
+    assertThat(level.includesNow(RELEASE_0_6)).isTrue();
+  }
+
+  private void sendCommand(Duration limit) throws IOException, InterruptedException {
+    cluster.call(Header.newBuilder().setMutate(Mutate.getDefaultInstance()), clock.deadline(limit));
+  }
+
+  @Test
+  void clusterAtTheFloorGetsOnlyTheRequest() throws Exception {
+    sendCommand(cluster.timeout());
+    assertThat(requests).hasValue(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 9, FLOOR - 1})
+  void clusterBelowTheFloorGetsNoCommandUntilItIsFinalized(int old) throws Exception {
+    actual = old;
+    ofPrimary = old;
+    assertThatThrownBy(() -> sendCommand(cluster.timeout()))
+        .isInstanceOfSatisfying(
+            PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EOPNOTSUPP))
+        .hasMessageContainingAll(
+            "is at feature level " + old, "sandstore finalize", "stop all nodes");
+    assertThat(commands).hasValue(0);
+
+    AdminClient admin = new AdminClient(clock, cluster);
+    assertThat(admin.status().getNodesCount()).isEqualTo(2);
+    assertThat(admin.finalizeUpgrade()).isEqualTo(FLOOR);
+    actual = FLOOR;
+    sendCommand(cluster.timeout());
+    assertThat(commands).hasValue(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void laggingNodeDoesNotCauseARejection(boolean unknown) throws Exception {
+    unknownInHandshake = unknown;
+    actual = 9;
+    sendCommand(cluster.timeout());
+    requests.set(0);
+    sendCommand(cluster.timeout());
+    assertThat(requests).hasValue(1);
+  }
+
+  @Test
+  void laggingNodeWithoutThePrimaryCausesATimeout() {
+    actual = 9;
+    ofPrimary = -1;
+    assertThatThrownBy(() -> sendCommand(Duration.ofMillis(600)))
+        .isInstanceOfSatisfying(
+            PosixException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ETIMEDOUT));
+    assertThat(commands).hasValue(0);
   }
 }

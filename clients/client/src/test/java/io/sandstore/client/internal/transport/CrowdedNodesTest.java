@@ -40,6 +40,7 @@ class CrowdedNodesTest {
   private static final Duration BRIEF = Duration.ofMillis(50);
   private static final HelloReply NODE =
       HelloReply.newBuilder()
+          .setFeatureLevel(ClusterLevel.FLOOR)
           .setName("n")
           .setClusterId("c")
           .addNodes(NodeAddresses.newBuilder().setName("n"))

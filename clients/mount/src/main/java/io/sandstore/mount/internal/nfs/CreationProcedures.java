@@ -166,8 +166,8 @@ final class CreationProcedures {
   }
 
   private FileStat createWithMtime(Names.Entry entry, Instant mtime) throws IOException {
-    // Two steps, which write-back completes locally. Batches need feature level 10.
-    if (export.writesBack() || !export.caller().supportsBatches()) {
+    // Two steps, which write-back completes locally.
+    if (export.writesBack()) {
       long inode = openNew(entry, FILE_MODE).inode();
       return export.caller().inode(inode).setattr(AttributeChange.NONE.withMtime(mtime));
     }

@@ -35,8 +35,7 @@ final class SidecarStore {
   private static final int CACHED_MAX = 256;
 
   /** The inode cannot have the attribute, or the caller may not set it. */
-  private static final Set<Errno> REJECTIONS =
-      Set.of(Errno.EACCES, Errno.EPERM, Errno.ENOSPC, Errno.EPROTO);
+  private static final Set<Errno> REJECTIONS = Set.of(Errno.EACCES, Errno.EPERM, Errno.ENOSPC);
 
   @SuppressWarnings("ArrayRecordComponent") // Never compared, and copied before a change.
   record Contents(byte[] bytes, Instant mtime) {}

@@ -5,7 +5,6 @@ import io.sandstore.client.FileChange.Kind;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.ScopedChange;
 import io.sandstore.client.ScopedChange.Scope;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.store.Attributes;
@@ -58,10 +57,6 @@ public final class BucketEvents {
   /** Starts at the present. The caller must be allowed to list the bucket. */
   public BucketEvents(ObjectStore store, String bucket, EventFilter filter) throws IOException {
     SandstoreClient client = store.client();
-    if (!client.parts().level().includesNow(ClusterLevel.RELEASE_0_5)) {
-      throw S3Error.NOT_IMPLEMENTED.with(
-          "events need feature level %d: finalize the upgrade".formatted(ClusterLevel.RELEASE_0_5));
-    }
     this.store = store;
     this.bucket = bucket;
     this.filter = filter;

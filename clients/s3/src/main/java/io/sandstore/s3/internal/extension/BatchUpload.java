@@ -5,7 +5,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.NewFile;
 import io.sandstore.client.TarReader;
 import io.sandstore.client.WholeFiles;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -166,9 +165,8 @@ final class BatchUpload {
               .withXattr(WholeFiles.SUMS, upload.sums)
               .keepingPermissions(0777, upload.name.besideInSameDirectory());
       // An older version that has moved back would hide this one.
-      boolean guarded =
-          upload.isBeside() && store.client().parts().level().includesNow(ClusterLevel.RELEASE_0_5);
-      batch.add(guarded ? file.unlessFileAt(store.path(bucket, upload.name.path())) : file);
+      batch.add(
+          upload.isBeside() ? file.unlessFileAt(store.path(bucket, upload.name.path())) : file);
     }
     return batch;
   }

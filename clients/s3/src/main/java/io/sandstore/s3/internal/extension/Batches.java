@@ -3,7 +3,6 @@ package io.sandstore.s3.internal.extension;
 import io.sandstore.client.BatchReader;
 import io.sandstore.client.ShardIndexStore;
 import io.sandstore.host.BufferPool;
-import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.object.ObjectBuffers;
 import io.sandstore.s3.internal.origin.AttachedBuckets;
 import io.sandstore.s3.internal.protocol.Documents;
@@ -13,7 +12,6 @@ import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Target;
 import io.sandstore.s3.internal.protocol.UnsupportedFeatures;
 import io.sandstore.s3.internal.store.ObjectStore;
-import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
 
@@ -99,11 +97,6 @@ public final class Batches {
         case ENTRIES -> new ShardRequests(view, attached, indexes).entries(exchange);
         case LINES -> new LineRequests(view, attached, indexes, buffers).send(exchange);
       }
-    } catch (PosixException e) {
-      if (e.errno() != Errno.EPROTO) {
-        throw e;
-      }
-      throw S3Error.NOT_IMPLEMENTED.with("batches need feature level 10: " + e.getMessage());
     }
   }
 }

@@ -97,7 +97,7 @@ record UploadCompletion(ObjectStore store, Uploads uploads) {
         throw S3Error.INVALID_PART.with("a part was replaced while the upload was being completed");
       }
       // Once the upload is completed or aborted, the key may have a newer object. The cluster
-      // checks this atomically from feature level 10 on; below that, only the lookup does.
+      // checks this atomically.
       uploads.require(bucket, upload.key(), upload.id());
       Conditions fenced = conditions.whileLinked(upload.stat().inode());
       return store.put(

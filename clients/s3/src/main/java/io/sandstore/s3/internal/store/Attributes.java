@@ -53,7 +53,7 @@ public record Attributes(
   public static final String HEADERS = "user.s3.headers";
   public static final String TAGS = "user.s3.tags";
 
-  /** Makes a directory an object: its headers, sums and tags in one value (feature level 12). */
+  /** Makes a directory an object: its headers, sums and tags in one value . */
   public static final String FOLDER = "user.s3.folder";
 
   /** The prefixes of the lines in {@link #FOLDER}, and the attribute that a file has them in. */

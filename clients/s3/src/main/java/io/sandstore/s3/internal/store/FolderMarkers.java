@@ -3,7 +3,6 @@ package io.sandstore.s3.internal.store;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.WholeFiles.Condition;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.wire.Errno;
@@ -26,8 +25,7 @@ record FolderMarkers(ObjectStore store) {
       String bucket, String key, Attributes attributes, Conditions conditions) throws IOException {
     if (!key.endsWith("/")
         || conditions.linked() != 0 // Only Publish can check that.
-        || attributes.sums().containsKey(StoredObject.ORIGIN_CACHE)
-        || !store.client().parts().level().includes(ClusterLevel.RELEASE_0_5)) {
+        || attributes.sums().containsKey(StoredObject.ORIGIN_CACHE)) {
       return Optional.empty();
     }
     ObjectName name = ObjectName.of(key);

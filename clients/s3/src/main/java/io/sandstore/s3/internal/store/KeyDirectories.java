@@ -6,7 +6,6 @@ import io.sandstore.client.ImplicitDirectories;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -175,21 +174,6 @@ public final class KeyDirectories {
 
   /** Removes an empty directory unless it has settings. */
   void removeIfPlain(String path) throws IOException {
-    if (client.parts().level().includes(ClusterLevel.RELEASE_0_5)) {
-      implicit.removeIfPlain(path);
-    } else if (isPlain(client.lstat(path), client.stat(path.substring(0, path.lastIndexOf('/'))))) {
-      client.rmdir(path);
-    }
-  }
-
-  /** Below feature level 12, removes the empty, {@link #isPlain plain} directory of a marker. */
-  void removeAfterMarker(String path) throws IOException {
-    try {
-      if (!client.parts().level().includes(ClusterLevel.RELEASE_0_5) && isEmpty(path)) {
-        removeIfPlain(path);
-      }
-    } catch (PosixException e) {
-      // In use again, already removed, or not this caller's to remove.
-    }
+    implicit.removeIfPlain(path);
   }
 }

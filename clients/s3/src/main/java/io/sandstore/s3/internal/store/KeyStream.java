@@ -5,7 +5,6 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
@@ -78,17 +77,9 @@ public final class KeyStream {
     this.query = query;
     this.complete = complete;
     this.page = Math.clamp(page, 2, PAGE_MAX);
-    this.xattrs = withMarker(store, xattrs);
+    this.xattrs =
+        Stream.concat(Stream.of(xattrs), Stream.of(Attributes.FOLDER)).toArray(String[]::new);
     open(new Below("", store.path(bucket), Optional.empty()));
-  }
-
-  /** Below feature level 12 there are no markers, and a node may reject a fifth attribute. */
-  private static String[] withMarker(ObjectStore store, String[] xattrs) throws IOException {
-    boolean fits =
-        xattrs.length < 4 || store.client().parts().level().includes(ClusterLevel.RELEASE_0_5);
-    return fits
-        ? Stream.concat(Stream.of(xattrs), Stream.of(Attributes.FOLDER)).toArray(String[]::new)
-        : xattrs;
   }
 
   private static int rank(Node node) {

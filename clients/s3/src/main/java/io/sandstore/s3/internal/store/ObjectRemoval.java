@@ -66,8 +66,7 @@ record ObjectRemoval(ObjectStore store, String bucket, String key, ObjectName na
    * @param link the symbolic link to remove in place of its target
    */
   private boolean removeFile(StoredObject object, Optional<FileStat> link) throws IOException {
-    boolean isMarker = key.endsWith("/");
-    if (isMarker) {
+    if (key.endsWith("/")) {
       new FolderMarkers(store).removeHidden(store.path(bucket, name.directories()));
     }
     long overwrites = link.isEmpty() ? object.attributes().overwrites() : 0;
@@ -76,9 +75,6 @@ record ObjectRemoval(ObjectStore store, String bucket, String key, ObjectName na
         .secondNames()
         .unlink(object.path(), link.orElse(object.file()), overwrites, beside)) {
       return false;
-    }
-    if (isMarker) {
-      store.directories().removeAfterMarker(store.path(bucket, name.directories()));
     }
     removeEmptied(store.parents(object.path(), bucket));
     return true;

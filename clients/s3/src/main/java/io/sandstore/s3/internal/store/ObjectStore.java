@@ -8,13 +8,11 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Condition;
 import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -109,7 +107,7 @@ public record ObjectStore(
         directories().findObject(directory).map(found -> StoredObject.of(directory, found)));
   }
 
-  /** Returns true if one request shows that a key has no object. Needs feature level 10. */
+  /** Returns true if one request shows that a key has no object. */
   public boolean isAbsent(String bucket, String key) throws IOException {
     ObjectName name = ObjectName.of(key);
     List<String> paths = List.of(path(bucket, name.path()), path(bucket, name.beside()));
@@ -225,20 +223,14 @@ public record ObjectStore(
         return marker.get();
       }
     }
-    if (bytes.length <= GroupCommit.PLAIN_BYTES_MAX || client.supportsBatches()) {
-      return publish(
-          bucket,
-          key,
-          attributes,
-          conditions,
-          0777,
-          (target, path, condition) ->
-              target.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
-    }
-    try (SandFile file = unnamed()) { // Below feature level 10.
-      file.write(ByteBuffer.wrap(bytes));
-      return put(bucket, key, file, attributes, conditions);
-    }
+    return publish(
+        bucket,
+        key,
+        attributes,
+        conditions,
+        0777,
+        (target, path, condition) ->
+            target.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
   }
 
   public StoredObject put(
@@ -319,7 +311,7 @@ public record ObjectStore(
     String plain = path(bucket, name.path());
     String beside = path(bucket, name.beside());
     String path = plain;
-    boolean leavesNoOlderVersion = secondNames().moveBack();
+    boolean leavesNoOlderVersion = true;
     Optional<FileStat> link = Optional.empty();
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       Condition condition = WholeFiles.ANYTHING;

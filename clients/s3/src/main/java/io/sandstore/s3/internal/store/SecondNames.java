@@ -4,8 +4,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Condition;
-import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.wire.Errno;
@@ -15,8 +13,8 @@ import java.util.Optional;
 
 /**
  * Handles objects whose plain name a directory needs. Such an object moves to its {@link
- * KeyNames#besideDirectory second name}, and from feature level 12 on back again. If both names
- * have a file, the one with the plain name is the object.
+ * KeyNames#besideDirectory second name}, and later back again. If both names have a file, the one
+ * with the plain name is the object.
  */
 record SecondNames(SandstoreClient client, WholeFiles files) {
 
@@ -42,9 +40,6 @@ record SecondNames(SandstoreClient client, WholeFiles files) {
     if (found.isPresent() || plain.equals(beside)) {
       return found;
     }
-    if (!client.supportsBatches()) {
-      return reader.read(beside);
-    }
     // The object may move back between two lookups, so one query checks both names.
     for (int move = 0; move < MOVES_MAX; move++) {
       List<String> paths =
@@ -68,7 +63,6 @@ record SecondNames(SandstoreClient client, WholeFiles files) {
     String plain = directory + "/" + name;
     List<String> names = KeyNames.besideDirectory(name);
     String beside = directory + "/" + String.join("/", names);
-    Optional<Described> older = files.find(beside);
     Optional<FileStat> found = lstat(plain);
     if (found.isEmpty() || found.get().isDirectory()) {
       return;
@@ -78,29 +72,7 @@ record SecondNames(SandstoreClient client, WholeFiles files) {
           "a prefix of the key is a symbolic link or a special file, not a directory");
     }
     directories.create(directory, names.subList(0, names.size() - 1));
-    // Linking and unlinking is unsafe once objects move back, so the level must be current.
-    if (client.parts().level().includesNow(ClusterLevel.RELEASE_0_5)) {
-      Errnos.MISSING.or(Errno.EEXIST).tolerate(() -> files.move(plain, beside, true));
-      return;
-    }
-    OVERTAKEN.tolerate(
-        () -> {
-          if (older.isPresent() && older.get().stat().inode() != found.get().inode()) {
-            files.unlink(beside, new Condition.Unchanged(older.get().stat()));
-          }
-          client.link(plain, beside);
-        });
-    OVERTAKEN.tolerate(
-        () -> {
-          if (isNamed(beside, found.get())) {
-            files.unlink(plain, new Condition.Unchanged(found.get()));
-          }
-        });
-  }
-
-  /** Returns true if objects move back. Sends no request. */
-  boolean moveBack() {
-    return client.parts().level().isKnownToInclude(ClusterLevel.RELEASE_0_5);
+    Errnos.MISSING.or(Errno.EEXIST).tolerate(() -> files.move(plain, beside, true));
   }
 
   /**
@@ -108,7 +80,7 @@ record SecondNames(SandstoreClient client, WholeFiles files) {
    * hides. Does nothing if the caller may not.
    */
   void restore(String directory, String name) throws IOException {
-    if (!moveBack() || KeyNames.isMarked(name)) {
+    if (KeyNames.isMarked(name)) {
       return;
     }
     String plain = directory + "/" + name;

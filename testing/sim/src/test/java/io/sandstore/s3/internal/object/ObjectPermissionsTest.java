@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.protocol.Documents;
 import io.sandstore.s3.internal.protocol.Xml;
@@ -19,10 +18,7 @@ import io.sandstore.s3.internal.store.TestBucket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /** S3 requests widen no permissions and remove no directory that another client set up. */
 class ObjectPermissionsTest {
@@ -35,11 +31,9 @@ class ObjectPermissionsTest {
     }
   }
 
-  @ParameterizedTest
-  @EnumSource(names = {"ACCOUNTS", "RELEASE_0_3"})
-  void overwriteKeepsOwnerAndMode(FeatureLevel level) throws Exception {
+  @Test
+  void overwriteKeepsOwnerAndMode() throws Exception {
     TestBucket.run(
-        level,
         bucket -> {
           bucket.put("small", "large", "program", "moved", "public");
           bucket.own("small", 0640, 7, 8);
@@ -60,12 +54,9 @@ class ObjectPermissionsTest {
         });
   }
 
-  @ParameterizedTest
-  @EnumSource(names = {"ACCOUNTS", "RELEASE_0_3"})
-  void userWhoMayNotWriteAFileOwnsItsReplacementAndNoGroupGainsAccess(FeatureLevel level)
-      throws Exception {
+  @Test
+  void userWhoMayNotWriteAFileOwnsItsReplacementAndNoGroupGainsAccess() throws Exception {
     TestBucket.run(
-        level,
         bucket -> {
           bucket.own("", 0777, 0, 0);
           bucket.put("other-group", "same-group", "writable");
@@ -75,16 +66,13 @@ class ObjectPermissionsTest {
           bucket.as(5, 9).put("other-group", "same-group", "writable");
           assertThat(bucket.access("other-group")).isEqualTo("600 5:9");
           assertThat(bucket.access("same-group")).isEqualTo("640 5:9");
-          assertThat(bucket.access("writable"))
-              .isEqualTo(level == FeatureLevel.ACCOUNTS ? "660 5:9" : "660 7:9");
+          assertThat(bucket.access("writable")).isEqualTo("660 7:9");
         });
   }
 
-  @ParameterizedTest
-  @EnumSource(names = {"ACCOUNTS", "RELEASE_0_3"})
-  void copyOfAPrivateFileIsPrivate(FeatureLevel level) throws Exception {
+  @Test
+  void copyOfAPrivateFileIsPrivate() throws Exception {
     TestBucket.run(
-        level,
         bucket -> {
           bucket.own("", 0777, 0, 0);
           bucket.client().mkdir(bucket.store().scratch(), 0777);
@@ -98,34 +86,6 @@ class ObjectPermissionsTest {
           assertThat(bucket.access("new")).isEqualTo("640 7:8");
           assertThat(bucket.access("public")).isEqualTo("600 0:0");
           assertThat(bucket.access("by-reader")).isEqualTo("600 5:8");
-        });
-  }
-
-  @ParameterizedTest
-  @EnumSource(names = {"ACCOUNTS", "RELEASE_0_3"})
-  void lastDeleteRemovesOnlyUnchangedDirectoriesOfTheGateway(FeatureLevel level) throws Exception {
-    TestBucket.run(
-        level,
-        bucket -> {
-          List<String> kept = List.of("chgrp/", "chmod/", "chown/", "mkdir/", "xattr/");
-          bucket.client().mkdir(path("mkdir"), 0755);
-          List<String> keys =
-              Stream.concat(kept.stream(), Stream.of("implicit/")).map(d -> d + "sub/x").toList();
-          bucket.put(keys.toArray(String[]::new));
-          bucket.own("chgrp", 0755, 0, 8);
-          bucket.own("chmod", 0700, 0, 0);
-          bucket.own("chown", 0755, 7, 0);
-          bucket.client().xattrs(path("xattr")).set("user.note", new byte[1]);
-          for (String key : keys) {
-            bucket.delete(key);
-          }
-          assertThat(bucket.list("", "/", 1000)).isEqualTo(kept);
-          assertThat(bucket.keys("")).isEqualTo(kept);
-          for (String key : kept) {
-            assertThat(bucket.store().require(NAME, key).file().size()).isZero();
-            bucket.delete(key);
-          }
-          assertThat(bucket.keys("")).containsExactly("chgrp/", "chmod/", "chown/", "xattr/");
         });
   }
 

@@ -12,7 +12,6 @@ import io.sandstore.client.NewFile;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
-import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.wire.Account;
@@ -366,27 +365,6 @@ class PrefixesTest {
 
           assertThat(bucket.tree()).containsExactly("alone", "hidden", "linked", longName);
           assertThat(bucket.client().stat(path("linked")).links()).isEqualTo(1);
-        });
-  }
-
-  @Test
-  void level11StoresWhatRelease040Did() throws Exception {
-    TestBucket.run(
-        FeatureLevel.RELEASE_0_4,
-        bucket -> {
-          bucket.own("", 02775, ANN, LAB);
-          bucket.client().mkdir(path("mount"), 0755);
-          TestBucket bob = bucket.as(BOB, LAB);
-          mark(bob, "marked/", Attributes.NONE);
-          bob.put("a", "a/b", "emptied/x");
-          bob.delete("a/b");
-          bucket.put("mount/x");
-          bucket.delete("mount/x");
-          bucket.client().unlink(path("emptied/x"));
-          assertThat(bucket.access("marked")).isEqualTo("2755 502:900");
-          assertThat(bucket.tree())
-              .containsExactly(".s3o-a", "emptied/", "marked/", "marked/.s3o-", "mount/");
-          assertThat(bucket.keys("")).containsExactly("a", "marked/", "mount/");
         });
   }
 }

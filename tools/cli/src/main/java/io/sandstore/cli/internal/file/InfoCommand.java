@@ -97,7 +97,7 @@ public final class InfoCommand extends FileCommand {
             stat,
             readable ? Optional.of(data) : Optional.empty(),
             quotas(client, file, stat),
-            Attempts.get(() -> diagnostics.grants(file), Errno.EPROTO, Errno.EACCES),
+            Attempts.get(() -> diagnostics.grants(file), Errno.EACCES),
             Version.all(client, file));
     if (json) {
       Output.json(fields(info));
@@ -113,7 +113,7 @@ public final class InfoCommand extends FileCommand {
     List<Quota> found = new ArrayList<>(quotas.at(file));
     found.removeIf(quota -> quota.isOfUser() && quota.uid() != stat.uid());
     if (found.stream().noneMatch(Quota::isOfUser) && client.mayActForOthers()) {
-      Attempts.get(quotas::list, Errno.EPERM, Errno.EPROTO).orElse(List.of()).stream()
+      Attempts.get(quotas::list, Errno.EPERM).orElse(List.of()).stream()
           .filter(quota -> quota.isOfUser() && quota.uid() == stat.uid())
           .forEach(found::add);
     }
@@ -129,7 +129,7 @@ public final class InfoCommand extends FileCommand {
     lines("quota", info.quotas, InfoCommand::text);
     info.grants.ifPresentOrElse(
         grants -> lines("grant", grants, InfoCommand::text),
-        () -> line("grant", "not shown: the cluster runs an older release"));
+        () -> line("grant", "not shown: you may not list them"));
     lines("snapshot", info.snapshots, version -> version.time() + "  " + version.path());
   }
 

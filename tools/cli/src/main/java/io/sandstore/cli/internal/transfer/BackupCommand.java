@@ -62,11 +62,7 @@ public final class BackupCommand extends RepositoryCommand {
 
   @Mixin PruneOptions prune = new PruneOptions();
 
-  @Option(
-      names = "--large",
-      description =
-          "from feature level 11, like --release-snapshot; below it, allow a tree of more than about 100,000 "
-              + "files, which can pause other clients for seconds; not for memory profiles")
+  @Option(names = "--large", description = "like --release-snapshot")
   boolean large;
 
   @Option(
