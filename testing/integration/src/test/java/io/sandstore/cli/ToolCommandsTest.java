@@ -119,19 +119,6 @@ class ToolCommandsTest {
     assertThat(names("/")).doesNotContain("deep");
   }
 
-  @Test
-  void releasedTreeCopyCopiesIntoWithinAndOutOfTheCluster() throws Exception {
-    Path tree = Files.createDirectory(local.resolve("tree"));
-    Files.writeString(tree.resolve("file"), "content");
-    Files.createSymbolicLink(tree.resolve("link"), Path.of("file"));
-    TreeCopy copy = new TreeCopy(client, 2);
-    copy.put(TreeCopy.plan(tree), tree, "/a", null);
-    copy.copy(copy.plan("/a"), "/a", "/b", false, null);
-    assertThat(copy.plan("/b").bytes()).isEqualTo(7);
-    copy.get(copy.plan("/b"), "/b", local.resolve("back"), null);
-    assertThat(local.resolve("back/link")).isSymbolicLink().hasContent("content");
-  }
-
   // --- Patterns ---
 
   @Test
@@ -728,18 +715,6 @@ class ToolCommandsTest {
     assertThat(back.toFile().list()).containsExactly("link");
     assertThat(back.resolve("link")).hasContent("two");
     refused(ExitCode.USAGE, "pattern", "put", "--exclude=[z-a]", tree, "/bad");
-  }
-
-  @Test
-  void releasedTreeCopyCopiesOnlyTheItemsOfAnEditedPlan() throws Exception {
-    makeTree();
-    client.mkdirs("/edited/sub");
-    TreeCopy.Plan plan = TreeCopy.plan(local.resolve("tree"));
-    plan.directories().clear();
-    plan.files().removeIf(item -> item.path().equals("top"));
-    new TreeCopy(client, 2).put(plan, local.resolve("tree"), "/edited/", null);
-    assertThat(lines("find", "/edited"))
-        .containsExactly("/edited", "/edited/link", "/edited/sub", "/edited/sub/file");
   }
 
   @Test

@@ -1,12 +1,11 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.cli.TreeCopy;
-import io.sandstore.cli.TreeCopy.Item;
-import io.sandstore.cli.TreeCopy.Plan;
 import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.output.ExitCode;
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
+import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.transfer.CopyProgress;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -18,6 +17,7 @@ import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.text.internal.Text;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.Copier;
+import io.sandstore.trees.copy.CopyEntry;
 import io.sandstore.trees.copy.CopyOptions;
 import io.sandstore.trees.copy.CopyPlan;
 import io.sandstore.trees.copy.EntryFailures;
@@ -64,7 +64,7 @@ public final class DemoCommand implements Callable<Integer> {
   @Option(names = "--keep", description = "keep data and logs afterwards")
   boolean keep;
 
-  private final StringBuilder table = new StringBuilder();
+  private final Table table = new Table().gap(2).left("", 48).left("");
 
   @Override
   public Integer call() throws Exception {
@@ -75,19 +75,16 @@ public final class DemoCommand implements Callable<Integer> {
               .formatted(chosen.name()));
     }
     // Two copies, and the blocks that the kill leaves without a file.
-    long megabytes = Math.min(MEMORY_MB_MAX, 3 * (TreeCopy.plan(tree).bytes() >> 20));
+    long megabytes = Math.min(MEMORY_MB_MAX, 3 * (DemoTree.of(tree).bytes() >> 20));
     Map<String, String> environment = LocalNodes.environment(profile, megabytes);
     Path work = Files.createTempDirectory("sandstore-demo");
     LocalCluster cluster =
         LocalNodes.complete(new LocalCluster(work.resolve("cluster"), port, environment), profile);
     DemoDoors doors = new DemoDoors(cluster);
-    Thread cleaner = new Thread(() -> clean(cluster, doors, work));
-    Runtime.getRuntime().addShutdownHook(cleaner);
     boolean same;
-    try {
+    try (var _ = OnSignal.run(() -> clean(cluster, doors, work))) {
       same = run(cluster, doors, work);
     } finally {
-      Runtime.getRuntime().removeShutdownHook(cleaner);
       clean(cluster, doors, work);
     }
     System.out.println(
@@ -125,7 +122,7 @@ public final class DemoCommand implements Callable<Integer> {
       if (!SmokeCommand.run(client, false, Optional.empty())) {
         return false;
       }
-      Plan plan = TreeCopy.plan(tree);
+      DemoTree plan = DemoTree.of(tree);
       say("Copy %s: %d files, %s".formatted(tree, plan.files().size(), Text.bytes(plan.bytes())));
       try (ProgressBar bar = bar("put", plan)) {
         copy(client, Copier.Direction.UPLOAD, tree.toString(), "/first", bar);
@@ -153,7 +150,7 @@ public final class DemoCommand implements Callable<Integer> {
       }
     }
     System.out.println();
-    System.out.print(table);
+    table.print();
     return true;
   }
 
@@ -178,11 +175,11 @@ public final class DemoCommand implements Callable<Integer> {
     }
   }
 
-  private static ProgressBar bar(String title, Plan plan) {
+  private static ProgressBar bar(String title, DemoTree plan) {
     return new ProgressBar(System.out, title).of(plan.bytes(), plan.files().size());
   }
 
-  private void rate(String what, Plan plan, ProgressBar bar) {
+  private void rate(String what, DemoTree plan, ProgressBar bar) {
     row(what, "%.0f MB/s", plan.bytes() / 1e6 / bar.seconds());
   }
 
@@ -220,7 +217,7 @@ public final class DemoCommand implements Callable<Integer> {
         histogram.getValueAtPercentile(99) / 1e3);
   }
 
-  private boolean copyAndKill(LocalCluster cluster, SandstoreClient client, Plan plan)
+  private boolean copyAndKill(LocalCluster cluster, SandstoreClient client, DemoTree plan)
       throws Exception {
     AtomicReference<Exception> failure = new AtomicReference<>();
     ProgressBar bar = bar("put", plan);
@@ -263,13 +260,13 @@ public final class DemoCommand implements Callable<Integer> {
 
   interface Comparison {
     /** Describes how a file differs from its copy, or returns "". */
-    String difference(Item item) throws IOException;
+    String difference(CopyEntry item) throws IOException;
   }
 
   /** Compares every file of the tree with its copy, and prints the result after a label. */
   private boolean matches(String label, Comparison comparison) throws IOException {
-    List<Item> files = TreeCopy.plan(tree).files();
-    for (Item item : files) {
+    List<CopyEntry> files = DemoTree.of(tree).files();
+    for (CopyEntry item : files) {
       String problem;
       try {
         problem = comparison.difference(item);
@@ -285,7 +282,8 @@ public final class DemoCommand implements Callable<Integer> {
     return true;
   }
 
-  private String difference(SandstoreClient client, Item item, String root) throws IOException {
+  private String difference(SandstoreClient client, CopyEntry item, String root)
+      throws IOException {
     String path = ClusterFiles.join(root, item.path());
     if (client.lstat(path).isSymlink()) {
       return linkDifference(item, client.readlink(path));
@@ -296,7 +294,7 @@ public final class DemoCommand implements Callable<Integer> {
     }
   }
 
-  String difference(Item item, Path root) throws IOException {
+  String difference(CopyEntry item, Path root) throws IOException {
     Path copy = root.resolve(item.path());
     return item.linkTarget().isEmpty()
         ? differenceAt(Files.mismatch(tree.resolve(item.path()), copy))
@@ -307,7 +305,7 @@ public final class DemoCommand implements Callable<Integer> {
     return mismatch < 0 ? "" : "differs at byte " + mismatch;
   }
 
-  private static String linkDifference(Item item, String target) {
+  private static String linkDifference(CopyEntry item, String target) {
     return target.equals(item.linkTarget()) ? "" : "link target differs";
   }
 
@@ -316,8 +314,6 @@ public final class DemoCommand implements Callable<Integer> {
   }
 
   private void row(String what, String format, Object... values) {
-    table.append(
-        String.format(
-            Locale.ROOT, "  %-48s %s%n", what, String.format(Locale.ROOT, format, values)));
+    table.row(what, String.format(Locale.ROOT, format, values));
   }
 }

@@ -2,6 +2,7 @@ package io.sandstore.cli.internal.serve;
 
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Seeds;
+import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.client.ClientConfig;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalServer;
@@ -144,7 +145,7 @@ public final class S3Command implements Callable<Integer>, Seeds.Operands {
         String machine = URI.create("http://" + options.listen()).getHost();
         return ChildCommand.run(child(machine, gateway.port(), secret));
       }
-      Runtime.getRuntime().addShutdownHook(new Thread(() -> drain(gateway, accepting, disk)));
+      OnSignal.orExit(() -> drain(gateway, accepting, disk));
       String https = certificate.isPresent() ? " over HTTPS" : "";
       System.out.println(
           LocalServer.GATEWAY_READY

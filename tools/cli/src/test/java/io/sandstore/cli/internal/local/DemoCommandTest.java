@@ -2,7 +2,7 @@ package io.sandstore.cli.internal.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sandstore.cli.TreeCopy;
+import io.sandstore.trees.copy.CopyEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,7 +18,7 @@ class DemoCommandTest {
     Files.writeString(copy.resolve("file"), "abcXef");
     DemoCommand demo = new DemoCommand();
     demo.tree = tree;
-    TreeCopy.Item item = TreeCopy.plan(tree).files().getFirst();
+    CopyEntry item = DemoTree.of(tree).files().getFirst();
 
     assertThat(demo.difference(item, tree)).isEmpty();
     assertThat(demo.difference(item, copy)).isEqualTo("differs at byte 3");
