@@ -14,6 +14,9 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
+import io.sandstore.namespace.CommandLevels;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.namespace.Semantics;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Member;
 import java.io.IOException;
@@ -250,6 +253,27 @@ class ArchitectureTest {
         .mayOnlyBeAccessedByLayers("programs")
         .whereLayer("node")
         .mayOnlyBeAccessedByLayers("programs")
+        .check(all);
+  }
+
+  /** A test for the floor's own level is a branch for the levels below it. */
+  @Test
+  void onlyTheTablesOfLevelsNameThoseUpToTheFloor() {
+    List<String> old =
+        Stream.of(FeatureLevel.values())
+            .filter(FeatureLevel.FLOOR::includes)
+            .map(Enum::name)
+            .toList();
+    noClasses()
+        .that()
+        .doNotBelongToAnyOf(FeatureLevel.class, Semantics.class, CommandLevels.class)
+        .should()
+        .accessFieldWhere(
+            DescribedPredicate.describe(
+                "it is a feature level up to the floor",
+                access ->
+                    access.getTargetOwner().isEquivalentTo(FeatureLevel.class)
+                        && old.contains(access.getName())))
         .check(all);
   }
 
