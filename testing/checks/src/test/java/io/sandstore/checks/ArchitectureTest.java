@@ -190,6 +190,8 @@ class ArchitectureTest {
         .definedBy("io.sandstore.node..")
         .layer("client")
         .definedBy("io.sandstore.client..")
+        .layer("trees")
+        .definedBy("io.sandstore.trees..")
         .layer("measures")
         .definedBy("io.sandstore.bench..", "io.sandstore.devcluster..", "io.sandstore.testkit..")
         .layer("mount")
@@ -235,6 +237,8 @@ class ArchitectureTest {
         .mayOnlyAccessLayers("host", "rpc", "replication", "namespace", "config")
         .whereLayer("client")
         .mayOnlyAccessLayers("host", "rpc")
+        .whereLayer("trees")
+        .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("measures")
         .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("mount")
@@ -246,7 +250,7 @@ class ArchitectureTest {
         .whereLayer("csi")
         .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("backup")
-        .mayOnlyAccessLayers("host", "rpc", "client")
+        .mayOnlyAccessLayers("host", "rpc", "client", "trees")
         .whereLayer("s3")
         .mayOnlyAccessLayers("host", "rpc", "client", "backup")
         .whereLayer("s3")
@@ -457,6 +461,7 @@ class ArchitectureTest {
             "io.sandstore.cli..",
             "io.sandstore.mcp..",
             "io.sandstore.csi..",
+            "io.sandstore.trees..",
             "io.sandstore.backup..")
         .and()
         .haveNameNotMatching(
@@ -473,7 +478,11 @@ class ArchitectureTest {
   void clientLibraryCreatesLoggersThroughLogs() {
     noClasses()
         .that()
-        .resideInAnyPackage("io.sandstore.client..", "io.sandstore.rpc..", "io.sandstore.host..")
+        .resideInAnyPackage(
+            "io.sandstore.client..",
+            "io.sandstore.trees..",
+            "io.sandstore.rpc..",
+            "io.sandstore.host..")
         .and()
         .doNotHaveFullyQualifiedName("io.sandstore.host.Logs")
         .should()
@@ -512,6 +521,7 @@ class ArchitectureTest {
             "io.sandstore.node..",
             "io.sandstore.profile..",
             "io.sandstore.client..",
+            "io.sandstore.trees..",
             "io.sandstore.rpc..")
         .should()
         .callMethod(System.class, "nanoTime")
@@ -542,7 +552,7 @@ class ArchitectureTest {
   void filesAndSocketsComeThroughTheHost() {
     Pattern simulated =
         Pattern.compile(
-            "io\\.sandstore\\.(replication|raft|chain|namespace|block|node|config|profile|client|rpc)\\..*");
+            "io\\.sandstore\\.(replication|raft|chain|namespace|block|node|config|profile|client|trees|rpc)\\..*");
     Pattern direct =
         Pattern.compile(
             String.join(
@@ -571,12 +581,12 @@ class ArchitectureTest {
             "client.Identity",
             "client.nio.Principals",
             // The local side of a copy: the user's files, and lists of them that exceed the heap.
-            "client.internal.tree.LocalPartials",
-            "client.internal.tree.LocalSource",
-            "client.internal.tree.LocalTarget",
-            "client.internal.tree.LocalWalk",
-            "client.internal.tree.NameCollisions",
-            "client.internal.tree.Spool",
+            "trees.copy.LocalPartials",
+            "trees.copy.LocalSource",
+            "trees.copy.LocalTarget",
+            "trees.copy.LocalWalk",
+            "trees.copy.NameCollisions",
+            "trees.copy.Spool",
             // Maps a temporary local copy of a file.
             "client.nio.SandFileChannel",
             // Call Files with paths in the cluster.
@@ -588,7 +598,11 @@ class ArchitectureTest {
   void passesOverTheBytesOfBlocksAreCounted() {
     noClasses()
         .that()
-        .resideInAnyPackage("io.sandstore.block..", "io.sandstore.client..", "io.sandstore.rpc..")
+        .resideInAnyPackage(
+            "io.sandstore.block..",
+            "io.sandstore.client..",
+            "io.sandstore.trees..",
+            "io.sandstore.rpc..")
         .should()
         .dependOnClassesThat()
         .belongToAnyOf(CRC32C.class)
