@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -89,6 +90,50 @@ class ArchitectureTest {
       Pattern.compile(
           "(^|/)(target|node_modules)/|/raft\\.proto$|/io/sandstore/raft/|/Planted\\w+Test\\.java$"
               + "|/EtcdContender\\.java$|/kubernetes/control-plane\\.sh$|/ArchitectureTest\\.java$");
+
+  private static final String CLIENT_INTERNAL = "io.sandstore.client.internal.";
+
+  private static final Pattern FRONT_END =
+      Pattern.compile("io\\.sandstore\\.(cli|console|mcp|csi|s3|mount)\\..*");
+
+  /**
+   * The internal types of the client that front ends may use. For anything else they call the
+   * client's API, or the libraries {@code trees} and {@code workspaces}.
+   */
+  private static final List<String> OPEN_TO_FRONT_ENDS =
+      List.of(
+          // Expected errors, and paging.
+          "Attempts",
+          "Uninterrupted",
+          "DirectoryCursor",
+          // A client's parts, its cluster's level, and its successor in a long-running process.
+          "metadata.ClientParts",
+          "transport.ClusterLevel",
+          "ClusterTracker",
+          "session.HandoverState",
+          // The local files of a write-back mount.
+          "writeback.JournalFile",
+          "writeback.JournalContents",
+          // Trees: walk, change in batches, delete, and replace a file.
+          "tree.TreeWalk",
+          "tree.TreeEntry",
+          "tree.StepBatch",
+          "tree.TreeDelete",
+          "tree.SteppedDelete",
+          "tree.AtomicFile",
+          // Undo snapshots.
+          "tree.Protection",
+          "tree.AutomaticSnapshots",
+          "tree.SnapshotRestore",
+          // Merges of clones.
+          "merge.Promoter",
+          "merge.Landed",
+          "merge.IgnoreRules");
+
+  /** Captures the top-level type of an import. */
+  private static final Pattern IMPORT =
+      Pattern.compile(
+          "^import (?:static )?(io\\.sandstore(?:\\.[a-z0-9]+)+\\.[A-Z]\\w*)", Pattern.MULTILINE);
 
   private static JavaClasses all;
 
@@ -192,6 +237,16 @@ class ArchitectureTest {
         .definedBy("io.sandstore.client..")
         .layer("trees")
         .definedBy("io.sandstore.trees..")
+        .layer("trees")
+        .definedBy("io.sandstore.trees..")
+        .layer("workspaces")
+        .definedBy("io.sandstore.workspaces..")
+        .layer("web")
+        .definedBy("io.sandstore.web..")
+        .layer("console")
+        .definedBy("io.sandstore.console..")
+        .layer("manifests")
+        .definedBy("io.sandstore.manifests..")
         .layer("measures")
         .definedBy("io.sandstore.bench..", "io.sandstore.devcluster..", "io.sandstore.testkit..")
         .layer("mount")
@@ -239,22 +294,36 @@ class ArchitectureTest {
         .mayOnlyAccessLayers("host", "rpc")
         .whereLayer("trees")
         .mayOnlyAccessLayers("host", "rpc", "client")
-        .whereLayer("measures")
+        .whereLayer("trees")
         .mayOnlyAccessLayers("host", "rpc", "client")
+        .whereLayer("workspaces")
+        .mayOnlyAccessLayers("host", "rpc", "client", "trees")
+        .whereLayer("web")
+        .mayOnlyAccessLayers("host")
+        .whereLayer("console")
+        .mayOnlyAccessLayers("host", "rpc", "client", "trees", "workspaces", "s3", "web")
+        .whereLayer("console")
+        .mayOnlyBeAccessedByLayers("programs")
+        .whereLayer("manifests")
+        .mayOnlyAccessLayers("host", "replication", "config")
+        .whereLayer("manifests")
+        .mayOnlyBeAccessedByLayers("programs")
+        .whereLayer("measures")
+        .mayOnlyAccessLayers("host", "rpc", "client", "trees")
         .whereLayer("mount")
         .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("mount")
         .mayOnlyBeAccessedByLayers("programs")
         .whereLayer("mcp")
-        .mayOnlyAccessLayers("host", "rpc", "client")
+        .mayOnlyAccessLayers("host", "rpc", "client", "trees", "workspaces")
         .whereLayer("csi")
         .mayOnlyAccessLayers("host", "rpc", "client")
         .whereLayer("backup")
-        .mayOnlyAccessLayers("host", "rpc", "client", "trees")
+        .mayOnlyAccessLayers("host", "rpc", "client", "trees", "trees")
         .whereLayer("s3")
-        .mayOnlyAccessLayers("host", "rpc", "client", "backup")
+        .mayOnlyAccessLayers("host", "rpc", "client", "backup", "trees", "workspaces")
         .whereLayer("s3")
-        .mayOnlyBeAccessedByLayers("programs")
+        .mayOnlyBeAccessedByLayers("console", "programs")
         .whereLayer("node")
         .mayOnlyBeAccessedByLayers("programs")
         .check(all);
@@ -453,12 +522,86 @@ class ArchitectureTest {
         .check(all);
   }
 
+  /** Bytecode shows the types that calls return, and imports show those of inlined constants. */
+  @Test
+  void frontEndsUseExactlyTheListedInternalTypesOfTheClient() throws IOException {
+    Map<String, Set<String>> used = imports("main");
+    for (JavaClass type : all) {
+      Set<String> targets = used.computeIfAbsent(topLevel(type), _ -> new TreeSet<>());
+      type.getDirectDependenciesFromSelf()
+          .forEach(dependency -> targets.add(topLevel(dependency.getTargetClass())));
+    }
+    used.keySet().removeIf(type -> !FRONT_END.matcher(type).matches());
+    Map<String, Set<String>> users = new TreeMap<>();
+    used.forEach(
+        (user, targets) ->
+            targets.stream()
+                .filter(target -> target.startsWith(CLIENT_INTERNAL))
+                .map(target -> target.substring(CLIENT_INTERNAL.length()))
+                .forEach(target -> users.computeIfAbsent(target, _ -> new TreeSet<>()).add(user)));
+
+    List<String> unused = new ArrayList<>(OPEN_TO_FRONT_ENDS);
+    unused.removeAll(users.keySet());
+    OPEN_TO_FRONT_ENDS.forEach(users::remove);
+    assertThat(users).as("types that are not in the list, with their users").isEmpty();
+    assertThat(unused).as("entries that no front end uses").isEmpty();
+  }
+
+  @Test
+  void noTwoSourceFilesImportEachOther() throws IOException {
+    Map<String, Set<String>> imports = imports("main", "test");
+    List<String> pairs = new ArrayList<>();
+    imports.forEach(
+        (type, targets) ->
+            targets.stream()
+                .filter(target -> type.compareTo(target) < 0)
+                .filter(target -> imports.getOrDefault(target, Set.of()).contains(type))
+                .forEach(target -> pairs.add(type + " and " + target)));
+    assertThat(imports).containsKeys("io.sandstore.cli.Main", getClass().getName());
+    assertThat(pairs).isEmpty();
+  }
+
+  /** Returns the types of Sand Store that each source file imports, by the file's own type. */
+  private static Map<String, Set<String>> imports(String... sourceSets) throws IOException {
+    List<Path> modules = new ArrayList<>(List.of(ROOT.resolve("deploy")));
+    for (String group : GROUPS.keySet()) {
+      modules.addAll(modules(group));
+    }
+    Map<String, Set<String>> imports = new TreeMap<>();
+    for (Path module : modules) {
+      for (String sourceSet : sourceSets) {
+        Path sources = module.resolve("src", sourceSet, "java");
+        for (Path file : javaFiles(sources)) {
+          String type = sources.relativize(file).toString().replace(".java", "").replace('/', '.');
+          Set<String> targets = imports.computeIfAbsent(type, _ -> new TreeSet<>());
+          IMPORT.matcher(Files.readString(file)).results().forEach(m -> targets.add(m.group(1)));
+        }
+      }
+    }
+    return imports;
+  }
+
+  private static List<Path> javaFiles(Path directory) throws IOException {
+    if (!Files.exists(directory)) {
+      return List.of();
+    }
+    try (Stream<Path> files = Files.walk(directory)) {
+      return files.filter(file -> file.toString().endsWith(".java")).toList();
+    }
+  }
+
+  private static String topLevel(JavaClass type) {
+    return type.getBaseComponentType().getName().replaceFirst("\\$.*", "");
+  }
+
   @Test
   void frontEndsListOnlySingleDirectoriesWithoutTreeWalk() {
     noClasses()
         .that()
         .resideInAnyPackage(
             "io.sandstore.cli..",
+            "io.sandstore.console..",
+            "io.sandstore.workspaces..",
             "io.sandstore.mcp..",
             "io.sandstore.csi..",
             "io.sandstore.trees..",
