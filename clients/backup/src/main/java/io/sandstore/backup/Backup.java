@@ -1,5 +1,6 @@
 package io.sandstore.backup;
 
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.internal.write.BackupRun;
 import io.sandstore.backup.internal.write.BackupSource;
 import io.sandstore.client.SandstoreClient;
@@ -130,7 +131,7 @@ public final class Backup {
     Outages outages = new Outages(client, outageLimit, notices::accept);
     BackupRun.Settings ofRun =
         new BackupRun.Settings(
-            settings.parallel,
+            new Parallel(client.parts().host().threads(), settings.parallel),
             settings.packBytes,
             settings.large,
             settings.anew,

@@ -1,5 +1,7 @@
 package io.sandstore.backup;
 
+import io.sandstore.host.jvm.JvmThreads;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
@@ -61,7 +63,7 @@ public final class Backups {
     List<Summary> all = new ArrayList<>();
     catalog.readEach(
         catalog.names(),
-        parallel,
+        new Parallel(new JvmThreads(), parallel),
         damage,
         (name, manifest) -> {
           if (manifest.isPresent()) {

@@ -1,6 +1,7 @@
 package io.sandstore.backup;
 
-import io.sandstore.backup.internal.Parallel;
+import io.sandstore.host.jvm.JvmThreads;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Manifest;
 import io.sandstore.backup.internal.format.PrunedPlace;
@@ -63,7 +64,7 @@ public final class Prune {
   private final BackupPlace repository;
   private final InstantSource clock;
   private final RandomGenerator random;
-  private final int parallel;
+  private final Parallel parallel;
 
   public Prune(BackupPlace repository, InstantSource clock, RandomGenerator random) {
     this(repository, clock, random, 1);
@@ -76,7 +77,7 @@ public final class Prune {
     this.repository = repository;
     this.clock = clock;
     this.random = random;
-    this.parallel = parallel;
+    this.parallel = new Parallel(new JvmThreads(), parallel);
   }
 
   /**
@@ -107,8 +108,7 @@ public final class Prune {
         Sweep sweep =
             new Sweep(place, used, lock, dryRun, assumeIdle, random, parallel, warnings::add);
         if (!dryRun) {
-          Parallel.untilFailure(
-              parallel, names(decisions, false), name -> Catalog.remove(place, name));
+          parallel.untilFailure(names(decisions, false), name -> Catalog.remove(place, name));
         }
         boolean complete = writer.isEmpty() && sweep.run();
         if (!complete) {

@@ -1,12 +1,12 @@
 package io.sandstore.console;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.trees.ClusterFiles;
-import io.sandstore.trees.RequestPipeline;
 import io.sandstore.trees.SubtreeCopies;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.ListedCopy;
@@ -98,7 +98,7 @@ record CopySearch(SandstoreClient client) {
 
   private List<WorkspaceInfo> describeAll(Collection<String> paths) throws IOException {
     List<WorkspaceInfo> entries = new ArrayList<>();
-    RequestPipeline<Optional<WorkspaceInfo>> requests = pipeline(entries);
+    OrderedTasks<Optional<WorkspaceInfo>> requests = pipeline(entries);
     for (String path : paths) {
       requests.add(() -> describe(path));
     }
@@ -124,7 +124,7 @@ record CopySearch(SandstoreClient client) {
 
   private <T> Found<T> scan(String top, int depth, Examination<T> examine) throws IOException {
     List<T> entries = new ArrayList<>();
-    RequestPipeline<Optional<T>> requests = pipeline(entries);
+    OrderedTasks<Optional<T>> requests = pipeline(entries);
     Scan.Visitor collect =
         (path, entry) -> {
           if (entry.stat().isDirectory()) {
@@ -137,8 +137,8 @@ record CopySearch(SandstoreClient client) {
     return new Found<>(entries, scan, depth);
   }
 
-  private <T> RequestPipeline<Optional<T>> pipeline(List<T> results) {
-    return new RequestPipeline<>(client.parts().host(), found -> found.ifPresent(results::add));
+  private <T> OrderedTasks<Optional<T>> pipeline(List<T> results) {
+    return OrderedTasks.ofRequests(client.parts().host(), found -> found.ifPresent(results::add));
   }
 
   private static <T> Optional<T> ifReachable(Uninterrupted.Action<T> request) throws IOException {

@@ -1,7 +1,8 @@
 package io.sandstore.s3;
 
+import io.sandstore.host.jvm.JvmThreads;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.Progress;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.origin.OriginBucket;
@@ -43,7 +44,7 @@ public final class BucketImport {
 
   private final OriginBucket origin;
   private final OriginDirectory target;
-  private final int parallel;
+  private final Parallel parallel;
   private final Progress progress;
   private final Consumer<String> failures;
   private final LongAdder copied = new LongAdder();
@@ -71,7 +72,7 @@ public final class BucketImport {
     ObjectStore store = new ObjectStore(client, directory.substring(0, slash), directory);
     this.origin = origin.remote;
     this.target = new OriginDirectory(origin.remote, store, directory.substring(slash + 1));
-    this.parallel = parallel;
+    this.parallel = new Parallel(new JvmThreads(), parallel);
     this.progress = progress;
     this.failures = failures;
   }
@@ -87,9 +88,7 @@ public final class BucketImport {
     forEachPage(
         prefix,
         objects ->
-            Parallel.forEach(
-                parallel,
-                objects,
+            parallel.forEach(objects,
                 object -> copy(attached, object.key(), Optional.of(object.etag()))));
     return report();
   }
@@ -97,9 +96,7 @@ public final class BucketImport {
   public Report copyKeys(List<String> keys) throws IOException, InterruptedException {
     boolean attached = begin(0, keys.size());
     for (int from = 0; from < keys.size(); from += PAGE_KEYS) {
-      Parallel.forEach(
-          parallel,
-          keys.subList(from, Math.min(from + PAGE_KEYS, keys.size())),
+      parallel.forEach(keys.subList(from, Math.min(from + PAGE_KEYS, keys.size())),
           key -> copy(attached, key, Optional.empty()));
     }
     return report();

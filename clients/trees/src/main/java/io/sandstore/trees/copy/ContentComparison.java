@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.host.internal.FileBytes;
 import io.sandstore.trees.write.FileBatches;
 import java.io.IOException;
@@ -16,14 +17,14 @@ record ContentComparison(CopyContext context, CopySource source, CopySource targ
   @Override
   public Set<String> equalAmong(List<CopyStep> files) throws IOException {
     Set<String> equal = ConcurrentHashMap.newKeySet();
-    try (Workers workers = context.workers()) {
+    try (TaskGroup workers = context.workers()) {
       FileBatches<CopyStep> batches =
-          new FileBatches<>(batch -> workers.startBatch(() -> compare(batch, equal)));
+          new FileBatches<>(batch -> workers.start(context.batchWeight(), () -> compare(batch, equal)));
       for (CopyStep file : files) {
         if (file.stat().size() <= FileBatches.BYTES_MAX) {
           batches.add(file, file.stat().size());
         } else {
-          workers.start(Workers.STREAM, () -> compareAlone(file, equal));
+          workers.start(CopyContext.STREAM_WEIGHT, () -> compareAlone(file, equal));
         }
       }
       batches.flush();

@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Outages;
 import java.io.IOException;
@@ -14,10 +15,22 @@ record CopyContext(
     Outages outages,
     TemporaryFiles temporaries) {
 
+  /** The weight of a streamed file among the {@link #workers}. */
+  static final int STREAM_WEIGHT = 8;
+
+  /** Each takes up to 8 MiB of memory. */
+  private static final int BATCHES_MAX = 8;
+
   private static final int PASSES_MAX = 3;
 
-  Workers workers() {
-    return new Workers(client.parts().host(), options.parallel);
+  /** Returns a group that runs as many streams as the option {@code parallel} allows. */
+  TaskGroup workers() {
+    return new TaskGroup(client.parts().host(), options.parallel * STREAM_WEIGHT);
+  }
+
+  /** Returns the weight of a batch of small files among the {@link #workers}. */
+  int batchWeight() {
+    return Math.max(STREAM_WEIGHT, options.parallel * STREAM_WEIGHT / BATCHES_MAX);
   }
 
   /**

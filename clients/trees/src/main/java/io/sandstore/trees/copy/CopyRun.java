@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
@@ -67,11 +68,11 @@ final class CopyRun {
 
   private void copyFiles() throws IOException {
     Spool.Cursor<CopyStep> files = plan.steps(plan.contents);
-    try (Workers workers = context.workers()) {
+    try (TaskGroup workers = context.workers()) {
       FileBatches<CopyStep> batches =
           new FileBatches<>(
               batch ->
-                  workers.startBatch(
+                  workers.start(context.batchWeight(), 
                       () -> rejected.addAll(target.writeBatch(batch, this::awaitDirectories))));
       for (CopyStep file = files.next();
           file != null && !creation.isCompletedExceptionally();
@@ -87,23 +88,23 @@ final class CopyRun {
     }
   }
 
-  private void drain(FileBatches<CopyStep> batches, Workers workers) throws IOException {
+  private void drain(FileBatches<CopyStep> batches, TaskGroup workers) throws IOException {
     batches.flush();
     workers.awaitAll();
     startRejected(workers);
     workers.awaitAll();
   }
 
-  private void startRejected(Workers workers) throws IOException {
+  private void startRejected(TaskGroup workers) throws IOException {
     while (!rejected.isEmpty()) {
       start(rejected.remove(), workers);
     }
   }
 
   /** Copies that move no data run 64 at a time by default, and at most 256. */
-  private void start(CopyStep file, Workers workers) throws IOException {
+  private void start(CopyStep file, TaskGroup workers) throws IOException {
     awaitDirectories();
-    int weight = sharesBlocks ? Math.ceilDiv(context.options().parallel, 32) : Workers.STREAM;
+    int weight = sharesBlocks ? Math.ceilDiv(context.options().parallel, 32) : CopyContext.STREAM_WEIGHT;
     if (!plan.isDropped(file.to())) {
       workers.start(weight, () -> context.failures().attempt(file.from(), () -> copy(file)));
     }

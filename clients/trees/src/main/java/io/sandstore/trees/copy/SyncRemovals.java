@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.DeletionCheck;
 import io.sandstore.client.internal.tree.NamedEntry;
@@ -36,7 +37,7 @@ final class SyncRemovals {
 
   void prepare() throws IOException {
     Set<String> tops = new LinkedHashSet<>();
-    try (Workers workers = context.workers()) {
+    try (TaskGroup workers = context.workers()) {
       for (Spool<CopyStep> phase : List.of(plan.inTheWay, plan.surplus)) {
         plan.steps(phase)
             .forEach(
@@ -45,7 +46,7 @@ final class SyncRemovals {
                     tops.add(step.root().to());
                   }
                   if (step.kind() == CopyStep.Kind.REMOVE_TREE) {
-                    workers.start(Workers.STREAM, () -> checkOrDrop(step));
+                    workers.start(CopyContext.STREAM_WEIGHT, () -> checkOrDrop(step));
                   }
                 });
       }
@@ -76,13 +77,13 @@ final class SyncRemovals {
 
   void remove(Spool.Cursor<CopyStep> steps) throws IOException {
     StepBatch batch = new StepBatch(client.parts());
-    try (Workers workers = context.workers()) {
+    try (TaskGroup workers = context.workers()) {
       steps.forEach(step -> remove(step, batch, workers));
       outages.run(batch::flush);
     }
   }
 
-  private void remove(CopyStep step, StepBatch batch, Workers workers) throws IOException {
+  private void remove(CopyStep step, StepBatch batch, TaskGroup workers) throws IOException {
     if (step.kind() == CopyStep.Kind.IN_TREE) {
       return;
     }
@@ -92,7 +93,7 @@ final class SyncRemovals {
       remove(entry, protection, batch);
     } else if (step.kind() == CopyStep.Kind.REMOVE_TREE) {
       workers.start(
-          Workers.STREAM,
+          CopyContext.STREAM_WEIGHT,
           () -> remove(entry, Protection.none(client), new StepBatch(client.parts())));
     } else {
       outages.run(

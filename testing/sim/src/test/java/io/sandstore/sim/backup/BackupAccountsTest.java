@@ -40,13 +40,13 @@ class BackupAccountsTest {
   private Backup.Report backup(SandstoreClient client, Backup.Option... options) throws Exception {
     InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(place.puts));
     return new Backup(
-            client, place, new Backup.Settings(1, 1000, false, false, clock, new Random(1)))
+            client, place, new Backup.Settings(BackupTest.PARALLEL, 1000, false, false, clock, new Random(1)))
         .run("/data", Set.of(options), Progress.NONE);
   }
 
   private Restore.Report restore(SandstoreClient client, Restore.Option... options)
       throws Exception {
-    return new Restore(client, place, 1).run("", "/back", Set.of(options), Progress.NONE);
+    return new Restore(client, place, BackupTest.PARALLEL).run("", "/back", Set.of(options), Progress.NONE);
   }
 
   private static Account.User.Builder user() {
@@ -285,7 +285,7 @@ class BackupAccountsTest {
           client.xattrs("/data/sub").set(mark, "ttl=86400".getBytes(UTF_8));
           store(client, "/data/sub/f", 0, 0, 0644);
           backup(client);
-          Restore restore = new Restore(client, place, 1);
+          Restore restore = new Restore(client, place, BackupTest.PARALLEL);
           client.mkdir("/public", 0755);
           restore.runPath("", "sub", "/public", false, Progress.NONE).requireComplete();
           assertThat(access(client, "/public/sub")).isEqualTo("0:0 700");

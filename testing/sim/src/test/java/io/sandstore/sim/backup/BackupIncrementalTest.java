@@ -51,7 +51,7 @@ public class BackupIncrementalTest {
   private Backup.Report backup(SandstoreClient client, Backup.Option... options) throws Exception {
     InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
     return new Backup(
-            client, place, new Backup.Settings(1, 1 << 20, false, false, clock, new Random(1)))
+            client, place, new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1)))
         .run("/d", withKeptSnapshot(options), Progress.NONE);
   }
 
@@ -229,7 +229,7 @@ public class BackupIncrementalTest {
         (host, client) -> {
           client.mkdir("/d", 0755);
           var settings =
-              new Backup.Settings(1, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
+              new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
           new Backup(client, place, settings).run("/d", Progress.NONE);
           assertThat(snapshots(client)).isEmpty();
           client.rmdir("/d");
@@ -288,7 +288,7 @@ public class BackupIncrementalTest {
               afterListing(() -> new Snapshots(client).delete("/d", snapshots(client).getLast()));
           InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
           Backup.Settings settings =
-              new Backup.Settings(1, 1000, false, false, clock, new Random(1));
+              new Backup.Settings(BackupTest.PARALLEL, 1000, false, false, clock, new Random(1));
           assertThatThrownBy(() -> new Backup(client, place, settings).run("/d", deleting))
               .hasMessageContaining("its snapshot was removed");
           assertThat(Backups.list(place)).hasSize(1);
@@ -323,7 +323,7 @@ public class BackupIncrementalTest {
           backup(client);
           place.files.get(place.list("packs").firstKey())[5] ^= 1;
           InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
-          new Backup(client, place, new Backup.Settings(1, 99, false, true, clock, new Random(1)))
+          new Backup(client, place, new Backup.Settings(BackupTest.PARALLEL, 99, false, true, clock, new Random(1)))
               .run("/d", Progress.NONE);
           client.rename("/d/a", "/d/moved");
           assertThat(backup(client, Backup.Option.RELEASE_SNAPSHOT).done().bytes()).isZero();
@@ -396,7 +396,7 @@ public class BackupIncrementalTest {
           new Snapshots(client).create("/d", "monday");
           write(client, "/d/a/f", "new");
           InstantSource clock = InstantSource.fixed(Instant.EPOCH);
-          new Backup(client, place, new Backup.Settings(1, 99, false, false, clock, new Random(1)))
+          new Backup(client, place, new Backup.Settings(BackupTest.PARALLEL, 99, false, false, clock, new Random(1)))
               .run("/d/.snapshots/monday/a", Progress.NONE);
           new Restore(client, place, BackupTest.PARALLEL)
               .run("", "/back", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)
@@ -483,7 +483,7 @@ public class BackupIncrementalTest {
                   });
           InstantSource clock = InstantSource.fixed(Instant.EPOCH);
           Backup.Settings settings =
-              new Backup.Settings(1, 1000, false, false, clock, new Random(1));
+              new Backup.Settings(BackupTest.PARALLEL, 1000, false, false, clock, new Random(1));
           Backup.Report report = new Backup(client, place, settings).run("/d", Set.of(), changing);
           assertThat(report.incomplete()).isEmpty();
           assertThat(report.warnings()).singleElement().asString().contains("live tree");

@@ -123,7 +123,7 @@ public class BackupTest {
   private Backup.Done backup(SandstoreClient client, String path) throws Exception {
     InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
     Backup.Settings settings =
-        new Backup.Settings(1, PACK_BYTES, false, false, clock, new Random(1));
+        new Backup.Settings(PARALLEL, PACK_BYTES, false, false, clock, new Random(1));
     return new Backup(client, place, settings).run(path, Progress.NONE);
   }
 

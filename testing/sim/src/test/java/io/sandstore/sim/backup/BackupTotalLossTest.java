@@ -54,7 +54,7 @@ class BackupTotalLossTest {
   private List<String> backup(SandstoreClient client, String source, Backup.Option... options)
       throws Exception {
     InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(place.puts));
-    var settings = new Backup.Settings(1, 1 << 20, false, false, clock, new Random(1));
+    var settings = new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1));
     return new Backup(client, place, settings)
         .run(source, Set.of(options), Progress.NONE)
         .warnings();
@@ -63,7 +63,7 @@ class BackupTotalLossTest {
   private List<String> restore(SandstoreClient client, String target, Restore.Option... options)
       throws Exception {
     Restore.Report report =
-        new Restore(client, place, 1).run("", target, Set.of(options), Progress.NONE);
+        new Restore(client, place, BackupTest.PARALLEL).run("", target, Set.of(options), Progress.NONE);
     report.requireComplete();
     return report.warnings();
   }
@@ -216,7 +216,7 @@ class BackupTotalLossTest {
         });
     Simulated.cluster(
         (host, client) -> {
-          Restore restore = new Restore(client, place, 1);
+          Restore restore = new Restore(client, place, BackupTest.PARALLEL);
           var warnings = restore.runPath("", "data/home", "/to", false, Progress.NONE).warnings();
           assertThat(schedules(client)).containsExactly("/to/home 0 PT2H PT24H");
           assertReported(warnings, "/to/home: ", "uid 501");

@@ -38,14 +38,14 @@ class BatchRestoreTest {
     return new Backup(
             cluster.client,
             place,
-            new Backup.Settings(1, 1 << 20, false, false, clock, new Random(1)))
+            new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1)))
         .run("/d", Set.of(options), Progress.NONE)
         .done();
   }
 
   private void restore(boolean overwrite) throws Exception {
     cluster.requests.clear();
-    new Restore(cluster.client, place, 1).run("", "/back", overwrite, Progress.NONE);
+    new Restore(cluster.client, place, BackupTest.PARALLEL).run("", "/back", overwrite, Progress.NONE);
   }
 
   private void assertRestored() throws Exception {
@@ -149,7 +149,7 @@ class BatchRestoreTest {
             cluster.client.symlink("target", "/d/" + changes + "-link");
             cluster.client.unlink("/d/" + (899 - changes));
             assertThat(backup(Backup.Option.KEEP_SNAPSHOT).bytes()).isEqualTo(10L * changes);
-            new Restore(cluster.client, place, 1).run("", "/b" + changes, false, Progress.NONE);
+            new Restore(cluster.client, place, BackupTest.PARALLEL).run("", "/b" + changes, false, Progress.NONE);
             assertThat(all(cluster.client, "/b" + changes)).isEqualTo(all(cluster.client, "/d"));
           }
         });

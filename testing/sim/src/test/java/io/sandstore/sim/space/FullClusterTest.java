@@ -1,5 +1,6 @@
 package io.sandstore.sim.space;
 
+import io.sandstore.sim.backup.BackupTest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -199,7 +200,7 @@ class FullClusterTest {
 
   private void backUp(Path repository, Random random) throws IOException, InterruptedException {
     InstantSource clock = InstantSource.fixed(Instant.EPOCH);
-    var settings = new Backup.Settings(1, 1 << 20, false, false, clock, random);
+    var settings = new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, random);
     new Backup(client, new BackupDirectory(repository), settings)
         .run("/q", Set.of(Backup.Option.KEEP_SNAPSHOT), Progress.NONE);
   }

@@ -299,7 +299,7 @@ class TreeDeleteTest extends WriteBackFixture {
           fill(ann, 1, 1);
           var settings =
               new Backup.Settings(
-                  1,
+                  BackupTest.PARALLEL,
                   1 << 20,
                   false,
                   false,

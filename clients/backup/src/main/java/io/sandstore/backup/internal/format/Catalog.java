@@ -1,11 +1,11 @@
 package io.sandstore.backup.internal.format;
 
+import io.sandstore.task.internal.Parallel;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.EncryptedPlace;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.Errno;
@@ -194,14 +194,12 @@ public final class Catalog {
   /** Overlaps calls of {@link #tryRead}, and reports them in order on the caller's thread. */
   public void readEach(
       Iterable<String> backups,
-      int parallel,
+      Parallel parallel,
       Consumer<String> damage,
       Parallel.Results<String, Optional<Manifest>> results)
       throws IOException, InterruptedException {
     long largest = trees.values().stream().mapToLong(Long::longValue).reduce(1, Math::max);
-    Parallel.inOrder(
-        Math.clamp(READ_AHEAD_BYTES / largest, 1, parallel),
-        backups,
+    parallel.atMost(READ_AHEAD_BYTES / largest).inOrder(backups,
         name -> {
           List<String> defects = new ArrayList<>();
           return new Loaded(tryRead(name, defects::add), defects);

@@ -1,8 +1,8 @@
 package io.sandstore.backup.internal.format;
 
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.collection.internal.LruMap;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupPack;
@@ -139,7 +139,7 @@ public final class PrunedPlace implements BackupPlace {
    * @throws DamagedBackupException if one of them is corrupt; nothing is stored then
    */
   public void putCopy(
-      String file, Copy newest, BackupPack index, RandomGenerator random, int parallel)
+      String file, Copy newest, BackupPack index, RandomGenerator random, Parallel parallel)
       throws IOException, InterruptedException {
     byte[] footer = BackupFiles.end(index);
     int generation = newest.generation + 1;
@@ -159,9 +159,7 @@ public final class PrunedPlace implements BackupPlace {
     SuspectPacks reader = new SuspectPacks(this);
     List<StoredRange> ranges =
         index.getBlocksList().stream().map(block -> StoredRange.of(file, block)).toList();
-    Parallel.inOrder(
-        Math.min(parallel, BackupFiles.LARGE_READS_MAX),
-        SuspectPacks.spans(ranges),
+    parallel.atMost(BackupFiles.LARGE_READS_MAX).inOrder(SuspectPacks.spans(ranges),
         reader::readSpan,
         (span, intact) -> {
           for (StoredRange range : span) {

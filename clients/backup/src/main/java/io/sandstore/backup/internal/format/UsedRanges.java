@@ -1,9 +1,9 @@
 package io.sandstore.backup.internal.format;
 
+import io.sandstore.task.internal.Parallel;
 import static io.sandstore.backup.internal.ScratchTable.pair;
 
 import io.sandstore.backup.DamagedBackupException;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupFile;
@@ -23,7 +23,7 @@ public final class UsedRanges implements AutoCloseable {
 
   private final PrunedPlace place;
   private final SuspectPacks pages;
-  private final int parallel;
+  private final Parallel parallel;
   private final NavigableMap<String, List<PrunedPlace.Copy>> packs;
   private final ScratchTable ranges = new ScratchTable(0);
   private final Map<String, Integer> numbers = new HashMap<>();
@@ -35,10 +35,10 @@ public final class UsedRanges implements AutoCloseable {
   private final Set<String> indexed = new HashSet<>();
 
   /** Lists the packs, so call it after listing the manifests. */
-  public UsedRanges(PrunedPlace place, int parallel) throws IOException {
+  public UsedRanges(PrunedPlace place, Parallel parallel) throws IOException {
     this.place = place;
     this.pages = new SuspectPacks(place);
-    this.parallel = Math.min(parallel, BackupFiles.LARGE_READS_MAX);
+    this.parallel = parallel.atMost(BackupFiles.LARGE_READS_MAX);
     this.packs = place.copies(BackupFiles.PACKS);
   }
 
@@ -63,9 +63,7 @@ public final class UsedRanges implements AutoCloseable {
         unread.put(file.getName(), copies.getFirst());
       }
     }
-    Parallel.inOrder(
-        parallel,
-        unread.entrySet(),
+    parallel.inOrder(unread.entrySet(),
         pack -> tryIndex(pack.getValue()),
         (pack, index) -> {
           if (index.isPresent()) {

@@ -1,7 +1,7 @@
 package io.sandstore.backup.internal.prune;
 
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.DamagedBackupException;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.format.BackupFiles;
 import io.sandstore.backup.internal.format.PrunedPlace;
 import io.sandstore.backup.internal.format.PrunedPlace.Copy;
@@ -39,7 +39,7 @@ public final class Sweep {
   private final boolean dryRun;
   private final boolean assumeIdle;
   private final RandomGenerator random;
-  private final int parallel;
+  private final Parallel parallel;
   private final Consumer<String> warnings;
 
   /** The files of each name. A page file and its spare change under one claim. */
@@ -79,7 +79,7 @@ public final class Sweep {
       boolean dryRun,
       boolean assumeIdle,
       RandomGenerator random,
-      int parallel,
+      Parallel parallel,
       Consumer<String> warnings)
       throws IOException {
     this.place = place;
@@ -136,10 +136,10 @@ public final class Sweep {
         sparse.add(group.stream().filter(this::isSparse).toList());
       }
     }
-    int indexReads = Math.min(parallel, BackupFiles.LARGE_READS_MAX);
-    Parallel.untilFailure(hasUnlockedFiles ? indexReads : parallel, deletions, this::carryOut);
+    Parallel indexReads = parallel.atMost(BackupFiles.LARGE_READS_MAX);
+    (hasUnlockedFiles ? indexReads : parallel).untilFailure(deletions, this::carryOut);
     sparse.sort(Comparator.comparingLong(group -> used.bytesIn(group.getFirst().file)));
-    Parallel.inOrder(indexReads, sparse, this::readIndexes, this::shrink);
+    indexReads.inOrder(sparse, this::readIndexes, this::shrink);
     if (!dryRun && !revoked) {
       deleteMarkersOfMissingFiles();
     }

@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.EncryptedPlace;
@@ -49,7 +50,7 @@ public final class BackupRun {
 
   /** The settings and options of one backup, with the meanings that {@code Backup} documents. */
   public record Settings(
-      int parallel,
+      Parallel parallel,
       int packBytes,
       boolean large,
       boolean anew,

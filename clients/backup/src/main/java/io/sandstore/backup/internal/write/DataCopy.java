@@ -1,7 +1,7 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.Progress;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.PathSample;
 import io.sandstore.backup.internal.format.StoredRange;
@@ -56,7 +56,7 @@ final class DataCopy {
   private final PackWriter packs;
   private final BlockSource firstAttempt;
   private final BlockSource laterAttempts;
-  private final int parallel;
+  private final Parallel parallel;
   private final Progress progress;
   private PathSample incomplete = new PathSample(REPORTED_PATHS_MAX);
   private PathSample salvaged = new PathSample(REPORTED_PATHS_MAX);
@@ -77,7 +77,7 @@ final class DataCopy {
       ReusableRanges reusable,
       PackWriter packs,
       boolean verify,
-      int parallel,
+      Parallel parallel,
       Progress progress) {
     this.source = source;
     this.reusable = reusable;
@@ -189,9 +189,7 @@ final class DataCopy {
   private void store(List<File> files, Map<Long, LiveBlock> blocks, BlockSource from, Progress to)
       throws IOException, InterruptedException {
     Map<Long, List<BlockSource.Decision>> results = new HashMap<>();
-    Parallel.inOrder(
-        parallel,
-        blocks.values(),
+    parallel.inOrder(blocks.values(),
         block -> source.read(() -> from.decide(block)),
         (block, decisions) -> {
           results.put(block.sample().getBlock(), write(block, decisions));

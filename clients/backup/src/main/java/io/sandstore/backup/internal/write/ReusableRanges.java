@@ -1,10 +1,10 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.task.internal.Parallel;
 import static io.sandstore.backup.internal.ScratchTable.high;
 import static io.sandstore.backup.internal.ScratchTable.pair;
 
 import io.sandstore.backup.BackupPlace;
-import io.sandstore.backup.internal.Parallel;
 import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.backup.internal.format.BackupFiles;
 import io.sandstore.backup.internal.format.Bounds;
@@ -78,7 +78,7 @@ final class ReusableRanges implements AutoCloseable {
    * @param suspect selects the packs to avoid, in addition to those that are known as suspect
    */
   synchronized void addPacks(
-      Map<String, Long> present, List<BackupFile> known, Predicate<String> suspect, int parallel)
+      Map<String, Long> present, List<BackupFile> known, Predicate<String> suspect, Parallel parallel)
       throws IOException, InterruptedException {
     for (BackupFile pack : known) {
       if (present.getOrDefault(pack.getName(), -1L) == pack.getSize()) {
@@ -89,9 +89,7 @@ final class ReusableRanges implements AutoCloseable {
     unread.sort(Comparator.comparingLong(BackupFile::getLastBlock).reversed());
     Map<String, Long> unknown = new TreeMap<>(present);
     unknown.keySet().removeAll(packs.keySet());
-    Parallel.inOrder(
-        Math.min(parallel, BackupFiles.LARGE_READS_MAX),
-        unknown.entrySet(),
+    parallel.atMost(BackupFiles.LARGE_READS_MAX).inOrder(unknown.entrySet(),
         pack -> BackupFiles.tryPack(place, pack.getKey(), pack.getValue()),
         (pack, index) -> addIndex(pack.getKey(), pack.getValue(), index.orElse(null)));
     packs.replaceAll(

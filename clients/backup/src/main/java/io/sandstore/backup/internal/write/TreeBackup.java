@@ -1,8 +1,9 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.task.internal.TaskGroup;
+import io.sandstore.task.internal.Parallel;
 import com.google.protobuf.ByteString;
 import io.sandstore.backup.DamagedBackupException;
-import io.sandstore.backup.internal.Background;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.PageReader;
 import io.sandstore.backup.internal.format.SuspectPacks;
@@ -69,7 +70,7 @@ final class TreeBackup {
   private final SuspectPacks repository;
   private final DataCopy data;
   private final PackWriter pageFiles;
-  private final int parallel;
+  private final Parallel parallel;
   private List<Step> window = new ArrayList<>();
   private long weight;
   private long since;
@@ -79,7 +80,7 @@ final class TreeBackup {
       SuspectPacks repository,
       DataCopy data,
       PackWriter pageFiles,
-      int parallel) {
+      Parallel parallel) {
     this.source = source;
     this.repository = repository;
     this.data = data;
@@ -93,7 +94,7 @@ final class TreeBackup {
     DirectoryEntry root = source.read(source.reader()::root);
     Directory top = new Directory(path, root, base == null ? null : base.root, null);
     ArrayDeque<Directory> open = new ArrayDeque<>(List.of(top));
-    try (Background background = new Background(parallel)) {
+    try (TaskGroup background = parallel.background()) {
       while (!open.isEmpty()) {
         visitNext(open);
         if (window.size() >= WINDOW_ENTRIES || weight >= WINDOW_WEIGHT) {
@@ -103,7 +104,7 @@ final class TreeBackup {
           background.start(() -> write(full, false));
         }
       }
-      background.await();
+      background.awaitAll();
     }
     write(window, true);
     return top.pages.finish(top.metadata);

@@ -1,5 +1,7 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.host.jvm.JvmThreads;
+import io.sandstore.task.internal.Parallel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -133,7 +135,7 @@ class SlowRepositoryTest {
   @Test
   void resumedBackupOverlapsTheTwoReadsOfEachIndex() throws Exception {
     try (ReusableRanges reusable = new ReusableRanges(new SlowPlace(), "cluster")) {
-      reusable.addPacks(store.list("packs"), List.of(), _ -> false, PARALLEL);
+      reusable.addPacks(store.list("packs"), List.of(), _ -> false, new Parallel(new JvmThreads(), PARALLEL));
       assertThat(reusable.packs()).hasSize(BACKUPS);
     }
     assertThat(inSeries.get()).isLessThan(BACKUPS);

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.client.internal.merge.GitFiles.DOT_GIT;
 import static io.sandstore.client.internal.merge.GitFiles.below;
 import static io.sandstore.client.internal.merge.GitFiles.join;
@@ -10,7 +11,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.GitFiles.Contents;
-import io.sandstore.client.internal.tree.QueryWindow;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -239,8 +239,8 @@ public final class IgnoreRules {
       throws IOException {
     // Git does not follow a .gitignore that is a link.
     Set<String> regular = new HashSet<>();
-    QueryWindow<Optional<String>> window =
-        new QueryWindow<>(client.parts().host(), path -> path.ifPresent(regular::add));
+    OrderedTasks<Optional<String>> window =
+        OrderedTasks.ofQueries(client.parts().host(), path -> path.ifPresent(regular::add));
     for (String path : gitignores.keySet()) {
       window.add(
           () ->

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
@@ -10,7 +11,6 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Protection;
-import io.sandstore.client.internal.tree.QueryWindow;
 import io.sandstore.client.internal.tree.SteppedCopy;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.SnapshotPurposes;
@@ -135,8 +135,8 @@ final class PromotionSender {
 
   /** The files have no names, so the cluster deletes them even if this process is killed. */
   private void stage(Map<String, byte[]> contents, Queue<SandFile> opened) throws IOException {
-    QueryWindow<Map.Entry<MergeDirective.Builder, Long>> window =
-        new QueryWindow<>(client.parts().host(), file -> file.getKey().setStaged(file.getValue()));
+    OrderedTasks<Map.Entry<MergeDirective.Builder, Long>> window =
+        OrderedTasks.ofQueries(client.parts().host(), file -> file.getKey().setStaged(file.getValue()));
     String directory = op.getSource().getPath();
     for (MergeDirective.Builder directive : op.getDirectivesBuilderList()) {
       byte[] bytes = contents.get(directive.getPath());

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.FileStat;
@@ -112,7 +113,7 @@ public final class AutomaticSnapshots {
   /** Returns all snapshots in a tree, also named ones. Skips what the caller may not list. */
   public List<Found> inside(String path, FileStat top) throws IOException {
     List<Found> found = new ArrayList<>();
-    QueryWindow<List<Found>> queries = new QueryWindow<>(parts.host(), found::addAll);
+    OrderedTasks<List<Found>> queries = OrderedTasks.ofQueries(parts.host(), found::addAll);
     TreeWalk walk = new TreeWalk(parts, path, top).onUnreadable((_, _) -> {});
     for (TreeEntry next = walk.next(); next != null; next = walk.next()) {
       TreeEntry entry = next;

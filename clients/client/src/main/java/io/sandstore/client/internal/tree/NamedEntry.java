@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
@@ -56,7 +57,7 @@ public record NamedEntry(String path, long parent, FileStat stat) {
       throws IOException {
     List<NamedEntry> found = new ArrayList<>();
     Map<String, Long> directories = new ConcurrentHashMap<>();
-    QueryWindow<Attempts.Task> lookups = new QueryWindow<>(client.host(), Attempts.Task::run);
+    OrderedTasks<Attempts.Task> lookups = OrderedTasks.ofQueries(client.host(), Attempts.Task::run);
     for (String path : paths) {
       lookups.add(
           () -> {

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -44,8 +45,8 @@ final class WalkedCheck {
   CheckedDeletion run() throws IOException {
     FileStat parent = client.metadata().lookup(Lookup.newBuilder().setInode(top.parent()));
     requireWritable(top.parent(), top.directory());
-    QueryWindow<List<AutomaticSnapshots.Found>> queries =
-        new QueryWindow<>(client.host(), this::add);
+    OrderedTasks<List<AutomaticSnapshots.Found>> queries =
+        OrderedTasks.ofQueries(client.host(), this::add);
     ArrayDeque<FileStat> above = new ArrayDeque<>(List.of(parent));
     TreeWalk walk = new TreeWalk(client, top.path(), top.stat()).revisitDirectories();
     long previous = 0;
