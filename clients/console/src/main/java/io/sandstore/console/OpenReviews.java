@@ -1,5 +1,6 @@
 package io.sandstore.console;
 
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.rpc.PosixException;
@@ -31,8 +32,8 @@ final class OpenReviews {
       String workspace, String version, MergeOptions options, Map<String, String> choices) {}
 
   private final Planner planner;
-  private final RecentMap<Review> reviews = new RecentMap<>(REVIEWS_MAX);
-  private final RecentMap<MergePlan> plans = new RecentMap<>(PLANS_MAX);
+  private final LruMap<String, Review> reviews = new LruMap<>(REVIEWS_MAX);
+  private final LruMap<String, MergePlan> plans = new LruMap<>(PLANS_MAX);
   private final AtomicLong lastId = new AtomicLong();
 
   OpenReviews(Planner planner) {
@@ -54,14 +55,14 @@ final class OpenReviews {
 
   private String add(Review review, MergePlan plan) {
     String id = Long.toString(lastId.incrementAndGet());
-    reviews.add(id, review);
-    plans.add(id, plan);
+    reviews.getOrPut(id, review);
+    plans.getOrPut(id, plan);
     return id;
   }
 
   Review get(String id) throws PosixException {
     return reviews
-        .find(id)
+        .get(id)
         .orElseThrow(
             () ->
                 new PosixException(
@@ -72,8 +73,8 @@ final class OpenReviews {
 
   MergePlan plan(String id) throws IOException {
     Review review = get(id);
-    Optional<MergePlan> cached = plans.find(id);
-    return cached.isPresent() ? cached.get() : plans.add(id, compute(review));
+    Optional<MergePlan> cached = plans.get(id);
+    return cached.isPresent() ? cached.get() : plans.getOrPut(id, compute(review));
   }
 
   private MergePlan compute(Review review) throws IOException {

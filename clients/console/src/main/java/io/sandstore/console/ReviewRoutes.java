@@ -1,5 +1,6 @@
 package io.sandstore.console;
 
+import io.sandstore.collection.internal.LruMap;
 import static io.sandstore.workspaces.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -66,7 +67,7 @@ final class ReviewRoutes {
   private final OpenReviews reviews;
 
   /** By review, so that a page whose response was lost can repeat the request. */
-  private final RecentMap<Merged> merges = new RecentMap<>(OpenReviews.REVIEWS_MAX);
+  private final LruMap<String, Merged> merges = new LruMap<>(OpenReviews.REVIEWS_MAX);
 
   ReviewRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
     this.client = client;
@@ -236,7 +237,7 @@ final class ReviewRoutes {
 
   private synchronized Merged merge(Call call) throws IOException {
     String id = call.text("plan");
-    Optional<Merged> earlier = merges.find(id);
+    Optional<Merged> earlier = merges.get(id);
     if (earlier.isPresent()) {
       return earlier.get();
     }
@@ -244,7 +245,7 @@ final class ReviewRoutes {
     requirePresent(plan.workspace());
     Workspaces.Merged merged = lifecycle.merge(plan, call.inode(), call.undoMode());
     var branches = merged.branches().stream().map(ReviewPrinter::json).toList();
-    return merges.add(id, new Merged(merged.snapshot().orElse(""), branches));
+    return merges.getOrPut(id, new Merged(merged.snapshot().orElse(""), branches));
   }
 
   private static Change find(List<Change> changes, String path, String noun) throws PosixException {
