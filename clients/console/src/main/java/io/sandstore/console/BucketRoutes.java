@@ -1,5 +1,6 @@
 package io.sandstore.console;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.SandstoreClient;
@@ -10,7 +11,6 @@ import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Target;
 import io.sandstore.s3.internal.store.ObjectStore;
-import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.Errno;
@@ -47,7 +47,7 @@ record BucketRoutes(SandstoreClient client, String root) {
     List<FileInfo> entries = new ArrayList<>();
     List<List<String>> members = new ArrayList<>();
     for (var bucket : found.subList(0, Math.min(found.size(), PAGE_BUCKETS))) {
-      String path = ClusterFiles.join(root, bucket.name());
+      String path = ClusterPaths.join(root, bucket.name());
       entries.add(FileInfo.of(path, bucket.stat()));
       members.add(ShareRoutes.members(users, bucket.stat()));
     }
@@ -55,7 +55,7 @@ record BucketRoutes(SandstoreClient client, String root) {
   }
 
   private Map<String, String> create(Call call) throws IOException {
-    String path = ClusterFiles.join(root, name(call));
+    String path = ClusterPaths.join(root, name(call));
     client.mkdir(path, DefaultMode.PRIVATE_DIRECTORY);
     return Map.of("path", path);
   }

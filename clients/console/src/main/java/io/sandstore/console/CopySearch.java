@@ -1,5 +1,6 @@
 package io.sandstore.console;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -85,7 +86,7 @@ record CopySearch(SandstoreClient client) {
     below.entries.forEach(clone -> candidates.add(clone.path));
     ifReachable(lifecycle::list)
         .ifPresent(all -> all.forEach(workspace -> candidates.add(workspace.path())));
-    ifReachable(() -> scan(ClusterFiles.parent(top) + "/", 1, this::describe))
+    ifReachable(() -> scan(ClusterPaths.parent(top) + "/", 1, this::describe))
         .ifPresent(siblings -> siblings.entries.forEach(clone -> candidates.add(clone.path)));
     List<WorkspaceInfo> entries = describeAll(candidates);
     entries.removeIf(clone -> !isIn(clone.path, top) && !isIn(clone.source, top));

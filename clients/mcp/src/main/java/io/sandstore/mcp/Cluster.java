@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -182,7 +183,7 @@ final class Cluster implements Closeable {
   }
 
   private static boolean contains(String directory, String path) {
-    return child(path, "-").startsWith(directory.endsWith("/") ? directory : directory + "/");
+    return ClusterPaths.join(path, "-").startsWith(directory.endsWith("/") ? directory : directory + "/");
   }
 
   private PosixException outside(String path) {
@@ -199,9 +200,9 @@ final class Cluster implements Closeable {
     int links = 0;
     while (!rest.isEmpty()) {
       String name = rest.removeFirst();
-      String next = child(at, name);
+      String next = ClusterPaths.join(at, name);
       if (name.equals("..")) {
-        at = parent(at);
+        at = ClusterPaths.absoluteParent(at);
       } else if (!allowed.test(next)) {
         throw outside(path);
       } else if ((followLast || !rest.isEmpty())
@@ -233,16 +234,6 @@ final class Cluster implements Closeable {
     return Arrays.stream(path.split("/", -1))
         .filter(name -> !name.isEmpty() && !name.equals("."))
         .toList();
-  }
-
-  static String child(String directory, String name) {
-    return directory.isEmpty() || directory.endsWith("/") || name.isEmpty()
-        ? directory + name
-        : directory + "/" + name;
-  }
-
-  static String parent(String path) {
-    return path.substring(0, Math.max(1, path.lastIndexOf('/')));
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
@@ -162,7 +163,7 @@ final class Search {
   private boolean nameMatches(TreeEntry entry) {
     return entry.depth() > 0
         ? glob.matches(entry.path())
-        : !entry.stat().isDirectory() && glob.matches(top.substring(top.lastIndexOf('/') + 1));
+        : !entry.stat().isDirectory() && glob.matches(ClusterPaths.name(top));
   }
 
   private boolean isRead(TreeEntry entry) {

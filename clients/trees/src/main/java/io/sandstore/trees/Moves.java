@@ -1,12 +1,12 @@
 package io.sandstore.trees;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandInode;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.tree.NamedEntry;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.rpc.PosixException;
@@ -24,7 +24,7 @@ public final class Moves {
   public static void move(SandstoreClient client, String from, String to, boolean noReplace)
       throws IOException {
     boolean exposes =
-        Attempts.get(() -> client.stat(NamedEntry.directoryOf(to)), Errno.ENOENT, Errno.EACCES)
+        Attempts.get(() -> client.stat(ClusterPaths.absoluteParent(to)), Errno.ENOENT, Errno.EACCES)
             .filter(DefaultMode::sharesNothing)
             .isPresent();
     FileStat entry = exposes ? client.lstat(from) : null;

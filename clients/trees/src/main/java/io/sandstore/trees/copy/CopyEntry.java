@@ -62,19 +62,6 @@ public record CopyEntry(
     return c == '/' ? -1 : Character.isSurrogate(c) ? c + 0x10000 : c;
   }
 
-  public static String join(String top, String path) {
-    return path.isEmpty() || top.isEmpty() || top.endsWith("/") ? top + path : top + "/" + path;
-  }
-
-  /** Returns a path up to and including its last slash. */
-  static String directoryOf(String path) {
-    return path.substring(0, path.lastIndexOf('/') + 1);
-  }
-
-  static String nameOf(String path) {
-    return path.substring(path.lastIndexOf('/') + 1);
-  }
-
   /** Returns true for a FIFO, socket or device. */
   public boolean isSpecial() {
     return !stat.isFile() && !stat.isDirectory() && !stat.isSymlink();

@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
@@ -33,9 +34,9 @@ record PartialUpload(CopyContext context, String path, long inode, long earlier)
     MetadataClient metadata = context.client().parts().metadata();
     CreateUnnamed.Builder op =
         CreateUnnamed.newBuilder()
-            .setDirectory(MetadataClient.location(CopyEntry.directoryOf(path)))
+            .setDirectory(MetadataClient.location(ClusterPaths.prefix(path)))
             .setMode(metadata.applyUmask(mode))
-            .setResumeKey(PartialFiles.hash(CopyEntry.nameOf(path)))
+            .setResumeKey(PartialFiles.hash(ClusterPaths.name(path)))
             .setResumeVersion(PartialFiles.hash(version));
     Outcome created = metadata.mutate(Command.newBuilder().setCreateUnnamed(op));
     return new PartialUpload(context, path, created.getAttributes().getInode(), created.getValue());

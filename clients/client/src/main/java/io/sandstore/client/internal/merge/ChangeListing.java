@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
@@ -92,7 +93,7 @@ final class ChangeListing {
   private boolean hasAllDirectories() {
     return changes.values().stream()
         .filter(CloneChange::getLanding)
-        .allMatch(change -> changes.keySet().containsAll(PathParts.ancestors(change.getPath())));
+        .allMatch(change -> changes.keySet().containsAll(ClusterPaths.ancestors(change.getPath())));
   }
 
   /** Returns true if more follow, and moves the query there. */

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.merge;
 
-import static io.sandstore.client.internal.merge.GitFiles.join;
+import static io.sandstore.tree.internal.ClusterPaths.join;
 import static io.sandstore.tree.internal.ClusterPaths.parent;
 
 import io.sandstore.client.FileStat;

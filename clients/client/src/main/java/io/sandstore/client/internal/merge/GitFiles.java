@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.BatchEntry;
@@ -65,13 +66,6 @@ final class GitFiles {
     return found;
   }
 
-  /** Joins two paths, either of which may be empty. */
-  static String join(String directory, String path) {
-    return directory.isEmpty() || path.isEmpty() || directory.endsWith("/")
-        ? directory + path
-        : directory + "/" + path;
-  }
-
   /** Returns the rest of a relative path below one of its directories. */
   static String below(String directory, String path) {
     return directory.isEmpty() ? path : path.substring(directory.length() + 1);
@@ -80,7 +74,7 @@ final class GitFiles {
   /** Resolves a reference from a directory of a tree. Returns empty if it leaves the tree. */
   static Optional<String> resolve(String directory, String reference) {
     ArrayDeque<String> names = new ArrayDeque<>();
-    for (String name : join(directory, reference).split("/", -1)) {
+    for (String name : ClusterPaths.join(directory, reference).split("/", -1)) {
       if (name.equals("..") && names.pollLast() == null) {
         return Optional.empty();
       } else if (!List.of("", ".", "..").contains(name)) {

@@ -3,8 +3,8 @@ package io.sandstore.client.internal.merge;
 import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.client.internal.merge.GitFiles.DOT_GIT;
 import static io.sandstore.client.internal.merge.GitFiles.below;
-import static io.sandstore.client.internal.merge.GitFiles.join;
-import static io.sandstore.client.internal.merge.PathParts.parent;
+import static io.sandstore.tree.internal.ClusterPaths.join;
+import static io.sandstore.tree.internal.ClusterPaths.parent;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;

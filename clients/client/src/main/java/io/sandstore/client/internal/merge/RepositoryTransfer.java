@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.merge;
 
-import static io.sandstore.client.internal.merge.GitFiles.join;
+import static io.sandstore.tree.internal.ClusterPaths.join;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
@@ -42,7 +43,7 @@ public record NamedEntry(String path, long parent, FileStat stat) {
   private static NamedEntry find(ClientParts client, String given, Map<String, Long> directories)
       throws IOException {
     String path = given.replaceFirst("(?<=[^/])/+\\z", "");
-    String directory = directoryOf(path);
+    String directory = ClusterPaths.absoluteParent(path);
     Long parent = directories.get(directory);
     if (parent == null) {
       parent = client.metadata().lookupDirectory(MetadataClient.location(directory), false);
@@ -73,17 +74,12 @@ public record NamedEntry(String path, long parent, FileStat stat) {
     return found;
   }
 
-  public static String directoryOf(String path) {
-    int slash = path.lastIndexOf('/');
-    return slash <= 0 ? "/" : path.substring(0, slash);
-  }
-
   String directory() {
-    return directoryOf(path);
+    return ClusterPaths.absoluteParent(path);
   }
 
   public String name() {
-    return path.substring(path.lastIndexOf('/') + 1);
+    return ClusterPaths.name(path);
   }
 
   /** Prefers the full path, which the audit log records. */

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.SandstoreClient;
@@ -103,7 +104,7 @@ public final class SnapshotRestore {
     String path = directory + (directory.endsWith("/") ? "" : "/") + removed.get();
     if (removed.get().contains("/")) {
       client.access(directory + "/.snapshots/" + name, SandstoreClient.READ);
-      client.mkdirs(NamedEntry.directoryOf(path), 0700); // Their former modes are unknown.
+      client.mkdirs(ClusterPaths.absoluteParent(path), 0700); // Their former modes are unknown.
     }
     return Optional.of(path);
   }

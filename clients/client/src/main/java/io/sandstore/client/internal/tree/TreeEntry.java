@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.wire.DirectoryEntry;
@@ -24,7 +25,7 @@ public record TreeEntry(
 
   /** Returns the full path, given that of the top. */
   public String below(String top) {
-    return path.isEmpty() || top.isEmpty() || top.endsWith("/") ? top + path : top + "/" + path;
+    return ClusterPaths.join(top, path);
   }
 
   TreeEntry child(DirectoryEntry entry) {

@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.event;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.ChangeFeed;
 import io.sandstore.client.FileChange.Kind;
 import io.sandstore.client.SandstoreClient;
@@ -192,7 +193,7 @@ public final class BucketEvents {
     if (now.filter(found -> isSame(found, change)).isPresent()) {
       return; // It is back, or it is an empty directory that remains a key without its marker.
     }
-    String name = change.path().substring(change.path().lastIndexOf('/') + 1);
+    String name = ClusterPaths.name(change.path());
     if (KeyNames.isMarked(name)
         && now.filter(found -> !found.path().endsWith("/" + name)).isPresent()) {
       return; // An older version has gone, which the key's other name was hiding.

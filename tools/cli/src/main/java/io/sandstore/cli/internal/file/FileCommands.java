@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.Output;
@@ -106,7 +107,7 @@ public final class FileCommands {
         throws IOException {
       FileStat stat = client.stat(path);
       if (!stat.isDirectory()) {
-        list(several ? path : ClusterFiles.name(path), path, stat);
+        list(several ? path : ClusterPaths.name(path), path, stat);
         return;
       }
       if (several && !json) {
@@ -121,7 +122,7 @@ public final class FileCommands {
       do {
         page = client.readdir(directory, after, 1000);
         for (DirectoryPage.Entry entry : page.entries()) {
-          list(entry.name(), ClusterFiles.join(directory, entry.name()), entry.stat());
+          list(entry.name(), ClusterPaths.join(directory, entry.name()), entry.stat());
           after = entry.name();
         }
       } while (page.more() && !System.out.checkError());
@@ -234,7 +235,7 @@ public final class FileCommands {
             Moves.move(
                 client,
                 source,
-                into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal,
+                into ? ClusterPaths.join(goal, ClusterPaths.name(source)) : goal,
                 noReplace);
           });
     }

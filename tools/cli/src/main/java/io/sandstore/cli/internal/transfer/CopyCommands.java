@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.OnSignal;
@@ -214,8 +215,8 @@ public final class CopyCommands {
       checkTarget("copying", paths.size() > 2 || sources.size() > 1, to, Files.isDirectory(to));
       SingleCopy alone =
           (root, title) -> {
-            boolean into = Files.isDirectory(to) && !ClusterFiles.name(root).isEmpty();
-            Path goal = into ? to.resolve(ClusterFiles.name(root)) : to;
+            boolean into = Files.isDirectory(to) && !ClusterPaths.name(root).isEmpty();
+            Path goal = into ? to.resolve(ClusterPaths.name(root)) : to;
             if (!into && paths.getLast().endsWith("/")) {
               checkSlash(paths.getLast(), copier.statInCluster(root).isDirectory());
             }
@@ -266,7 +267,7 @@ public final class CopyCommands {
         requireDistinctNames(client, sources);
       }
       UnaryOperator<String> target =
-          source -> into ? ClusterFiles.join(goal, ClusterFiles.name(source)) : goal;
+          source -> into ? ClusterPaths.join(goal, ClusterPaths.name(source)) : goal;
       SourceGroups.Check check =
           (source, stat) -> check(copier, source, stat, target.apply(source));
       SingleCopy alone =
