@@ -1,5 +1,7 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.host.jvm.JvmThreads;
+import io.sandstore.task.internal.Parallel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.backup.Backup;
@@ -39,7 +41,7 @@ class ReusableRangesTest {
   void incrementalBackupReadsIndexesInProportionToTheBytesThatItSeeks() throws Exception {
     List<BackupFile> packs = writePacks();
     try (ReusableRanges reusable = new ReusableRanges(place, "cluster")) {
-      reusable.addPacks(place.list("packs"), packs, _ -> false, 1);
+      reusable.addPacks(place.list("packs"), packs, _ -> false, new Parallel(new JvmThreads(), 1));
       reusable.limitIndexReads();
       long inLastIndex = 101;
       LiveBlock.Range small = new LiveBlock.Range(0, 0, 1);
