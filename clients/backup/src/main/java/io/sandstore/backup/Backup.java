@@ -1,11 +1,11 @@
 package io.sandstore.backup;
 
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.internal.write.BackupRun;
 import io.sandstore.backup.internal.write.BackupSource;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,7 +1,5 @@
 package io.sandstore.backup;
 
-import io.sandstore.host.jvm.JvmThreads;
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
@@ -9,7 +7,9 @@ import io.sandstore.backup.internal.format.PrunedPlace;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.backup.internal.format.TreePath;
 import io.sandstore.backup.internal.prune.RepositoryCheck;
+import io.sandstore.host.jvm.JvmThreads;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.BackupTree;
 import java.io.IOException;

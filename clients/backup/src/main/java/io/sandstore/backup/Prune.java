@@ -1,7 +1,5 @@
 package io.sandstore.backup;
 
-import io.sandstore.host.jvm.JvmThreads;
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Manifest;
 import io.sandstore.backup.internal.format.PrunedPlace;
@@ -9,7 +7,9 @@ import io.sandstore.backup.internal.format.RepositoryLock;
 import io.sandstore.backup.internal.format.UsedRanges;
 import io.sandstore.backup.internal.prune.Completeness;
 import io.sandstore.backup.internal.prune.Sweep;
+import io.sandstore.host.jvm.JvmThreads;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;

@@ -1,6 +1,5 @@
 package io.sandstore.console;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.SandstoreClient;
@@ -11,6 +10,7 @@ import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
 import io.sandstore.s3.internal.protocol.Target;
 import io.sandstore.s3.internal.store.ObjectStore;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.Errno;

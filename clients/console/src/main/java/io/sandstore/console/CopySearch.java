@@ -1,12 +1,12 @@
 package io.sandstore.console;
 
-import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.task.internal.OrderedTasks;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.SubtreeCopies;
 import io.sandstore.wire.Errno;

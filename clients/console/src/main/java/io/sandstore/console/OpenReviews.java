@@ -1,8 +1,8 @@
 package io.sandstore.console;
 
-import io.sandstore.collection.internal.LruMap;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.sandstore.console;
 
-import io.sandstore.collection.internal.LruMap;
 import static io.sandstore.workspaces.FilePatch.FILE_BYTES_MAX;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -12,6 +11,7 @@ import io.sandstore.client.Resolution;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
+import io.sandstore.collection.internal.LruMap;
 import io.sandstore.console.OpenReviews.Review;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Units;

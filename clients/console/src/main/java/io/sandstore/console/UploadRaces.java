@@ -1,6 +1,7 @@
 package io.sandstore.console;
 
 import io.sandstore.collection.internal.LruMap;
+
 /**
  * Decides whether an upload is cancelled or gets its name. Closing the connection cannot cancel it,
  * because the server may have all its bytes already. The page chooses the IDs. Thread-safe.

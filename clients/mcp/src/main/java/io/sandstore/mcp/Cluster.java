@@ -1,6 +1,5 @@
 package io.sandstore.mcp;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -14,6 +13,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;
@@ -183,7 +183,8 @@ final class Cluster implements Closeable {
   }
 
   private static boolean contains(String directory, String path) {
-    return ClusterPaths.join(path, "-").startsWith(directory.endsWith("/") ? directory : directory + "/");
+    return ClusterPaths.join(path, "-")
+        .startsWith(directory.endsWith("/") ? directory : directory + "/");
   }
 
   private PosixException outside(String path) {

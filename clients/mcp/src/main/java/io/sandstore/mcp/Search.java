@@ -1,6 +1,5 @@
 package io.sandstore.mcp;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
@@ -8,6 +7,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,9 +1,8 @@
 package io.sandstore.s3;
 
-import io.sandstore.host.jvm.JvmThreads;
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.Progress;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.jvm.JvmThreads;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.origin.OriginBucket;
 import io.sandstore.s3.internal.origin.OriginDirectory;
@@ -15,6 +14,7 @@ import io.sandstore.s3.internal.store.Listing;
 import io.sandstore.s3.internal.store.ObjectPage;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;
@@ -88,15 +88,16 @@ public final class BucketImport {
     forEachPage(
         prefix,
         objects ->
-            parallel.forEach(objects,
-                object -> copy(attached, object.key(), Optional.of(object.etag()))));
+            parallel.forEach(
+                objects, object -> copy(attached, object.key(), Optional.of(object.etag()))));
     return report();
   }
 
   public Report copyKeys(List<String> keys) throws IOException, InterruptedException {
     boolean attached = begin(0, keys.size());
     for (int from = 0; from < keys.size(); from += PAGE_KEYS) {
-      parallel.forEach(keys.subList(from, Math.min(from + PAGE_KEYS, keys.size())),
+      parallel.forEach(
+          keys.subList(from, Math.min(from + PAGE_KEYS, keys.size())),
           key -> copy(attached, key, Optional.empty()));
     }
     return report();

@@ -1,6 +1,5 @@
 package io.sandstore.trees;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
@@ -10,6 +9,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Placement;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 

@@ -1,7 +1,7 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.host.internal.FileBytes;
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.trees.write.FileBatches;
 import java.io.IOException;
 import java.util.Arrays;
@@ -19,7 +19,8 @@ record ContentComparison(CopyContext context, CopySource source, CopySource targ
     Set<String> equal = ConcurrentHashMap.newKeySet();
     try (TaskGroup workers = context.workers()) {
       FileBatches<CopyStep> batches =
-          new FileBatches<>(batch -> workers.start(context.batchWeight(), () -> compare(batch, equal)));
+          new FileBatches<>(
+              batch -> workers.start(context.batchWeight(), () -> compare(batch, equal)));
       for (CopyStep file : files) {
         if (file.stat().size() <= FileBatches.BYTES_MAX) {
           batches.add(file, file.stat().size());

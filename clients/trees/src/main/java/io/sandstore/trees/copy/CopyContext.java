@@ -1,8 +1,8 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Outages;
+import io.sandstore.task.internal.TaskGroup;
 import java.io.IOException;
 import java.util.function.LongConsumer;
 

@@ -1,11 +1,11 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.trees.write.FileBatches;
 import java.io.IOException;
 import java.util.Queue;
@@ -72,7 +72,8 @@ final class CopyRun {
       FileBatches<CopyStep> batches =
           new FileBatches<>(
               batch ->
-                  workers.start(context.batchWeight(), 
+                  workers.start(
+                      context.batchWeight(),
                       () -> rejected.addAll(target.writeBatch(batch, this::awaitDirectories))));
       for (CopyStep file = files.next();
           file != null && !creation.isCompletedExceptionally();
@@ -104,7 +105,8 @@ final class CopyRun {
   /** Copies that move no data run 64 at a time by default, and at most 256. */
   private void start(CopyStep file, TaskGroup workers) throws IOException {
     awaitDirectories();
-    int weight = sharesBlocks ? Math.ceilDiv(context.options().parallel, 32) : CopyContext.STREAM_WEIGHT;
+    int weight =
+        sharesBlocks ? Math.ceilDiv(context.options().parallel, 32) : CopyContext.STREAM_WEIGHT;
     if (!plan.isDropped(file.to())) {
       workers.start(weight, () -> context.failures().attempt(file.from(), () -> copy(file)));
     }

@@ -1,6 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Outages;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CreateUnnamed;
 import io.sandstore.wire.Errno;

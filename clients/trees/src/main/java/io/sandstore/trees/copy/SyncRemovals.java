@@ -1,6 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.DeletionCheck;
 import io.sandstore.client.internal.tree.NamedEntry;
@@ -9,6 +8,7 @@ import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.StepBatch;
 import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.LinkedHashSet;

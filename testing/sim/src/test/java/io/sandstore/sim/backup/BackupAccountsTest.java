@@ -40,13 +40,16 @@ class BackupAccountsTest {
   private Backup.Report backup(SandstoreClient client, Backup.Option... options) throws Exception {
     InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(place.puts));
     return new Backup(
-            client, place, new Backup.Settings(BackupTest.PARALLEL, 1000, false, false, clock, new Random(1)))
+            client,
+            place,
+            new Backup.Settings(BackupTest.PARALLEL, 1000, false, false, clock, new Random(1)))
         .run("/data", Set.of(options), Progress.NONE);
   }
 
   private Restore.Report restore(SandstoreClient client, Restore.Option... options)
       throws Exception {
-    return new Restore(client, place, BackupTest.PARALLEL).run("", "/back", Set.of(options), Progress.NONE);
+    return new Restore(client, place, BackupTest.PARALLEL)
+        .run("", "/back", Set.of(options), Progress.NONE);
   }
 
   private static Account.User.Builder user() {

@@ -49,7 +49,8 @@ class BackupCorruptBlockTest {
 
   private Backup.Report backup(Backup.Option... options) throws Exception {
     InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
-    var settings = new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1));
+    var settings =
+        new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1));
     return new Backup(cluster.client, place, settings).run("/d", Set.of(options), Progress.NONE);
   }
 

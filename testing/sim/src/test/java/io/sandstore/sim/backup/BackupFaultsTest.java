@@ -58,7 +58,9 @@ class BackupFaultsTest {
   private Backup backups(SandstoreClient client) {
     InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
     return new Backup(
-        client, place, new Backup.Settings(BackupTest.PARALLEL, 100_000, false, false, clock, new Random(1)));
+        client,
+        place,
+        new Backup.Settings(BackupTest.PARALLEL, 100_000, false, false, clock, new Random(1)));
   }
 
   private Backup.Done backup(SandstoreClient client) throws Exception {

@@ -145,7 +145,9 @@ class BackupFormatTest {
   private Backup.Done backup(SandstoreClient client, BackupPlace to) throws Exception {
     InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(1_700_000_000 + place.puts));
     return new Backup(
-            client, to, new Backup.Settings(BackupTest.PARALLEL, 100_000, false, false, clock, new Random(1)))
+            client,
+            to,
+            new Backup.Settings(BackupTest.PARALLEL, 100_000, false, false, clock, new Random(1)))
         .run("/data", Progress.NONE);
   }
 
@@ -191,7 +193,8 @@ class BackupFormatTest {
           new Schedules(client).set("/data", Duration.ofHours(1), Duration.ofDays(1));
           AtomicLong seconds = new AtomicLong(1_600_000_000);
           InstantSource clock = () -> Instant.ofEpochSecond(seconds.getAndIncrement());
-          var settings = new Backup.Settings(BackupTest.PARALLEL, 100_000, false, false, clock, new Random(1));
+          var settings =
+              new Backup.Settings(BackupTest.PARALLEL, 100_000, false, false, clock, new Random(1));
           new Backup(client, to, settings).run("/data", Progress.NONE);
           client.unlink("/data/gone");
           new Backup(client, to, settings).run("/data", Progress.NONE);

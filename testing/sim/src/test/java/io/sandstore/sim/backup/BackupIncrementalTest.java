@@ -51,7 +51,9 @@ public class BackupIncrementalTest {
   private Backup.Report backup(SandstoreClient client, Backup.Option... options) throws Exception {
     InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
     return new Backup(
-            client, place, new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1)))
+            client,
+            place,
+            new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1)))
         .run("/d", withKeptSnapshot(options), Progress.NONE);
   }
 
@@ -229,7 +231,8 @@ public class BackupIncrementalTest {
         (host, client) -> {
           client.mkdir("/d", 0755);
           var settings =
-              new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
+              new Backup.Settings(
+                  BackupTest.PARALLEL, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
           new Backup(client, place, settings).run("/d", Progress.NONE);
           assertThat(snapshots(client)).isEmpty();
           client.rmdir("/d");
@@ -323,7 +326,10 @@ public class BackupIncrementalTest {
           backup(client);
           place.files.get(place.list("packs").firstKey())[5] ^= 1;
           InstantSource clock = () -> Instant.ofEpochMilli(now.incrementAndGet());
-          new Backup(client, place, new Backup.Settings(BackupTest.PARALLEL, 99, false, true, clock, new Random(1)))
+          new Backup(
+                  client,
+                  place,
+                  new Backup.Settings(BackupTest.PARALLEL, 99, false, true, clock, new Random(1)))
               .run("/d", Progress.NONE);
           client.rename("/d/a", "/d/moved");
           assertThat(backup(client, Backup.Option.RELEASE_SNAPSHOT).done().bytes()).isZero();
@@ -396,7 +402,10 @@ public class BackupIncrementalTest {
           new Snapshots(client).create("/d", "monday");
           write(client, "/d/a/f", "new");
           InstantSource clock = InstantSource.fixed(Instant.EPOCH);
-          new Backup(client, place, new Backup.Settings(BackupTest.PARALLEL, 99, false, false, clock, new Random(1)))
+          new Backup(
+                  client,
+                  place,
+                  new Backup.Settings(BackupTest.PARALLEL, 99, false, false, clock, new Random(1)))
               .run("/d/.snapshots/monday/a", Progress.NONE);
           new Restore(client, place, BackupTest.PARALLEL)
               .run("", "/back", Set.of(Restore.Option.EXACT_MODES), Progress.NONE)

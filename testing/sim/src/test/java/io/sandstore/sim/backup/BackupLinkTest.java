@@ -45,7 +45,9 @@ class BackupLinkTest {
   private Backup backup() {
     InstantSource clock = () -> Instant.ofEpochMilli(++nowMs);
     return new Backup(
-        cluster.client, place, new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1)));
+        cluster.client,
+        place,
+        new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1)));
   }
 
   private void addToEachDirectory(String name) throws IOException {

@@ -54,7 +54,8 @@ class BackupTotalLossTest {
   private List<String> backup(SandstoreClient client, String source, Backup.Option... options)
       throws Exception {
     InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(place.puts));
-    var settings = new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1));
+    var settings =
+        new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, clock, new Random(1));
     return new Backup(client, place, settings)
         .run(source, Set.of(options), Progress.NONE)
         .warnings();
@@ -63,7 +64,8 @@ class BackupTotalLossTest {
   private List<String> restore(SandstoreClient client, String target, Restore.Option... options)
       throws Exception {
     Restore.Report report =
-        new Restore(client, place, BackupTest.PARALLEL).run("", target, Set.of(options), Progress.NONE);
+        new Restore(client, place, BackupTest.PARALLEL)
+            .run("", target, Set.of(options), Progress.NONE);
     report.requireComplete();
     return report.warnings();
   }

@@ -45,7 +45,8 @@ class BatchRestoreTest {
 
   private void restore(boolean overwrite) throws Exception {
     cluster.requests.clear();
-    new Restore(cluster.client, place, BackupTest.PARALLEL).run("", "/back", overwrite, Progress.NONE);
+    new Restore(cluster.client, place, BackupTest.PARALLEL)
+        .run("", "/back", overwrite, Progress.NONE);
   }
 
   private void assertRestored() throws Exception {
@@ -149,7 +150,8 @@ class BatchRestoreTest {
             cluster.client.symlink("target", "/d/" + changes + "-link");
             cluster.client.unlink("/d/" + (899 - changes));
             assertThat(backup(Backup.Option.KEEP_SNAPSHOT).bytes()).isEqualTo(10L * changes);
-            new Restore(cluster.client, place, BackupTest.PARALLEL).run("", "/b" + changes, false, Progress.NONE);
+            new Restore(cluster.client, place, BackupTest.PARALLEL)
+                .run("", "/b" + changes, false, Progress.NONE);
             assertThat(all(cluster.client, "/b" + changes)).isEqualTo(all(cluster.client, "/d"));
           }
         });

@@ -90,7 +90,8 @@ class PruneTest {
 
   private Backup.Done backup(SandstoreClient client) throws Exception {
     now = now.plus(Duration.ofDays(1));
-    var settings = new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, () -> now, random);
+    var settings =
+        new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, () -> now, random);
     Backup.Done done =
         new Backup(client, place, settings)
             .run("/d", Set.of(Backup.Option.KEEP_SNAPSHOT), Progress.NONE)

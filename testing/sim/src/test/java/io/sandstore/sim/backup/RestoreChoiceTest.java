@@ -30,7 +30,8 @@ class RestoreChoiceTest {
           for (String source : List.of("/a", "/b")) {
             client.mkdirs(source + source);
             InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(names.size()));
-            var settings = new Backup.Settings(BackupTest.PARALLEL, 1000, false, false, clock, new Random(1));
+            var settings =
+                new Backup.Settings(BackupTest.PARALLEL, 1000, false, false, clock, new Random(1));
             names.add(new Backup(client, place, settings).run(source, Progress.NONE).name());
           }
           Restore restore = new Restore(client, place, BackupTest.PARALLEL);

@@ -1,6 +1,5 @@
 package io.sandstore.sim.space;
 
-import io.sandstore.sim.backup.BackupTest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -21,6 +20,7 @@ import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.config.SpaceLimits;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.SimCluster;
+import io.sandstore.sim.backup.BackupTest;
 import io.sandstore.trees.check.SpaceReport;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.SnapshotPurpose;

@@ -206,7 +206,8 @@ class TreeWriterTest {
     root.setattr("/d/to", AttributeChange.NONE.withOwner(33, 33).withMode(0755));
     new Snapshots(root).create("/d/from", "s");
     var settings =
-        new Backup.Settings(BackupTest.PARALLEL, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
+        new Backup.Settings(
+            BackupTest.PARALLEL, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));
     new Backup(root, place, settings).run("/d/from", Progress.NONE);
   }
 

@@ -1,12 +1,12 @@
 package io.sandstore.backup.internal.format;
 
-import io.sandstore.task.internal.Parallel;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.EncryptedPlace;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -199,15 +199,18 @@ public final class Catalog {
       Parallel.Results<String, Optional<Manifest>> results)
       throws IOException, InterruptedException {
     long largest = trees.values().stream().mapToLong(Long::longValue).reduce(1, Math::max);
-    parallel.atMost(READ_AHEAD_BYTES / largest).inOrder(backups,
-        name -> {
-          List<String> defects = new ArrayList<>();
-          return new Loaded(tryRead(name, defects::add), defects);
-        },
-        (name, loaded) -> {
-          loaded.damage.forEach(damage);
-          results.take(name, loaded.manifest);
-        });
+    parallel
+        .atMost(READ_AHEAD_BYTES / largest)
+        .inOrder(
+            backups,
+            name -> {
+              List<String> defects = new ArrayList<>();
+              return new Loaded(tryRead(name, defects::add), defects);
+            },
+            (name, loaded) -> {
+              loaded.damage.forEach(damage);
+              results.take(name, loaded.manifest);
+            });
   }
 
   /** Verifies the spare copy of a manifest, if there is one. */

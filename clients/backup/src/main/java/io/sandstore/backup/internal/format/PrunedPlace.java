@@ -1,9 +1,9 @@
 package io.sandstore.backup.internal.format;
 
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.collection.internal.LruMap;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupPack;
 import java.io.IOException;
@@ -159,15 +159,18 @@ public final class PrunedPlace implements BackupPlace {
     SuspectPacks reader = new SuspectPacks(this);
     List<StoredRange> ranges =
         index.getBlocksList().stream().map(block -> StoredRange.of(file, block)).toList();
-    parallel.atMost(BackupFiles.LARGE_READS_MAX).inOrder(SuspectPacks.spans(ranges),
-        reader::readSpan,
-        (span, intact) -> {
-          for (StoredRange range : span) {
-            byte[] bytes = intact.get(range);
-            int at = (int) layout.position(range.offset());
-            out.put(at, bytes == null ? reader.read(range) : bytes);
-          }
-        });
+    parallel
+        .atMost(BackupFiles.LARGE_READS_MAX)
+        .inOrder(
+            SuspectPacks.spans(ranges),
+            reader::readSpan,
+            (span, intact) -> {
+              for (StoredRange range : span) {
+                byte[] bytes = intact.get(range);
+                int at = (int) layout.position(range.offset());
+                out.put(at, bytes == null ? reader.read(range) : bytes);
+              }
+            });
     out.put(out.capacity() - footer.length, footer);
     place.put(name, out.array(), out.capacity());
   }

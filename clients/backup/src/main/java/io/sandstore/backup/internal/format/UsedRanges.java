@@ -1,10 +1,10 @@
 package io.sandstore.backup.internal.format;
 
-import io.sandstore.task.internal.Parallel;
 import static io.sandstore.backup.internal.ScratchTable.pair;
 
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.ScratchTable;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.BackupPack;
@@ -63,7 +63,8 @@ public final class UsedRanges implements AutoCloseable {
         unread.put(file.getName(), copies.getFirst());
       }
     }
-    parallel.inOrder(unread.entrySet(),
+    parallel.inOrder(
+        unread.entrySet(),
         pack -> tryIndex(pack.getValue()),
         (pack, index) -> {
           if (index.isPresent()) {

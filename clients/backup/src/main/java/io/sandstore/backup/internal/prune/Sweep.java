@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.prune;
 
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.format.BackupFiles;
 import io.sandstore.backup.internal.format.PrunedPlace;
@@ -9,6 +8,7 @@ import io.sandstore.backup.internal.format.RepositoryLock;
 import io.sandstore.backup.internal.format.UsedRanges;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupPack;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.EncryptedPlace;
@@ -20,6 +19,7 @@ import io.sandstore.backup.internal.format.UsedRanges;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.BackupPack;
 import io.sandstore.wire.BackupTree;

@@ -1,12 +1,12 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.PathSample;
 import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.backup.internal.format.TreePath;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Extent;
 import java.io.IOException;
@@ -189,7 +189,8 @@ final class DataCopy {
   private void store(List<File> files, Map<Long, LiveBlock> blocks, BlockSource from, Progress to)
       throws IOException, InterruptedException {
     Map<Long, List<BlockSource.Decision>> results = new HashMap<>();
-    parallel.inOrder(blocks.values(),
+    parallel.inOrder(
+        blocks.values(),
         block -> source.read(() -> from.decide(block)),
         (block, decisions) -> {
           results.put(block.sample().getBlock(), write(block, decisions));

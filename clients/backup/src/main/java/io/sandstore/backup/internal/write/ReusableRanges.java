@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.task.internal.Parallel;
 import static io.sandstore.backup.internal.ScratchTable.high;
 import static io.sandstore.backup.internal.ScratchTable.pair;
 
@@ -10,6 +9,7 @@ import io.sandstore.backup.internal.format.BackupFiles;
 import io.sandstore.backup.internal.format.Bounds;
 import io.sandstore.backup.internal.format.RepositoryLock;
 import io.sandstore.backup.internal.format.StoredRange;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.BackupPack;
@@ -78,7 +78,10 @@ final class ReusableRanges implements AutoCloseable {
    * @param suspect selects the packs to avoid, in addition to those that are known as suspect
    */
   synchronized void addPacks(
-      Map<String, Long> present, List<BackupFile> known, Predicate<String> suspect, Parallel parallel)
+      Map<String, Long> present,
+      List<BackupFile> known,
+      Predicate<String> suspect,
+      Parallel parallel)
       throws IOException, InterruptedException {
     for (BackupFile pack : known) {
       if (present.getOrDefault(pack.getName(), -1L) == pack.getSize()) {
@@ -89,9 +92,12 @@ final class ReusableRanges implements AutoCloseable {
     unread.sort(Comparator.comparingLong(BackupFile::getLastBlock).reversed());
     Map<String, Long> unknown = new TreeMap<>(present);
     unknown.keySet().removeAll(packs.keySet());
-    parallel.atMost(BackupFiles.LARGE_READS_MAX).inOrder(unknown.entrySet(),
-        pack -> BackupFiles.tryPack(place, pack.getKey(), pack.getValue()),
-        (pack, index) -> addIndex(pack.getKey(), pack.getValue(), index.orElse(null)));
+    parallel
+        .atMost(BackupFiles.LARGE_READS_MAX)
+        .inOrder(
+            unknown.entrySet(),
+            pack -> BackupFiles.tryPack(place, pack.getKey(), pack.getValue()),
+            (pack, index) -> addIndex(pack.getKey(), pack.getValue(), index.orElse(null)));
     packs.replaceAll(
         (name, pack) -> suspect.test(name) ? pack.toBuilder().setSuspect(true).build() : pack);
   }

@@ -1,7 +1,5 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.task.internal.TaskGroup;
-import io.sandstore.task.internal.Parallel;
 import com.google.protobuf.ByteString;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.format.Entry;
@@ -12,6 +10,8 @@ import io.sandstore.client.FrozenTree;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Parallel;
+import io.sandstore.task.internal.TaskGroup;
 import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;

@@ -1,11 +1,11 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.host.jvm.JvmThreads;
-import io.sandstore.task.internal.Parallel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.MemoryPlace;
+import io.sandstore.host.jvm.JvmThreads;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupFile;
 import java.util.List;
 import org.junit.jupiter.api.Test;

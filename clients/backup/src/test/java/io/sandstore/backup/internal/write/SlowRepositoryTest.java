@@ -1,7 +1,5 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.host.jvm.JvmThreads;
-import io.sandstore.task.internal.Parallel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -21,6 +19,8 @@ import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.TreePath;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.jvm.JvmClock;
+import io.sandstore.host.jvm.JvmThreads;
+import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.DirectoryEntry;
@@ -135,7 +135,8 @@ class SlowRepositoryTest {
   @Test
   void resumedBackupOverlapsTheTwoReadsOfEachIndex() throws Exception {
     try (ReusableRanges reusable = new ReusableRanges(new SlowPlace(), "cluster")) {
-      reusable.addPacks(store.list("packs"), List.of(), _ -> false, new Parallel(new JvmThreads(), PARALLEL));
+      reusable.addPacks(
+          store.list("packs"), List.of(), _ -> false, new Parallel(new JvmThreads(), PARALLEL));
       assertThat(reusable.packs()).hasSize(BACKUPS);
     }
     assertThat(inSeries.get()).isLessThan(BACKUPS);

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
@@ -10,6 +9,7 @@ import io.sandstore.client.internal.merge.PathVersions.Attributes;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ChangeDigest;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.Errno;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.BatchEntry;
@@ -8,6 +7,7 @@ import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.client.internal.merge.GitFiles.DOT_GIT;
 import static io.sandstore.client.internal.merge.GitFiles.below;
 import static io.sandstore.tree.internal.ClusterPaths.join;
@@ -11,6 +10,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.GitFiles.Contents;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;

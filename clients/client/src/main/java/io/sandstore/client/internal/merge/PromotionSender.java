@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.task.internal.OrderedTasks;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
@@ -13,6 +12,7 @@ import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.SteppedCopy;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
@@ -136,7 +136,8 @@ final class PromotionSender {
   /** The files have no names, so the cluster deletes them even if this process is killed. */
   private void stage(Map<String, byte[]> contents, Queue<SandFile> opened) throws IOException {
     OrderedTasks<Map.Entry<MergeDirective.Builder, Long>> window =
-        OrderedTasks.ofQueries(client.parts().host(), file -> file.getKey().setStaged(file.getValue()));
+        OrderedTasks.ofQueries(
+            client.parts().host(), file -> file.getKey().setStaged(file.getValue()));
     String directory = op.getSource().getPath();
     for (MergeDirective.Builder directive : op.getDirectivesBuilderList()) {
       byte[] bytes = contents.get(directive.getPath());

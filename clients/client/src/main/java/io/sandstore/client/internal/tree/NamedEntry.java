@@ -1,12 +1,12 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.DeleteTree;
 import io.sandstore.wire.Lookup;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.SandstoreClient;
@@ -8,6 +7,7 @@ import io.sandstore.client.Undo;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;

@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.transport.FromWire;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.DirectoryEntry;
 
 /**

@@ -1,6 +1,5 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -8,6 +7,7 @@ import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.CheckedDeletion;

@@ -1,6 +1,5 @@
 package io.sandstore.s3.internal.event;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.client.ChangeFeed;
 import io.sandstore.client.FileChange.Kind;
 import io.sandstore.client.SandstoreClient;
@@ -15,6 +14,7 @@ import io.sandstore.s3.internal.store.KeyStream;
 import io.sandstore.s3.internal.store.Listing;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.s3.internal.store.StoredObject;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
 import java.io.IOException;

@@ -1,7 +1,6 @@
 package io.sandstore.s3.internal.protocol;
 
 import java.io.IOException;
-import java.io.UnsupportedEncodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -9,6 +8,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import javax.xml.XMLConstants;
 import javax.xml.parsers.ParserConfigurationException;
 import javax.xml.parsers.SAXParser;
@@ -150,16 +150,14 @@ public final class Xml {
             .setByteOrderMarks(ByteOrderMark.UTF_8, ByteOrderMark.UTF_16LE, ByteOrderMark.UTF_16BE)
             .get()) {
       InputSource source = new InputSource(bytes);
-      // The mark overrides the declaration (RFC 7303), which editors leave as it was.
-      source.setEncoding(bytes.getBOMCharsetName());
+      // Ignores the declared encoding, which editors and .NET's StringWriter get wrong.
+      source.setEncoding(Objects.requireNonNullElse(bytes.getBOMCharsetName(), "UTF-8"));
       // SAX, because the JDK's StAX parser prints every undecodable document to standard error.
       SAXParser parser = SAXParserFactory.newDefaultNSInstance().newSAXParser();
       Children children = new Children(root, elementsMax, reader);
       parser.setProperty(XMLConstants.ACCESS_EXTERNAL_DTD, "");
       parser.setProperty("http://xml.org/sax/properties/lexical-handler", children);
       parser.parse(source, children);
-    } catch (UnsupportedEncodingException e) {
-      throw S3Error.MALFORMED_XML.with("the XML declares an unknown encoding: send UTF-8");
     } catch (SAXException | IOException e) {
       throw e.getCause() instanceof S3Exception rejected
           ? rejected

@@ -64,14 +64,23 @@ class XmlTest {
   }
 
   @Test
-  void errorNamesBadBytesAndUnknownEncodings() {
+  void utf8WithoutAMarkIsReadWhateverItDeclares() throws Exception {
+    for (String declared : List.of("utf-16", "other")) {
+      String text =
+          "<?xml version='1.0' encoding='%s'?><Delete><Object><Key>é</Key></Object></Delete>";
+      List<String> keys = new ArrayList<>();
+      byte[] bytes = text.formatted(declared).getBytes(StandardCharsets.UTF_8);
+      Xml.parse(bytes, "Delete", o -> keys.add(o.child("Key")));
+      assertThat(keys).as("declared as %s", declared).containsExactly("é");
+    }
+  }
+
+  @Test
+  void errorNamesBadBytes() {
     byte[] latin1 = "<Delete>café</Delete>".getBytes(StandardCharsets.ISO_8859_1);
     assertThatThrownBy(() -> Xml.parse(latin1, "Delete", _ -> {}))
         .isInstanceOf(S3Exception.class)
         .hasMessageContaining("UTF-8");
-    assertThatThrownBy(() -> parse("<?xml version='1.0' encoding='other'?><Delete/>"))
-        .isInstanceOf(S3Exception.class)
-        .hasMessageContaining("unknown encoding");
     assertThatThrownBy(() -> parse("<!DOCTYPE Delete SYSTEM 'missing.dtd'><Delete/>"))
         .hasMessageContaining("type declarations are not allowed");
   }

@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.file;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
 import io.sandstore.cli.internal.output.Output;
@@ -18,6 +17,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.Units;
 import io.sandstore.text.internal.Text;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.Moves;
 import io.sandstore.trees.check.SpaceReport;

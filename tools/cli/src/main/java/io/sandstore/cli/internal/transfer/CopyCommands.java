@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.transfer;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.OnSignal;
@@ -10,6 +9,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.Copier;
 import io.sandstore.trees.copy.CopyOptions;
