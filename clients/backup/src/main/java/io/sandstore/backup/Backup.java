@@ -128,7 +128,7 @@ public final class Backup {
   /** Backs up a directory. The caller must check the report for incomplete files. */
   public Report run(String source, Set<Option> options, Progress progress)
       throws IOException, InterruptedException {
-    Outages outages = new Outages(client, outageLimit, notices::accept);
+    Outages outages = new Outages(client, outageLimit, notices);
     BackupRun.Settings ofRun =
         new BackupRun.Settings(
             new Parallel(client.parts().host().threads(), settings.parallel),

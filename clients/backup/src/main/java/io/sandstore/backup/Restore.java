@@ -177,7 +177,7 @@ public final class Restore {
    */
   public Report run(String backup, String target, Set<Option> options, Progress progress)
       throws IOException, InterruptedException {
-    Outages outages = new Outages(client, outageLimit, notices::accept);
+    Outages outages = new Outages(client, outageLimit, notices);
     outages.run(client::ping); // Read nothing if the cluster is unreachable.
     Catalog catalog = new Catalog(place);
     Optional<RestoreMarker> earlier = RestoreMarker.read(client.xattrs(target));
@@ -406,7 +406,7 @@ public final class Restore {
     if (names.isEmpty()) {
       throw new IllegalArgumentException("--path names no entry: omit it to restore everything");
     }
-    Outages outages = new Outages(client, outageLimit, notices::accept);
+    Outages outages = new Outages(client, outageLimit, notices);
     outages.run(client::ping);
     Catalog catalog = new Catalog(place);
     List<String> parent = names.subList(0, names.size() - 1);

@@ -28,7 +28,7 @@ public final class WaitingPlace implements BackupPlace {
             () -> place.list(BackupFiles.LOCKS),
             error -> error instanceof RepositoryUnavailableException);
     this.place = place;
-    this.outages = new Outages(server, clock, limit, notices::accept);
+    this.outages = new Outages(server, clock, limit, notices);
   }
 
   @Override

@@ -203,11 +203,11 @@ public final class BackupBucket implements BackupPlace {
   private byte[] chunk(Chunk chunk) throws IOException {
     CompletableFuture<byte[]> mine = new CompletableFuture<>();
     CompletableFuture<byte[]> known = chunks.getOrPut(chunk, mine);
-    if (known.equals(mine)) {
+    if (known == mine) {
       try {
         mine.complete(get(chunk.name, chunk.number * CHUNK_BYTES, CHUNK_BYTES));
       } catch (IOException | RuntimeException e) {
-        chunks.removeIf((_, read) -> read.equals(mine));
+        chunks.removeIf((_, read) -> read == mine);
         mine.completeExceptionally(e);
         throw e;
       }

@@ -70,7 +70,8 @@ public final class TreeBatch {
             () -> steps.symlink(parent, name, link.linkTarget(), ifCreated(parent, orAlone)));
     AttributeChange change = link.attributes().change();
     if (!change.equals(AttributeChange.NONE)) {
-      outages.run(() -> steps.setattr(created, change, ifCreated(created, result::rejected)));
+      Result onlyFailure = cause -> result.rejected(cause);
+      outages.run(() -> steps.setattr(created, change, ifCreated(created, onlyFailure)));
     }
   }
 
