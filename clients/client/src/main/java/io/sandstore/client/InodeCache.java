@@ -1,7 +1,7 @@
 package io.sandstore.client;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CachedInode;
@@ -224,14 +224,14 @@ public final class InodeCache {
   private DirectoryPage page(
       MetadataClient caller, long directory, String after, int limit, boolean withAttributes)
       throws IOException {
-    Uninterrupted.Action<Optional<DirectoryPage>> cached =
+    IoCall<Optional<DirectoryPage>> cached =
         () ->
             caller.readCache(
                 Duration.ZERO,
                 view ->
                     CachedQueries.page(
                         view, directory, caller.credentials(), after, limit, withAttributes));
-    Uninterrupted.Action<DirectoryPage> remote =
+    IoCall<DirectoryPage> remote =
         () -> caller.readdir(MetadataClient.location(directory), after, limit);
     if (after.isEmpty()) {
       return listings.get(caller, directory, "", cached, remote);

@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.shard.EntryTable;
 import io.sandstore.client.internal.shard.ShardScanner;
 import io.sandstore.client.internal.shard.ShardTables;
@@ -65,7 +66,7 @@ public final class ShardIndex {
   public static ShardIndex of(
       SandstoreClient client, String version, TarReader.Source shard, long size)
       throws IOException {
-    ShardIndexes.Scan scan = () -> new ShardIndex(ShardScanner.scan(shard::read, size));
+    IoCall<ShardIndex> scan = () -> new ShardIndex(ShardScanner.scan(shard::read, size));
     return client.shardIndexes.get(version, scan).withMembers();
   }
 

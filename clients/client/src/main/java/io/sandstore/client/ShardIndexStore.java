@@ -1,5 +1,7 @@
 package io.sandstore.client;
 
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.internal.Attempts;
@@ -205,7 +207,7 @@ public final class ShardIndexStore {
     PinnedFile text = PinnedFile.of(file, overwrites);
     long size = text.version().size();
     Scope scope = Scope.ofLines(start, size);
-    ShardIndexes.Scan scan =
+    IoCall<ShardIndex> scan =
         () -> {
           file.willRead(scope.start, scope.end);
           return new ShardIndex(LineScanner.scan(text::read, size, start));
@@ -225,7 +227,7 @@ public final class ShardIndexStore {
   public ByteBuffer lineTable(String original, TarReader.Source file, long size, long start)
       throws IOException {
     String name = name(original + "\n" + Scope.ofLines(start, size).suffix);
-    ShardIndexes.Scan loadOrScan =
+    IoCall<ShardIndex> loadOrScan =
         () -> {
           Optional<ShardIndex> stored = readIndex(name);
           if (stored.isPresent()) {
@@ -251,7 +253,7 @@ public final class ShardIndexStore {
     return shard.version().size() > ShardScanner.BUFFER_BYTES;
   }
 
-  private ShardIndex loadOrScan(PinnedFile shard, Scope scope, ShardIndexes.Scan scan)
+  private ShardIndex loadOrScan(PinnedFile shard, Scope scope, IoCall<ShardIndex> scan)
       throws IOException {
     if (!isWorthStoring(shard)) {
       return scan.run();
@@ -308,14 +310,14 @@ public final class ShardIndexStore {
   /** The name may have a corrupt index, or get the same one from another process. */
   private void replaceLink(String existing, String name) throws IOException {
     SandDirectory directory = directory();
-    Attempts.Task link = () -> directory.link(existing, directory, name);
+    IoTask link = () -> directory.link(existing, directory, name);
     if (!Attempts.run(link, Errno.EEXIST)) {
       Attempts.run(() -> directory.unlink(name), Errno.ENOENT);
       Attempts.run(link, Errno.EEXIST, Errno.ENOENT);
     }
   }
 
-  private void change(Attempts.Task task) {
+  private void change(IoTask task) {
     try {
       if (nextWrite.passed()) {
         task.run();

@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.collection.internal.LruMap;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -21,10 +22,6 @@ final class ShardIndexes {
   static final long BYTES_MAX = Runtime.getRuntime().maxMemory() / 4;
 
   private static final int INVALID_MAX = 1024;
-
-  interface Scan {
-    ShardIndex run() throws IOException;
-  }
 
   /** Supplies the index of a file that is not cached. */
   interface Loader {
@@ -58,7 +55,7 @@ final class ShardIndexes {
     return get(shard.version(), () -> loader.load(shard));
   }
 
-  ShardIndex get(Object version, Scan scan) throws IOException {
+  ShardIndex get(Object version, IoCall<ShardIndex> scan) throws IOException {
     Optional<ShardIndex> cached = find(version);
     if (cached.isPresent()) {
       return cached.get();
@@ -75,7 +72,7 @@ final class ShardIndexes {
     }
   }
 
-  private ShardIndex unlessInvalid(Object version, Scan scan) throws IOException {
+  private ShardIndex unlessInvalid(Object version, IoCall<ShardIndex> scan) throws IOException {
     Fault known = invalid.get(version);
     if (known != null) {
       throw PosixException.of(known);

@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.host.internal.IoTask;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
@@ -318,7 +319,7 @@ public final class Workspaces {
       op.setInode(top).setPurge(mode == Undo.Mode.NO_SNAPSHOT);
     }
     Protection protection = new Protection(client, lasting ? mode : Undo.Mode.NO_SNAPSHOT);
-    Attempts.Task discard = () -> metadata.mutate(Command.newBuilder().setDiscardClone(op));
+    IoTask discard = () -> metadata.mutate(Command.newBuilder().setDiscardClone(op));
     if (!Attempts.run(() -> protection.aroundRemoval(workspace, discard), Errno.E2BIG)) {
       new TreeDelete(client, protection).remove(workspace);
     }

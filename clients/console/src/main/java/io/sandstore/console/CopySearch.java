@@ -1,10 +1,10 @@
 package io.sandstore.console;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
@@ -142,7 +142,7 @@ record CopySearch(SandstoreClient client) {
     return OrderedTasks.ofRequests(client.parts().host(), found -> found.ifPresent(results::add));
   }
 
-  private static <T> Optional<T> ifReachable(Uninterrupted.Action<T> request) throws IOException {
+  private static <T> Optional<T> ifReachable(IoCall<T> request) throws IOException {
     return Attempts.get(request, Errno.EACCES, Errno.ENOENT, Errno.ESTALE);
   }
 }

@@ -1,10 +1,11 @@
 package io.sandstore.mcp;
 
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
@@ -87,7 +88,7 @@ final class AutoSnapshots {
   }
 
   /** Takes a snapshot and runs an action. Without a snapshot the action does not run. */
-  Taken around(Scope scope, Attempts.Task action) throws IOException {
+  Taken around(Scope scope, IoTask action) throws IOException {
     undo = Optional.empty();
     Taken taken = take(scope);
     recent.addLast(taken);
@@ -146,7 +147,7 @@ final class AutoSnapshots {
   }
 
   /** Creates a snapshot, deleting automatic ones other than {@code needed} until it fits. */
-  private <T> T withSpace(String directory, String needed, Uninterrupted.Action<T> creation)
+  private <T> T withSpace(String directory, String needed, IoCall<T> creation)
       throws IOException {
     while (true) {
       try {
@@ -221,7 +222,7 @@ final class AutoSnapshots {
   /** Returns false if the snapshot is gone or belongs to another user. */
   boolean delete(Taken taken) throws IOException {
     recent.remove(taken);
-    Attempts.Task deletion = () -> cluster.snapshots().delete(taken.directory(), taken.name());
+    IoTask deletion = () -> cluster.snapshots().delete(taken.directory(), taken.name());
     return Attempts.run(deletion, Errno.ENOENT, Errno.ENOTDIR, Errno.EPERM, Errno.EACCES);
   }
 }

@@ -1,7 +1,7 @@
 package io.sandstore.mcp;
 
+import io.sandstore.host.internal.IoTask;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.host.internal.IoCall;
 import java.util.Optional;
 
@@ -9,7 +9,7 @@ import java.util.Optional;
 sealed interface Change {
 
   /** A change that loses nothing. Its action must fail rather than replace anything. */
-  record Additive(Task action) implements Change {}
+  record Additive(IoTask action) implements Change {}
 
   /**
    * A change that needs a plan.
@@ -18,7 +18,7 @@ sealed interface Change {
    * @param scope where to take the automatic snapshot; empty if none could undo the change
    */
   record Destructive(
-      String state, IoCall<ObjectNode> preview, Optional<AutoSnapshots.Scope> scope, Task action)
+      String state, IoCall<ObjectNode> preview, Optional<AutoSnapshots.Scope> scope, IoTask action)
       implements Change {}
 
   static ObjectNode summary(String text) {

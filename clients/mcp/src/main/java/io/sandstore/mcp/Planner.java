@@ -1,7 +1,7 @@
 package io.sandstore.mcp;
 
+import io.sandstore.host.internal.IoTask;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -68,7 +68,7 @@ final class Planner {
 
   private ObjectNode plan(String call, Change change) throws IOException {
     return switch (change) {
-      case Change.Additive(Attempts.Task action) -> {
+      case Change.Additive(IoTask action) -> {
         action.run();
         yield Change.done();
       }

@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.host.internal.IoTask;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
@@ -88,13 +89,13 @@ final class WorkspaceTools {
           () -> cluster.snapshots().delete(directory, name));
     }
     TreeState state = TreeState.of(cluster, directory);
-    Attempts.Task restore =
+    IoTask restore =
         () ->
             cluster
                 .snapshots()
                 .restore(directory, name, Undo.Mode.SNAPSHOT)
                 .ifPresent(snapshots::recordUndo);
-    Attempts.Task checkedRestore =
+    IoTask checkedRestore =
         () -> {
           if (!TreeState.of(cluster, directory).equals(state)) {
             throw new PosixException(Errno.ESTALE, directory + " has changed since the plan");
@@ -151,7 +152,7 @@ final class WorkspaceTools {
     }
     TreeState state = TreeState.of(cluster, path);
     Promoter promoter = new Promoter(cluster.client());
-    Attempts.Task promotion =
+    IoTask promotion =
         merge
             ? () -> recordUndo(source, promoter.merge(path, source, state.version()).snapshot())
             : () -> recordUndo(source, promoter.promote(path, source, false, state.version()));
@@ -174,7 +175,7 @@ final class WorkspaceTools {
             ? "Merge the changes into %s, and remove %s.".formatted(source, clone)
             : "The merge into %s will fail: %d path(s) conflict. Change them in %s first."
                 .formatted(source, plan.conflicts().size(), clone);
-    Attempts.Task merge = () -> recordUndo(source, cluster.workspaces().merge(plan).snapshot());
+    IoTask merge = () -> recordUndo(source, cluster.workspaces().merge(plan).snapshot());
     return new Change.Destructive(
         plan.version() + snapshotsOf(clone),
         () ->
@@ -242,7 +243,7 @@ final class WorkspaceTools {
    * runs the retry, which must check again that nothing has changed.
    */
   private void replaceTree(
-      String directory, String replacement, Attempts.Task action, Attempts.Task retry)
+      String directory, String replacement, IoTask action, IoTask retry)
       throws IOException {
     if (!Attempts.run(action, Errno.ENOTEMPTY)) {
       for (AutomaticSnapshots.Found found : snapshotsInside(directory)) {

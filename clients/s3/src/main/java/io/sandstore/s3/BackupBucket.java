@@ -1,10 +1,10 @@
 package io.sandstore.s3;
 
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.RepositoryUnavailableException;
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.collection.internal.LruMap;
 import io.sandstore.s3.internal.origin.BucketClient;
 import java.io.IOException;
@@ -229,11 +229,11 @@ public final class BackupBucket implements BackupPlace {
         .orElseThrow(() -> new DamagedBackupException(name, "is missing"));
   }
 
-  private static void change(Attempts.Task task) throws IOException {
-    request(task.asAction());
+  private static void change(IoTask task) throws IOException {
+    request(task.asCall());
   }
 
-  private static <T> T request(Uninterrupted.Action<T> action) throws IOException {
+  private static <T> T request(IoCall<T> action) throws IOException {
     try {
       return action.run();
     } catch (IOException e) {

@@ -1,5 +1,6 @@
 package io.sandstore.sim;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.ExtendedAttributes;
@@ -338,10 +339,6 @@ final class Workload extends Load {
     return contents;
   }
 
-  private interface Action {
-    void run() throws IOException;
-  }
-
   /** What a change makes of a directory. */
   private interface Effect {
     Folder on(Folder before) throws Folder.Refused;
@@ -359,7 +356,7 @@ final class Workload extends Load {
    *     that there is no room for it, or that the cluster does not know it, says that it was not
    *     carried out
    */
-  private void change(List<String> names, Action action, Effect whole, List<Effect> halfway)
+  private void change(List<String> names, IoTask action, Effect whole, List<Effect> halfway)
       throws IOException {
     Set<String> touched = new TreeSet<>(names);
     possible.forEach(folder -> names.forEach(name -> touched.addAll(folder.namesOf(name))));
@@ -422,14 +419,14 @@ final class Workload extends Load {
     return before;
   }
 
-  private void attempt(Action action, Answered ifAnswered, Runnable ifUnknown) throws IOException {
+  private void attempt(IoTask action, Answered ifAnswered, Runnable ifUnknown) throws IOException {
     attempt(action, ifAnswered, ifUnknown, ifUnknown);
   }
 
   /**
    * @param ifNotTaken there was no room for the command, or the cluster is below its level
    */
-  private void attempt(Action action, Answered ifAnswered, Runnable ifUnknown, Runnable ifNotTaken)
+  private void attempt(IoTask action, Answered ifAnswered, Runnable ifUnknown, Runnable ifNotTaken)
       throws IOException {
     Optional<Errno> refusal;
     try {
@@ -455,7 +452,7 @@ final class Workload extends Load {
     ifAnswered.with(refusal);
   }
 
-  private void attempt(Action action, Runnable ifDone) throws IOException {
+  private void attempt(IoTask action, Runnable ifDone) throws IOException {
     attempt(
         action,
         refusal -> {

@@ -1,9 +1,9 @@
 package io.sandstore.bench;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts.Task;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;
@@ -72,7 +72,7 @@ public final class Latencies {
     time("remove", () -> client.unlink(path + "-renamed"));
   }
 
-  private void time(String name, Task operation) throws IOException {
+  private void time(String name, IoTask operation) throws IOException {
     long begin = System.nanoTime();
     operation.run();
     long micros = (System.nanoTime() - begin) / 1000;

@@ -1,6 +1,6 @@
 package io.sandstore.bench;
 
-import io.sandstore.client.internal.Attempts.Task;
+import io.sandstore.host.internal.IoTask;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -118,7 +118,7 @@ public record MachineCeilings(
         });
   }
 
-  private static Pace pace(Task step) throws IOException {
+  private static Pace pace(IoTask step) throws IOException {
     long[] nanos = new long[1 << 20];
     int count = 0;
     long begin = System.nanoTime();

@@ -1,5 +1,6 @@
 package io.sandstore.devcluster;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
@@ -7,7 +8,6 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
-import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.text.Escapes;
@@ -97,7 +97,7 @@ public final class Smoke {
     directories();
   }
 
-  private void step(String name, Task check) {
+  private void step(String name, IoTask check) {
     if (stopsAtFailure && !steps.isEmpty() && !steps.getLast().passed()) {
       return;
     }
@@ -383,7 +383,7 @@ public final class Smoke {
     }
   }
 
-  private static void refused(Errno errno, Task check) throws IOException {
+  private static void refused(Errno errno, IoTask check) throws IOException {
     try {
       check.run();
     } catch (PosixException e) {

@@ -1,5 +1,7 @@
 package io.sandstore.client.internal;
 
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -9,22 +11,10 @@ import java.util.Optional;
 /** Runs operations for which some errors are expected results. Other errors are thrown. */
 public final class Attempts {
 
-  /** An operation without a result. */
-  public interface Task {
-    void run() throws IOException;
-
-    default Uninterrupted.Action<Boolean> asAction() {
-      return () -> {
-        run();
-        return true;
-      };
-    }
-  }
-
   private Attempts() {}
 
   /** Returns the operation's result, or empty if it fails with an expected error. */
-  public static <T> Optional<T> get(Uninterrupted.Action<T> action, Errno... expected)
+  public static <T> Optional<T> get(IoCall<T> action, Errno... expected)
       throws IOException {
     try {
       return Optional.of(action.run());
@@ -37,7 +27,7 @@ public final class Attempts {
   }
 
   /** Returns false if the operation fails with an expected error. */
-  public static boolean run(Task task, Errno... expected) throws IOException {
-    return get(task.asAction(), expected).isPresent();
+  public static boolean run(IoTask task, Errno... expected) throws IOException {
+    return get(task.asCall(), expected).isPresent();
   }
 }

@@ -1,5 +1,7 @@
 package io.sandstore.client.internal;
 
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
@@ -14,21 +16,16 @@ public final class Uninterrupted {
 
   private Uninterrupted() {}
 
-  /** What may fail. */
-  public interface Action<T> {
-    T run() throws IOException;
-  }
-
   /** Starts an action on a new thread. The result completes with whatever the action throws. */
-  public static <T> CompletableFuture<T> start(Host host, String name, Action<T> action) {
+  public static <T> CompletableFuture<T> start(Host host, String name, IoCall<T> action) {
     return Waits.start(host, name, action::run);
   }
 
-  public static void finish(Host host, Attempts.Task task) throws IOException {
-    run(host, task.asAction());
+  public static void finish(Host host, IoTask task) throws IOException {
+    run(host, task.asCall());
   }
 
-  public static <T> T run(Host host, Action<T> action) throws IOException {
+  public static <T> T run(Host host, IoCall<T> action) throws IOException {
     try {
       return start(host, "uninterrupted", action).join();
     } catch (CompletionException e) {

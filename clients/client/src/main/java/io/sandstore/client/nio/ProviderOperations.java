@@ -1,5 +1,6 @@
 package io.sandstore.client.nio;
 
+import io.sandstore.host.internal.IoTask;
 import static io.sandstore.client.nio.NioErrors.translate;
 import static io.sandstore.client.nio.SandPath.cast;
 
@@ -397,9 +398,9 @@ public class ProviderOperations extends FileSystemProvider {
       throw new FileSystemException(
           link.toString(), existing.toString(), "EXDEV: cannot link across clusters");
     }
-    Attempts.Task create = () -> sand.client().link(sand.inCluster(), name.inCluster());
+    IoTask create = () -> sand.client().link(sand.inCluster(), name.inCluster());
     try {
-      sand.sand().call(create.asAction());
+      sand.sand().call(create.asCall());
     } catch (PosixException e) {
       boolean taken = e.errno() == Errno.EEXIST;
       throw translate(name.toString(), taken ? null : sand.toString(), e);

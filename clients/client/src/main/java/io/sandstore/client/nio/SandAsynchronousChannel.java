@@ -1,6 +1,6 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.internal.IoCall;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.AsynchronousFileChannel;
@@ -28,7 +28,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
   }
 
   private <T, A> void begin(
-      Uninterrupted.Action<T> action,
+      IoCall<T> action,
       @Nullable A attachment,
       CompletionHandler<T, ? super A> handler) {
     execute(
@@ -38,7 +38,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
   }
 
   private <T> void execute(
-      Uninterrupted.Action<T> action, Consumer<T> completed, Consumer<Throwable> failed) {
+      IoCall<T> action, Consumer<T> completed, Consumer<Throwable> failed) {
     executor.execute(
         () -> {
           T result;
@@ -52,7 +52,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
         });
   }
 
-  private <T> Future<T> begin(Uninterrupted.Action<T> action) {
+  private <T> Future<T> begin(IoCall<T> action) {
     CompletableFuture<T> done = new CompletableFuture<>();
     execute(action, done::complete, done::completeExceptionally);
     return done;
@@ -141,7 +141,7 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
   }
 
   /** What is wrong with the request is thrown at once, as the contract has it; a wait is not. */
-  private Uninterrupted.Action<FileLock> locking(long position, long size, boolean shared) {
+  private IoCall<FileLock> locking(long position, long size, boolean shared) {
     try {
       ChannelLocks.Lock claimed = channel.claim(position, size, shared, this);
       return () -> channel.lock(claimed);

@@ -1,8 +1,8 @@
 package io.sandstore.client.nio;
 
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandFile;
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -77,11 +77,11 @@ final class SandFileChannel extends FileChannel {
 
   // --- Calls and interrupts ---
 
-  private void run(Attempts.Task task) throws IOException {
-    call(task.asAction());
+  private void run(IoTask task) throws IOException {
+    call(task.asCall());
   }
 
-  private <T> T call(Uninterrupted.Action<T> call) throws IOException {
+  private <T> T call(IoCall<T> call) throws IOException {
     checkOpen();
     checkNotInterrupted();
     try {

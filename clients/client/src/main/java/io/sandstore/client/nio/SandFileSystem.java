@@ -1,8 +1,8 @@
 package io.sandstore.client.nio;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.ClusterTracker;
-import io.sandstore.client.internal.Uninterrupted;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.ClosedFileSystemException;
@@ -63,7 +63,7 @@ final class SandFileSystem extends FileSystem {
   }
 
   /** Runs an action, in the new cluster if the old one was replaced. */
-  <T> T call(Uninterrupted.Action<T> action) throws IOException {
+  <T> T call(IoCall<T> action) throws IOException {
     return cluster.call(_ -> action.run());
   }
 

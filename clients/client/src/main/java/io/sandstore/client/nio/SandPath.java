@@ -1,9 +1,9 @@
 package io.sandstore.client.nio;
 
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -86,7 +86,7 @@ final class SandPath implements Path {
   }
 
   /** Runs an operation on this path, and translates its {@link PosixException}, if any. */
-  <T> T call(Uninterrupted.Action<T> action) throws IOException {
+  <T> T call(IoCall<T> action) throws IOException {
     try {
       return fileSystem.call(action);
     } catch (PosixException e) {
@@ -94,8 +94,8 @@ final class SandPath implements Path {
     }
   }
 
-  void run(Attempts.Task task) throws IOException {
-    call(task.asAction());
+  void run(IoTask task) throws IOException {
+    call(task.asCall());
   }
 
   static SandPath cast(Path path) {

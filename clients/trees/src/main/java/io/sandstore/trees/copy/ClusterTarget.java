@@ -1,10 +1,10 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.IoTask;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.internal.tree.NewAttributes;
@@ -180,7 +180,7 @@ final class ClusterTarget implements CopyTarget {
   }
 
   @Override
-  public List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories)
+  public List<CopyStep> writeBatch(List<CopyStep> files, IoTask directories)
       throws IOException {
     return writes.writeBatch(
         files,

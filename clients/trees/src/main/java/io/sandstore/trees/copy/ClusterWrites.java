@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
@@ -62,7 +63,7 @@ final class ClusterWrites {
         && (options.preserve || (old.mode() & 0777) == options.mode(file));
   }
 
-  List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories) throws IOException {
+  List<CopyStep> writeBatch(List<CopyStep> files, IoTask directories) throws IOException {
     List<Optional<byte[]>> contents =
         source.read(files.stream().map(CopySource.SmallFile::sourceOf).toList());
     List<CopyStep> remaining = new ArrayList<>();

@@ -1,10 +1,10 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.IoTask;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.tree.internal.ClusterPaths;
@@ -157,7 +157,7 @@ public final class Copier {
     new CopyRun(context, plan, target, direction == Direction.WITHIN).run();
     for (CopyPlan.Merge merge : plan.merges) {
       try (CopyPlan next = new CopyPlan()) {
-        Attempts.Task replan = () -> plan(next, merge.from(), merge.to(), merge.named());
+        IoTask replan = () -> plan(next, merge.from(), merge.to(), merge.named());
         if (context.failures().attempt(merge.from(), replan)) {
           run(next, protection);
         }

@@ -1,7 +1,7 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.SandFile;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.internal.Waits;
@@ -45,8 +45,8 @@ final class CopyRun {
       target.remove(plan.surplus(true));
     }
     try (Spool<CopyStep> newDirectories = CopyStep.spool(4)) {
-      Attempts.Task create = () -> target.create(plan.steps(plan.creations), newDirectories::add);
-      creation = Uninterrupted.start(host(), "create directories", create.asAction());
+      IoTask create = () -> target.create(plan.steps(plan.creations), newDirectories::add);
+      creation = Uninterrupted.start(host(), "create directories", create.asCall());
       try {
         copyFiles();
       } finally {

@@ -1,6 +1,6 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.IoTask;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -33,7 +33,7 @@ interface CopyTarget {
    *
    * @param directories waits until they exist. The data can be transferred before that
    */
-  List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories) throws IOException;
+  List<CopyStep> writeBatch(List<CopyStep> files, IoTask directories) throws IOException;
 
   /**
    * Copies one file, whatever is at its path now. It can be repeated. Thread-safe.

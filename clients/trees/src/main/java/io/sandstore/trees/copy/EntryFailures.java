@@ -1,6 +1,6 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.StepBatch;
 import io.sandstore.host.internal.SystemError;
@@ -62,7 +62,7 @@ public final class EntryFailures implements AutoCloseable {
   }
 
   /** Returns false if the task has failed for its path. */
-  public boolean attempt(String path, Attempts.Task task) throws IOException {
+  public boolean attempt(String path, IoTask task) throws IOException {
     try {
       task.run();
       return true;

@@ -1,5 +1,6 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.IoTask;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
@@ -9,7 +10,6 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.host.Failures;
@@ -78,7 +78,7 @@ final class LocalTarget implements CopyTarget {
     }
   }
 
-  private void runOrDrop(CopyStep step, Attempts.Task task) throws IOException {
+  private void runOrDrop(CopyStep step, IoTask task) throws IOException {
     if (!context.failures().attempt(step.to(), task)) {
       plan.dropped.add(step.to());
     }
@@ -157,7 +157,7 @@ final class LocalTarget implements CopyTarget {
   }
 
   @Override
-  public List<CopyStep> writeBatch(List<CopyStep> files, Attempts.Task directories)
+  public List<CopyStep> writeBatch(List<CopyStep> files, IoTask directories)
       throws IOException {
     List<Optional<byte[]>> contents =
         source.read(files.stream().map(CopySource.SmallFile::sourceOf).toList());
@@ -245,7 +245,7 @@ final class LocalTarget implements CopyTarget {
             ? older
             : Path.of(PartialFiles.ofDownload(file.to(), version));
     String key = partial.toString();
-    Attempts.Task onSignal =
+    IoTask onSignal =
         () -> {
           if (!isLarge(version)) {
             Files.deleteIfExists(partial);

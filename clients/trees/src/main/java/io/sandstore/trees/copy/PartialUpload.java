@@ -1,12 +1,12 @@
 package io.sandstore.trees.copy;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandInode;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Outages;
@@ -65,7 +65,7 @@ record PartialUpload(CopyContext context, String path, long inode, long earlier)
 
   /** Shares the blocks of the earlier attempt, and returns their length. */
   long takeOver(SandFile out) throws IOException {
-    Uninterrupted.Action<Long> share =
+    IoCall<Long> share =
         () -> {
           try (SandFile partial = context.client().open(earlier, EnumSet.of(OpenFlag.O_RDONLY))) {
             return out.copyFrom(partial, 0, 0, Long.MAX_VALUE);

@@ -1,7 +1,7 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Map;
@@ -11,12 +11,12 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /** Tracks the temporary files of a copy, so that a signal does not leave them. Thread-safe. */
 final class TemporaryFiles {
-  private final Map<String, Attempts.Task> removals = new ConcurrentHashMap<>();
+  private final Map<String, IoTask> removals = new ConcurrentHashMap<>();
   private final ReadWriteLock creating = new ReentrantReadWriteLock();
   private boolean stopped;
 
   /** Creates a file that is removed on a signal, until {@link #forget} is called for it. */
-  <T> T create(String path, Uninterrupted.Action<T> creation, Attempts.Task removal)
+  <T> T create(String path, IoCall<T> creation, IoTask removal)
       throws IOException {
     creating.readLock().lock();
     try {

@@ -1,5 +1,6 @@
 package io.sandstore.trees.history;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;
@@ -312,8 +313,8 @@ public final class Restoration {
 
   /** Copies files concurrently. Directories and reports follow in order, on the calling thread. */
   private final class Copies implements MissingEntries.Visitor {
-    final OrderedTasks<Attempts.Task> requests =
-        OrderedTasks.ofRequests(client.parts().host(), Attempts.Task::run);
+    final OrderedTasks<IoTask> requests =
+        OrderedTasks.ofRequests(client.parts().host(), IoTask::run);
 
     @Override
     public boolean visit(String source, String target) throws IOException {
@@ -323,7 +324,7 @@ public final class Restoration {
       return true;
     }
 
-    private Attempts.Task start(String source, String target) throws IOException {
+    private IoTask start(String source, String target) throws IOException {
       FileStat stat = Attempts.get(() -> client.lstat(source), Errno.EACCES).orElse(null);
       if (stat == null) {
         return () -> skip(target);
@@ -334,7 +335,7 @@ public final class Restoration {
     }
 
     /** Returns the report. A name that was taken meanwhile stays as it is. */
-    private Attempts.Task tryCreate(String source, FileStat stat, String target)
+    private IoTask tryCreate(String source, FileStat stat, String target)
         throws IOException {
       try {
         create(source, stat, target, hiddenBits(source, target));

@@ -1,11 +1,11 @@
 package io.sandstore.trees.write;
 
+import io.sandstore.host.internal.IoTask;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.BatchWriter;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.FromWire;
@@ -149,7 +149,7 @@ public final class FileBatches<T> {
   }
 
   public static List<Optional<FileStat>> publish(
-      ClientParts client, List<SmallFile> files, Attempts.Task beforeCommit) throws IOException {
+      ClientParts client, List<SmallFile> files, IoTask beforeCommit) throws IOException {
     List<CompoundPacker.Item> items =
         files.stream().map(file -> new CompoundPacker.Item(client.metadata(), step(file))).toList();
     List<Optional<FileStat>> results = new ArrayList<>();
@@ -166,7 +166,7 @@ public final class FileBatches<T> {
   private static void commit(
       ClientParts client,
       List<CompoundPacker.Item> batch,
-      Attempts.Task beforeCommit,
+      IoTask beforeCommit,
       List<Optional<FileStat>> results)
       throws IOException {
     Compound.Builder compound = client.packer().upload(batch);

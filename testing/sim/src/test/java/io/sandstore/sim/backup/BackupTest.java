@@ -1,5 +1,6 @@
 package io.sandstore.sim.backup;
 
+import io.sandstore.host.internal.IoTask;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -70,10 +71,10 @@ public class BackupTest {
     Runnable meanwhile = () -> {};
 
     /** Runs before each read from a pack. */
-    Attempts.Task beforeReadingData = () -> {};
+    IoTask beforeReadingData = () -> {};
 
     /** Runs once before a folder is listed. */
-    final Map<String, Attempts.Task> beforeListing = new TreeMap<>();
+    final Map<String, IoTask> beforeListing = new TreeMap<>();
 
     @Override
     public NavigableMap<String, Long> list(String folder) throws IOException {

@@ -1,5 +1,6 @@
 package io.sandstore.sim.trees;
 
+import io.sandstore.host.internal.IoTask;
 import static io.sandstore.trees.copy.Copier.Direction.DOWNLOAD;
 import static io.sandstore.trees.copy.Copier.Direction.UPLOAD;
 import static io.sandstore.trees.copy.Copier.Direction.WITHIN;
@@ -15,7 +16,6 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.TreeDelete;
@@ -285,7 +285,7 @@ class CopierTest {
   }
 
   /** Outlasts the session and the grace period of open files. */
-  private void outage(Attempts.Task meanwhile) {
+  private void outage(IoTask meanwhile) {
     cutOff();
     var _ =
         Waits.start(
@@ -762,7 +762,7 @@ class CopierTest {
           up(waiting);
           assertThat(Arrays.mismatch(admin.readAll("/d/t/large"), Files.readAllBytes(large)))
               .isEqualTo(-1);
-          Attempts.Task overwrite =
+          IoTask overwrite =
               () -> {
                 try (SandFile file = admin.open("/d/t/large", EnumSet.of(OpenFlag.O_WRONLY), 0)) {
                   file.write(ByteBuffer.wrap(new byte[] {1}), 0);

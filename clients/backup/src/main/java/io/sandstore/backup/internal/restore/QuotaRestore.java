@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.restore;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
 import io.sandstore.backup.internal.format.TreePath;
@@ -146,7 +147,7 @@ public final class QuotaRestore {
     return false;
   }
 
-  private boolean set(String subject, Attempts.Task change) throws IOException {
+  private boolean set(String subject, IoTask change) throws IOException {
     try {
       change.run();
       return true;

@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
@@ -72,7 +73,7 @@ public final class AccountBackup {
   public static Optional<List<Account>> accountsOf(SandstoreClient client) throws IOException {
     List<Account> all = new ArrayList<>();
     AccountBook book = new AccountBook(client);
-    Attempts.Task list =
+    IoTask list =
         () -> {
           all.addAll(book.list(KindCase.USER));
           all.addAll(book.list(KindCase.GROUP));

@@ -1,9 +1,9 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeReader;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.client.internal.tree.Outages;
@@ -123,12 +123,12 @@ public final class BackupSource implements AutoCloseable {
   }
 
   /** Reads from the cluster, and again after an outage. Thread-safe. */
-  <T> T read(Uninterrupted.Action<T> action) throws IOException {
+  <T> T read(IoCall<T> action) throws IOException {
     return outages.get(action);
   }
 
   /** Like {@link #read}, but returns nothing if the file or directory no longer exists. */
-  <T> Optional<T> readUnlessGone(Uninterrupted.Action<T> action) throws IOException {
+  <T> Optional<T> readUnlessGone(IoCall<T> action) throws IOException {
     return Attempts.get(() -> read(action), Errno.ESTALE, Errno.ENOENT);
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.host.internal.IoCall;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -17,7 +18,6 @@ import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Pages;
 import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.TreePath;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.jvm.JvmClock;
 import io.sandstore.host.jvm.JvmThreads;
 import io.sandstore.task.internal.Parallel;
@@ -52,7 +52,7 @@ class SlowRepositoryTest {
   private volatile boolean down;
 
   private final class SlowPlace implements BackupPlace {
-    private <T> T request(Uninterrupted.Action<T> action) throws IOException {
+    private <T> T request(IoCall<T> action) throws IOException {
       if (down) {
         failedRequests.incrementAndGet();
         throw new RepositoryUnavailableException(new IOException("no response"));

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.cache;
 
-import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.Clock;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Answer;
@@ -63,8 +63,8 @@ public final class ListingPrefetcher {
       Source source,
       long directory,
       String name,
-      Uninterrupted.Action<Optional<T>> cached,
-      Uninterrupted.Action<T> remote)
+      IoCall<Optional<T>> cached,
+      IoCall<T> remote)
       throws IOException {
     Optional<T> found = cached.run();
     if (found.isEmpty() && awaitPage()) {
@@ -99,7 +99,7 @@ public final class ListingPrefetcher {
 
   /** Returns the cached result after a page has arrived, or empty. */
   private <T> Optional<T> prefetch(
-      Source source, long directory, String name, Uninterrupted.Action<Optional<T>> cached)
+      Source source, long directory, String name, IoCall<Optional<T>> cached)
       throws IOException {
     CompletableFuture<Boolean> arrived = new CompletableFuture<>();
     Optional<ReadTree> query = Optional.empty();

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
@@ -15,7 +16,7 @@ final class BackgroundCommit {
   private final CompletableFuture<Thread> thread = new CompletableFuture<>();
   private final CompletableFuture<Outcome> outcome;
 
-  BackgroundCommit(Host host, Uninterrupted.Action<Outcome> command) {
+  BackgroundCommit(Host host, IoCall<Outcome> command) {
     this.outcome =
         Uninterrupted.start(
             host,

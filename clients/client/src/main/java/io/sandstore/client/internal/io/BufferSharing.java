@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
@@ -54,7 +54,7 @@ public final class BufferSharing {
    * @param committed the same read through the other handle. It serves a range without unflushed
    *     bytes, so that such readers wait neither for each other nor for the writer
    */
-  public int read(ByteBuffer into, long offset, Uninterrupted.Action<Integer> committed)
+  public int read(ByteBuffer into, long offset, IoCall<Integer> committed)
       throws IOException {
     long unflushedEnd;
     try (var _ = lock.hold()) {

@@ -1,9 +1,10 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.session.Numbers;
@@ -67,12 +68,12 @@ final class HandleFlusher {
     uninterruptible = true;
   }
 
-  <T> T runBlocking(Uninterrupted.Action<T> action) throws IOException {
+  <T> T runBlocking(IoCall<T> action) throws IOException {
     return uninterruptible ? Uninterrupted.run(host, action) : action.run();
   }
 
   /** Runs a step whose failure loses accepted data. */
-  private <T> T runOrFail(Uninterrupted.Action<T> action) throws IOException {
+  private <T> T runOrFail(IoCall<T> action) throws IOException {
     try {
       return runBlocking(action);
     } catch (IOException e) {
@@ -81,8 +82,8 @@ final class HandleFlusher {
     }
   }
 
-  private void doOrFail(Attempts.Task task) throws IOException {
-    runOrFail(task.asAction());
+  private void doOrFail(IoTask task) throws IOException {
+    runOrFail(task.asCall());
   }
 
   /** See {@link CommitPipeline#advance}. */

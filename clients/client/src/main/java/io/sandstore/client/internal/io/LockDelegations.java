@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.host.internal.IoCall;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
@@ -165,7 +166,7 @@ public final class LockDelegations {
       boolean isPrivate,
       long session,
       Deadline deadline,
-      Uninterrupted.Action<Outcome> remote)
+      IoCall<Outcome> remote)
       throws IOException {
     if (op.getHow() == LockFile.How.RELEASE) {
       return release(op, session, deadline, remote);
@@ -199,7 +200,7 @@ public final class LockDelegations {
 
   /** A release also applies to a recalled delegation, so that its return lacks those locks. */
   private Outcome release(
-      LockFile op, long session, Deadline deadline, Uninterrupted.Action<Outcome> remote)
+      LockFile op, long session, Deadline deadline, IoCall<Outcome> remote)
       throws IOException {
     File file = enter(op.getInode());
     try {
@@ -279,7 +280,7 @@ public final class LockDelegations {
   }
 
   /** Runs a command that needs the cluster to know the file's locks. */
-  Outcome send(long inode, Deadline deadline, Uninterrupted.Action<Outcome> remote)
+  Outcome send(long inode, Deadline deadline, IoCall<Outcome> remote)
       throws IOException {
     return run(
             inode,
@@ -297,7 +298,7 @@ public final class LockDelegations {
       Need need,
       Deadline deadline,
       Function<LockDelegation, Optional<T>> local,
-      Uninterrupted.Action<Optional<T>> remote)
+      IoCall<Optional<T>> remote)
       throws IOException {
     File file = enter(inode);
     try {

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.io;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
@@ -203,7 +204,7 @@ public final class LockKeeper {
     }
     Command.Builder command = Command.newBuilder().setLockFile(op);
     // In any session, because the next one reclaims the locks.
-    Attempts.Task send =
+    IoTask send =
         () ->
             delegations.apply(
                 op,

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.merge;
 
+import io.sandstore.host.internal.IoCall;
 import static io.sandstore.tree.internal.ClusterPaths.join;
 import static io.sandstore.tree.internal.ClusterPaths.parent;
 
@@ -7,7 +8,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan.Branch;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
@@ -248,7 +248,7 @@ final class CommitTransfer {
   }
 
   /** JGit's parsers report malformed input with unchecked exceptions too. */
-  private static <T> T untrusted(Uninterrupted.Action<T> action) throws IOException {
+  private static <T> T untrusted(IoCall<T> action) throws IOException {
     try {
       return action.run();
     } catch (CorruptObjectException

@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.session;
 
-import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.JournalEntry;
 import java.io.IOException;
@@ -134,7 +134,7 @@ public final class Numbers {
   // --- Requests ---
 
   /** Carries out a request under a name; {@link #answered} is to be called, whatever it came to. */
-  public <T> T call(long name, Uninterrupted.Action<T> request)
+  public <T> T call(long name, IoCall<T> request)
       throws IOException, InterruptedException {
     if (handover == null) {
       return request.run();

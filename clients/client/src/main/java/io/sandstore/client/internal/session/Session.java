@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.session;
 
-import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
@@ -108,7 +108,7 @@ public final class Session {
   }
 
   /** Runs an action whose changes depend on a fence, in addition to the current ones. */
-  public <T> T under(Fence fence, Uninterrupted.Action<T> action) throws IOException {
+  public <T> T under(Fence fence, IoCall<T> action) throws IOException {
     return ScopedValue.where(fences, Stream.concat(fences().stream(), Stream.of(fence)).toList())
         .call(action::run);
   }

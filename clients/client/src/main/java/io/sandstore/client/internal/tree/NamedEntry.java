@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
@@ -58,7 +58,7 @@ public record NamedEntry(String path, long parent, FileStat stat) {
       throws IOException {
     List<NamedEntry> found = new ArrayList<>();
     Map<String, Long> directories = new ConcurrentHashMap<>();
-    OrderedTasks<Attempts.Task> lookups = OrderedTasks.ofQueries(client.host(), Attempts.Task::run);
+    OrderedTasks<IoTask> lookups = OrderedTasks.ofQueries(client.host(), IoTask::run);
     for (String path : paths) {
       lookups.add(
           () -> {

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.host.internal.IoTask;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
@@ -104,7 +105,7 @@ public record NewAttributes(
   }
 
   /** Returns null on success, and the error if the fallback covers it. */
-  private @Nullable PosixException attempt(Attempts.Task request) throws IOException {
+  private @Nullable PosixException attempt(IoTask request) throws IOException {
     try {
       request.run();
       return null;

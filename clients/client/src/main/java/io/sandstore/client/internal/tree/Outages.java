@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
@@ -30,7 +30,7 @@ public final class Outages {
    * @param probe a cheap request
    * @param outage selects the errors that are waited out
    */
-  public record Server(String name, Attempts.Task probe, Predicate<IOException> outage) {}
+  public record Server(String name, IoTask probe, Predicate<IOException> outage) {}
 
   private final Server server;
   private final Clock clock;
@@ -70,7 +70,7 @@ public final class Outages {
   }
 
   /** Runs a request that has a fallback. Returns false if it is rejected, but throws a timeout. */
-  public static boolean succeeds(Attempts.Task request) throws IOException {
+  public static boolean succeeds(IoTask request) throws IOException {
     try {
       request.run();
       return true;
@@ -82,12 +82,12 @@ public final class Outages {
     }
   }
 
-  public void run(Attempts.Task task) throws IOException {
-    get(task.asAction());
+  public void run(IoTask task) throws IOException {
+    get(task.asCall());
   }
 
   /** Also repeats the task if its open files or blocks have expired, as when this machine slept. */
-  public void runOnFile(String path, Attempts.Task task) throws IOException {
+  public void runOnFile(String path, IoTask task) throws IOException {
     for (int attempt = 1; ; attempt++) {
       try {
         run(task);
@@ -102,7 +102,7 @@ public final class Outages {
   }
 
   /** The action must be safe to repeat, whether or not its last request was applied. */
-  public <T> T get(Uninterrupted.Action<T> action) throws IOException {
+  public <T> T get(IoCall<T> action) throws IOException {
     Duration left = limit;
     int failedAlone = 0;
     while (true) {

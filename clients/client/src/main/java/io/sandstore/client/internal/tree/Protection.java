@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.tree;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
@@ -114,7 +114,7 @@ public final class Protection {
    * Runs a command that removes a tree or changes nothing, after a snapshot of that tree. The
    * cluster moves the snapshot to the tree's parent.
    */
-  public void aroundRemoval(String tree, Attempts.Task removal) throws IOException {
+  public void aroundRemoval(String tree, IoTask removal) throws IOException {
     Optional<Undo> undo = isWaived() || !isLasting() ? Optional.empty() : Optional.of(ofTree(tree));
     try {
       removal.run();

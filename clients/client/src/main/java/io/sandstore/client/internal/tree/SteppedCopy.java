@@ -1,6 +1,6 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.client.internal.Uninterrupted;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
@@ -12,7 +12,7 @@ public final class SteppedCopy {
   private SteppedCopy() {}
 
   /** Completes a copy that has been started, and then runs the command that uses it. */
-  public static <T> T complete(MetadataClient metadata, long root, Uninterrupted.Action<T> last)
+  public static <T> T complete(MetadataClient metadata, long root, IoCall<T> last)
       throws IOException {
     ContinueClone step = ContinueClone.newBuilder().setRoot(root).build();
     try {

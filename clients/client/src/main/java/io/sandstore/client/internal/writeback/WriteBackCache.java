@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.writeback;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
@@ -215,7 +216,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   }
 
   /** Sends a query that the cache cannot answer, after the changes on which it depends. */
-  public Answer query(Query query, Uninterrupted.Action<Answer> remote) throws IOException {
+  public Answer query(Query query, IoCall<Answer> remote) throws IOException {
     for (int i = 0; i < 2; i++) { // A batch that is committed meanwhile may outdate the answer.
       boolean clean;
       long settled;
@@ -257,7 +258,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   // --- Commands ---
 
   /** Sends a command to the cluster, after all pending changes. */
-  public Outcome send(Requester caller, Command command, Uninterrupted.Action<Outcome> remote)
+  public Outcome send(Requester caller, Command command, IoCall<Outcome> remote)
       throws IOException {
     Footprint footprint;
     boolean isBarrier;

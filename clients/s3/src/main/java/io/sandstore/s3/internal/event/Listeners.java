@@ -1,9 +1,9 @@
 package io.sandstore.s3.internal.event;
 
+import io.sandstore.host.internal.IoTask;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Exchange;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -45,7 +45,7 @@ public final class Listeners {
    * @param user empty for one of the gateway's own keys
    * @param authorization fails once the listener's key is revoked or its URL expires
    */
-  public void serve(Exchange exchange, BucketEvents events, String user, Task authorization)
+  public void serve(Exchange exchange, BucketEvents events, String user, IoTask authorization)
       throws IOException {
     admit(user);
     try {
@@ -59,7 +59,7 @@ public final class Listeners {
     }
   }
 
-  private void stream(Exchange exchange, BucketEvents events, Task authorization)
+  private void stream(Exchange exchange, BucketEvents events, IoTask authorization)
       throws IOException {
     Lines lines = new Lines(exchange, authorization);
     lines.add(PING);
@@ -110,11 +110,11 @@ public final class Listeners {
   /** Buffers the lines of one response. */
   private static final class Lines {
     private final Exchange exchange;
-    private final Task authorization;
+    private final IoTask authorization;
     private final StringBuilder text = new StringBuilder();
     private long sentNanos;
 
-    Lines(Exchange exchange, Task authorization) {
+    Lines(Exchange exchange, IoTask authorization) {
       this.authorization = authorization;
       this.exchange = exchange;
     }

@@ -1,9 +1,9 @@
 package io.sandstore.s3.internal.lifecycle;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.WholeFiles;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.BucketSettings.Document;
 import io.sandstore.s3.internal.bucket.BucketSettings.Kind;
@@ -167,7 +167,7 @@ final class Expiry {
     return confined.findNoFollow(path).filter(found -> found.stat().equals(file)).isPresent();
   }
 
-  private void countIfDenied(Attempts.Task action) throws IOException {
+  private void countIfDenied(IoTask action) throws IOException {
     if (!Errnos.of(Errno.EACCES, Errno.EPERM).tolerate(action)) {
       denied++;
     }

@@ -1,8 +1,8 @@
 package io.sandstore.s3.internal.lifecycle;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.ShardIndexStore;
 import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.multipart.Uploads;
@@ -54,17 +54,17 @@ public final class Sweeper implements AutoCloseable {
     schedule("remove unused shard indexes", indexes::sweepIfDue, INDEXES_EVERY, INDEXES_EVERY);
     schedule("remove abandoned uploads", this::sweepUploads, SWEEP_EVERY, SWEEP_EVERY);
     schedule("apply lifecycle rules", this::expireAll, FIRST_EXPIRY_AFTER, SWEEP_EVERY);
-    Attempts.Task expireChanged = () -> lifecycles.takeChanged().forEach(this::expire);
+    IoTask expireChanged = () -> lifecycles.takeChanged().forEach(this::expire);
     schedule("apply new lifecycle rules", expireChanged, NEW_RULES_EVERY, NEW_RULES_EVERY);
   }
 
-  private void schedule(String job, Attempts.Task task, Duration first, Duration pause) {
+  private void schedule(String job, IoTask task, Duration first, Duration pause) {
     var _ =
         executor.scheduleWithFixedDelay(
             () -> attempt(job, task), first.toSeconds(), pause.toSeconds(), TimeUnit.SECONDS);
   }
 
-  private static void attempt(String job, Attempts.Task task) {
+  private static void attempt(String job, IoTask task) {
     try {
       task.run();
     } catch (IOException | RuntimeException | Error e) { // would cancel the schedule

@@ -7,7 +7,6 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.client.internal.Uninterrupted.Action;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.tree.SteppedDelete;
 import io.sandstore.rpc.PosixException;

@@ -1,9 +1,9 @@
 package io.sandstore.s3.internal.origin;
 
+import io.sandstore.host.internal.IoTask;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts.Task;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.object.ObjectCopies;
 import io.sandstore.s3.internal.protocol.Exchange;
@@ -63,7 +63,7 @@ public final class AttachedBuckets {
   }
 
   /** Answers any request, for any bucket. {@code local} answers it from the cluster alone. */
-  public void answer(Operation operation, Exchange exchange, ObjectStore caller, Task local)
+  public void answer(Operation operation, Exchange exchange, ObjectStore caller, IoTask local)
       throws IOException {
     if (!exchange.message().isRead()) {
       requireWritable(exchange.bucket());
@@ -91,7 +91,7 @@ public final class AttachedBuckets {
   /**
    * @param relayable whether the origin can answer the request if the object cannot be cached
    */
-  private void read(boolean relayable, Exchange exchange, ObjectStore caller, Task local)
+  private void read(boolean relayable, Exchange exchange, ObjectStore caller, IoTask local)
       throws IOException {
     try {
       if (readThrough(exchange, caller, local)) {
@@ -110,7 +110,7 @@ public final class AttachedBuckets {
   }
 
   /** Returns false if the copy was evicted before it could be sent. */
-  private boolean readThrough(Exchange exchange, ObjectStore caller, Task local)
+  private boolean readThrough(Exchange exchange, ObjectStore caller, IoTask local)
       throws IOException {
     try {
       local.run();

@@ -1,6 +1,6 @@
 package io.sandstore.s3.internal.server;
 
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Failures;
 import io.sandstore.rpc.PosixException;
@@ -188,7 +188,7 @@ public final class S3Handler extends Handler.Abstract {
 
     /** Listeners have their own limit, so that they cannot keep other requests out. */
     private void listen(
-        Backend backend, Exchange exchange, String user, Attempts.Task authorization)
+        Backend backend, Exchange exchange, String user, IoTask authorization)
         throws IOException {
       BucketEvents events = backend.dispatcher().listen(exchange, user);
       listens = true;

@@ -1,7 +1,6 @@
 package io.sandstore.s3.internal.store;
 
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted.Action;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
@@ -39,8 +38,8 @@ public record Errnos(Predicate<IOException> expected) {
   }
 
   /** Runs an action. Returns false if it fails with one of these errors, and throws any other. */
-  public boolean tolerate(Attempts.Task task) throws IOException {
-    return get(task.asAction()).isPresent();
+  public boolean tolerate(IoTask task) throws IOException {
+    return get(task.asCall()).isPresent();
   }
 
   /** Returns the result of a lookup, or empty if it fails with one of these errors. */

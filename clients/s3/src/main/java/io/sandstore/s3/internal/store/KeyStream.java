@@ -1,10 +1,10 @@
 package io.sandstore.s3.internal.store;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
@@ -129,7 +129,7 @@ public final class KeyStream {
    * @throws PosixException EACCES if it is unreadable and the prefix leads into it
    * @throws S3Exception AccessDenied if it is unreadable and a complete listing includes it
    */
-  private void within(Below directory, Attempts.Task read) throws IOException {
+  private void within(Below directory, IoTask read) throws IOException {
     try {
       UNREACHABLE.tolerate(read);
     } catch (PosixException e) {

@@ -1,5 +1,6 @@
 package io.sandstore.node.internal.request;
 
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
@@ -193,7 +194,7 @@ public final class Router implements Cluster {
   /** Renews a client's leases on the primary. */
   Header.Builder renew(CacheRenewal renewal, Deadline deadline)
       throws IOException, InterruptedException {
-    Local local =
+    BlockingCall<Header.Builder> local =
         () -> {
           uses.heard(CacheUse.newBuilder().addAllRead(renewal.getReadList()).build());
           return caches.renew(renewal, deadline);
@@ -211,12 +212,8 @@ public final class Router implements Cluster {
     return log.commands() instanceof Route.At(String name) ? name : "";
   }
 
-  private interface Local {
-    Header.Builder run() throws IOException, InterruptedException;
-  }
-
   private Header.Builder route(
-      Supplier<Route> where, Deadline deadline, Local local, Supplier<Header.Builder> forward)
+      Supplier<Route> where, Deadline deadline, BlockingCall<Header.Builder> local, Supplier<Header.Builder> forward)
       throws IOException, InterruptedException {
     String why = "no request was sent";
     boolean mayHaveHappened = false;

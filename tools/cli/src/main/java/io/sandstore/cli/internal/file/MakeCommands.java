@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.file;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.client.AttributeChange;
@@ -248,7 +249,7 @@ public final class MakeCommands {
       var exclusive = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
       for (int i = 0; i < TRIES; i++) {
         String path = place.group(1) + letters(place.group(2).length()) + place.group(3);
-        Attempts.Task create =
+        IoTask create =
             directory
                 ? () -> client.mkdir(path, 0700)
                 : () -> client.open(path, exclusive, 0600).close();

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.SandstoreClient;
@@ -37,7 +38,7 @@ public final class EmbeddedMount implements Closeable {
    * @param nfsTcp use NFS on an unprivileged TCP port
    */
   public static EmbeddedMount start(
-      MountJournals.Connector cluster, String path, Path directory, boolean nfs, boolean nfsTcp)
+      IoCall<SandstoreClient> cluster, String path, Path directory, boolean nfs, boolean nfsTcp)
       throws IOException, InterruptedException {
     MountJournals.recover(Files.createDirectories(directory), cluster);
     EmbeddedMount mount = new EmbeddedMount();
@@ -52,7 +53,7 @@ public final class EmbeddedMount implements Closeable {
   }
 
   private synchronized void mount(
-      MountJournals.Connector cluster, String path, Path directory, boolean nfs, boolean nfsTcp)
+      IoCall<SandstoreClient> cluster, String path, Path directory, boolean nfs, boolean nfsTcp)
       throws IOException {
     Optional<JournalDirectory> journal = MountJournals.create(directory);
     Optional<Disk> disk = Optional.empty();
@@ -61,7 +62,7 @@ public final class EmbeddedMount implements Closeable {
       parts.push(journal.get()::deleteIfEmpty);
       disk = Optional.of(journal.get().disk());
     }
-    SandstoreClient client = cluster.connect();
+    SandstoreClient client = cluster.run();
     parts.push(client);
     if (nfs) {
       Optional<WriteBack.Storage> storage = disk.map(d -> WriteBack.Storage.of(Optional.of(d)));

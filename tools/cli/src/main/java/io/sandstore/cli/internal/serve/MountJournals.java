@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.serve;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
@@ -31,11 +32,6 @@ public final class MountJournals {
   private static final Duration STALL_LIMIT = Duration.ofSeconds(30);
 
   private MountJournals() {}
-
-  /** Connects to the cluster that is being mounted. */
-  public interface Connector {
-    SandstoreClient connect() throws IOException;
-  }
 
   /** Describes the pending and rescued changes of all mounts. Needs no cluster. */
   public static List<String> describeAll() {
@@ -142,7 +138,7 @@ public final class MountJournals {
   }
 
   /** Commits what earlier mounts on a directory have left, whatever the new mount's options are. */
-  public static void recover(Path mountPoint, Connector cluster)
+  public static void recover(Path mountPoint, IoCall<SandstoreClient> cluster)
       throws IOException, InterruptedException {
     for (JournalDirectory journal : of(mountPoint)) {
       try (journal) {
@@ -179,13 +175,13 @@ public final class MountJournals {
     return true;
   }
 
-  private static void replay(JournalDirectory journal, Connector cluster) throws IOException {
+  private static void replay(JournalDirectory journal, IoCall<SandstoreClient> cluster) throws IOException {
     JournalContents left = journal.contents();
     if (left.pending().isEmpty() && !left.corrupt()) {
       return;
     }
     System.err.printf("committing %d pending changes of an earlier mount%n", left.pending().size());
-    try (SandstoreClient client = cluster.connect()) {
+    try (SandstoreClient client = cluster.run()) {
       InodeCache.enable(client, InodeCache.Listener.NONE);
       WriteBack.enable(client, WriteBack.Storage.of(Optional.of(journal.disk())), Output::warn)
           .close();

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.transfer;
 
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.cli.internal.connection.Location;
 import io.sandstore.cli.internal.connection.Quantity;
 import io.sandstore.cli.internal.output.OnSignal;
@@ -7,7 +8,6 @@ import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
@@ -100,7 +100,7 @@ public final class CopyCommands {
     }
 
     /** Runs a plan with a progress bar, and prints its summary. */
-    void show(String title, CopyPlan plan, Attempts.Task copy) throws IOException {
+    void show(String title, CopyPlan plan, IoTask copy) throws IOException {
       try (ProgressBar bar = bar(title).of(plan.bytes(), plan.files())) {
         progress.showOn(bar);
         copy.run();
