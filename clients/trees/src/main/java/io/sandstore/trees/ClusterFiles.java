@@ -17,22 +17,6 @@ public final class ClusterFiles {
 
   private ClusterFiles() {}
 
-  public static String join(String directory, String name) {
-    if (name.isEmpty()) {
-      return directory;
-    }
-    return directory.endsWith("/") ? directory + name : directory + "/" + name;
-  }
-
-  public static String name(String path) {
-    return path.substring(path.lastIndexOf('/') + 1);
-  }
-
-  /** Returns the text before the last slash, which is empty at the top level. */
-  public static String parent(String path) {
-    return path.substring(0, Math.max(0, path.lastIndexOf('/')));
-  }
-
   /** Returns the attributes of a path, or empty on ENOENT. */
   public static Optional<FileStat> find(SandstoreClient client, String path, boolean followLink)
       throws IOException {

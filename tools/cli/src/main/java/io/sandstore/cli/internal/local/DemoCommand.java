@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.local;
 
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.OnSignal;
@@ -284,7 +285,7 @@ public final class DemoCommand implements Callable<Integer> {
 
   private String difference(SandstoreClient client, CopyEntry item, String root)
       throws IOException {
-    String path = ClusterFiles.join(root, item.path());
+    String path = ClusterPaths.join(root, item.path());
     if (client.lstat(path).isSymlink()) {
       return linkDifference(item, client.readlink(path));
     }
