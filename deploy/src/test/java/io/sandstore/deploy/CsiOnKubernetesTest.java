@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,10 +1,10 @@
 package io.sandstore.client;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.FeedNames;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.host.Clock;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Change;
 import io.sandstore.wire.Errno;

@@ -2,9 +2,9 @@ package io.sandstore.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Mkdir;

@@ -1,7 +1,5 @@
 package io.sandstore.client;
 
-import io.sandstore.host.internal.IoCall;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CachedInode;
@@ -13,7 +11,9 @@ import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Clock;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;

@@ -1,9 +1,9 @@
 package io.sandstore.client;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;

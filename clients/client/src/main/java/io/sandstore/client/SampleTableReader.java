@@ -1,9 +1,9 @@
 package io.sandstore.client;
 
 import io.sandstore.client.ShardIndexStore.TableConsumer;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.shard.ShardTables;
 import io.sandstore.client.internal.shard.TarParser;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.Closeable;
 import java.io.IOException;

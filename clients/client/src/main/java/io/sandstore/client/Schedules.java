@@ -2,9 +2,9 @@ package io.sandstore.client;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.DeleteSnapshot;

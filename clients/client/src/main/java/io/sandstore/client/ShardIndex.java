@@ -1,9 +1,9 @@
 package io.sandstore.client;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.shard.EntryTable;
 import io.sandstore.client.internal.shard.ShardScanner;
 import io.sandstore.client.internal.shard.ShardTables;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,10 +1,7 @@
 package io.sandstore.client;
 
-import io.sandstore.host.internal.IoCall;
-import io.sandstore.host.internal.IoTask;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.shard.LineScanner;
 import io.sandstore.client.internal.shard.ShardScanner;
@@ -13,7 +10,10 @@ import io.sandstore.client.internal.shard.Table;
 import io.sandstore.client.internal.shard.TarParser;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Logs;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;

@@ -1,7 +1,7 @@
 package io.sandstore.client;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.collection.internal.LruMap;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;

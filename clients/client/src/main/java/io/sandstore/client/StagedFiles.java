@@ -1,7 +1,7 @@
 package io.sandstore.client;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Mkdir;

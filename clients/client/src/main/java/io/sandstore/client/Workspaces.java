@@ -1,10 +1,8 @@
 package io.sandstore.client;
 
-import io.sandstore.host.internal.IoTask;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.Landed;
 import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.metadata.MetadataClient;
@@ -12,7 +10,9 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.SteppedCopy;
 import io.sandstore.client.internal.tree.TreeDelete;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CloneTree;
 import io.sandstore.wire.Command;

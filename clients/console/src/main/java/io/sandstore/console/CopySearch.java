@@ -1,10 +1,10 @@
 package io.sandstore.console;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;

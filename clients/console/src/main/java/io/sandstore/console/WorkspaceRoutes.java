@@ -3,7 +3,7 @@ package io.sandstore.console;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import io.sandstore.workspaces.Patches;

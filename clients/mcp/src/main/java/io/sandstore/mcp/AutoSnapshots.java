@@ -1,13 +1,13 @@
 package io.sandstore.mcp;
 
-import io.sandstore.host.internal.IoTask;
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
@@ -147,8 +147,7 @@ final class AutoSnapshots {
   }
 
   /** Creates a snapshot, deleting automatic ones other than {@code needed} until it fits. */
-  private <T> T withSpace(String directory, String needed, IoCall<T> creation)
-      throws IOException {
+  private <T> T withSpace(String directory, String needed, IoCall<T> creation) throws IOException {
     while (true) {
       try {
         return creation.run();

@@ -1,8 +1,8 @@
 package io.sandstore.mcp;
 
-import io.sandstore.host.internal.IoTask;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import java.util.Optional;
 
 /** The effect that a tool call would have on the current state. Creating one changes nothing. */

@@ -1,7 +1,7 @@
 package io.sandstore.mcp;
 
-import io.sandstore.host.internal.IoTask;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

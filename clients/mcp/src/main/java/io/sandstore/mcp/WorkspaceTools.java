@@ -1,16 +1,16 @@
 package io.sandstore.mcp;
 
-import io.sandstore.host.internal.IoTask;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
@@ -242,8 +242,7 @@ final class WorkspaceTools {
    * Runs an action. If automatic snapshots in removed subdirectories block it, deletes them and
    * runs the retry, which must check again that nothing has changed.
    */
-  private void replaceTree(
-      String directory, String replacement, IoTask action, IoTask retry)
+  private void replaceTree(String directory, String replacement, IoTask action, IoTask retry)
       throws IOException {
     if (!Attempts.run(action, Errno.ENOTEMPTY)) {
       for (AutomaticSnapshots.Found found : snapshotsInside(directory)) {

@@ -1,11 +1,11 @@
 package io.sandstore.s3;
 
-import io.sandstore.host.internal.IoTask;
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.RepositoryUnavailableException;
 import io.sandstore.collection.internal.LruMap;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.s3.internal.origin.BucketClient;
 import java.io.IOException;
 import java.net.URI;

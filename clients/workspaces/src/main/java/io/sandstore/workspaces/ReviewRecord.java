@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.host.internal.Digests;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.HexFormat;

@@ -1,7 +1,7 @@
 package io.sandstore.workspaces;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 

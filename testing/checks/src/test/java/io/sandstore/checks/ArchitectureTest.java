@@ -102,9 +102,7 @@ class ArchitectureTest {
    */
   private static final List<String> OPEN_TO_FRONT_ENDS =
       List.of(
-          // Expected errors, and paging.
-          "Attempts",
-          "Uninterrupted",
+          // Paging.
           "DirectoryCursor",
           // A client's parts, its cluster's level, and its successor in a long-running process.
           "metadata.ClientParts",

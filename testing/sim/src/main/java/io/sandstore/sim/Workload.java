@@ -1,6 +1,5 @@
 package io.sandstore.sim;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.ExtendedAttributes;
@@ -9,6 +8,7 @@ import io.sandstore.client.Identity;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;

@@ -1,9 +1,9 @@
 package io.sandstore.bench;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.internal.IoTask;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;

@@ -1,6 +1,5 @@
 package io.sandstore.devcluster;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
@@ -8,6 +7,7 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.text.Escapes;

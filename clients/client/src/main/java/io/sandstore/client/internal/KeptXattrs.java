@@ -3,6 +3,7 @@ package io.sandstore.client.internal;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.Arrays;

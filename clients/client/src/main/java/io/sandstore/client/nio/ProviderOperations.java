@@ -1,6 +1,5 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.host.internal.IoTask;
 import static io.sandstore.client.nio.NioErrors.translate;
 import static io.sandstore.client.nio.SandPath.cast;
 
@@ -10,9 +9,10 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.FilterOutputStream;
 import java.io.IOException;

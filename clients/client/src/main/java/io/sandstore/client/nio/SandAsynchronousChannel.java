@@ -28,17 +28,14 @@ final class SandAsynchronousChannel extends AsynchronousFileChannel {
   }
 
   private <T, A> void begin(
-      IoCall<T> action,
-      @Nullable A attachment,
-      CompletionHandler<T, ? super A> handler) {
+      IoCall<T> action, @Nullable A attachment, CompletionHandler<T, ? super A> handler) {
     execute(
         action,
         result -> handler.completed(result, attachment),
         e -> handler.failed(e, attachment));
   }
 
-  private <T> void execute(
-      IoCall<T> action, Consumer<T> completed, Consumer<Throwable> failed) {
+  private <T> void execute(IoCall<T> action, Consumer<T> completed, Consumer<Throwable> failed) {
     executor.execute(
         () -> {
           T result;

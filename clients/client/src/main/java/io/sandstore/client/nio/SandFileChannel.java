@@ -1,8 +1,8 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.host.internal.IoTask;
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandFile;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.ClusterTracker;
+import io.sandstore.host.internal.IoCall;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.ClosedFileSystemException;

@@ -1,9 +1,9 @@
 package io.sandstore.client.nio;
 
-import io.sandstore.host.internal.IoTask;
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

@@ -3,11 +3,11 @@ package io.sandstore.trees.check;
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.trees.check.BlockVerdicts.Verdict;
 import io.sandstore.trees.check.CheckReport.Finding;
 import io.sandstore.trees.check.CheckReport.Severity;

@@ -1,9 +1,9 @@
 package io.sandstore.trees.check;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;

@@ -1,6 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.IoTask;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.AttributeChange;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
 import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.write.Existing;
@@ -180,8 +180,7 @@ final class ClusterTarget implements CopyTarget {
   }
 
   @Override
-  public List<CopyStep> writeBatch(List<CopyStep> files, IoTask directories)
-      throws IOException {
+  public List<CopyStep> writeBatch(List<CopyStep> files, IoTask directories) throws IOException {
     return writes.writeBatch(
         files,
         () -> {

@@ -1,16 +1,16 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.internal.tree.NewAttributes;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.trees.write.Existing;
 import io.sandstore.trees.write.FileBatches;
 import io.sandstore.trees.write.NewEntry;

@@ -1,12 +1,12 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.IoTask;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.write.FileBatches;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.SandFile;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.task.internal.TaskGroup;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.trees.write.FileBatches;
 import java.io.IOException;
 import java.util.Queue;

@@ -1,8 +1,8 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.StepBatch;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.internal.SystemError;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;

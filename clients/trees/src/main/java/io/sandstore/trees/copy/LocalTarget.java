@@ -1,6 +1,5 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.IoTask;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
@@ -14,6 +13,7 @@ import io.sandstore.client.internal.tree.ModeLimit;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.trees.write.FileBatches;
 import io.sandstore.wire.Errno;
@@ -157,8 +157,7 @@ final class LocalTarget implements CopyTarget {
   }
 
   @Override
-  public List<CopyStep> writeBatch(List<CopyStep> files, IoTask directories)
-      throws IOException {
+  public List<CopyStep> writeBatch(List<CopyStep> files, IoTask directories) throws IOException {
     List<Optional<byte[]>> contents =
         source.read(files.stream().map(CopySource.SmallFile::sourceOf).toList());
     directories.run();

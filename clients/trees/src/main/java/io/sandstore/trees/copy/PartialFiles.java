@@ -3,7 +3,6 @@ package io.sandstore.trees.copy;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.io.RangeReader;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.ClusterClient;
@@ -11,6 +10,7 @@ import io.sandstore.host.Crc32c;
 import io.sandstore.host.Host;
 import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.host.internal.FileBytes;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Answer;

@@ -1,15 +1,15 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandInode;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.Outages;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.CreateUnnamed;

@@ -1,7 +1,7 @@
 package io.sandstore.trees.copy;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Map;
@@ -16,8 +16,7 @@ final class TemporaryFiles {
   private boolean stopped;
 
   /** Creates a file that is removed on a signal, until {@link #forget} is called for it. */
-  <T> T create(String path, IoCall<T> creation, IoTask removal)
-      throws IOException {
+  <T> T create(String path, IoCall<T> creation, IoTask removal) throws IOException {
     creating.readLock().lock();
     try {
       if (stopped) {

@@ -1,6 +1,5 @@
 package io.sandstore.trees.history;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.ExtendedAttributes;
@@ -9,13 +8,14 @@ import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.KeptXattrs;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.client.internal.tree.EntryName;
 import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.client.internal.tree.SnapshotRestore;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.text.internal.ShellSyntax;
 import io.sandstore.tree.internal.ClusterPaths;
@@ -335,8 +335,7 @@ public final class Restoration {
     }
 
     /** Returns the report. A name that was taken meanwhile stays as it is. */
-    private IoTask tryCreate(String source, FileStat stat, String target)
-        throws IOException {
+    private IoTask tryCreate(String source, FileStat stat, String target) throws IOException {
       try {
         create(source, stat, target, hiddenBits(source, target));
         return () -> restored.accept(target);

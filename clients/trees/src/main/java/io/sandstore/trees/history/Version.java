@@ -3,7 +3,7 @@ package io.sandstore.trees.history;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;

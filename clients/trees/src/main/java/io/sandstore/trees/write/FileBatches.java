@@ -1,6 +1,5 @@
 package io.sandstore.trees.write;
 
-import io.sandstore.host.internal.IoTask;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.AttributeChange;
@@ -11,6 +10,7 @@ import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.NewAttributes;
 import io.sandstore.client.internal.tree.Outages;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Expected;

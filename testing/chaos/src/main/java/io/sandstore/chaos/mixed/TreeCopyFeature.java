@@ -1,7 +1,7 @@
 package io.sandstore.chaos.mixed;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.trees.copy.Copier;
 import io.sandstore.trees.copy.CopyOptions;
 import io.sandstore.trees.copy.CopyPlan;

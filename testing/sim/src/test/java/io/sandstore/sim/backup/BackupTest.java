@@ -1,6 +1,5 @@
 package io.sandstore.sim.backup;
 
-import io.sandstore.host.internal.IoTask;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -16,8 +15,9 @@ import io.sandstore.client.FrozenTree;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.SimCluster;
 import io.sandstore.sim.Simulated;

@@ -1,6 +1,5 @@
 package io.sandstore.sim.trees;
 
-import io.sandstore.host.internal.IoTask;
 import static io.sandstore.trees.copy.Copier.Direction.DOWNLOAD;
 import static io.sandstore.trees.copy.Copier.Direction.UPLOAD;
 import static io.sandstore.trees.copy.Copier.Direction.WITHIN;
@@ -22,6 +21,7 @@ import io.sandstore.client.internal.tree.TreeDelete;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;

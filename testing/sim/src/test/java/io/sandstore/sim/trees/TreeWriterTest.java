@@ -11,7 +11,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Identity;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.sim.BatchCluster;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.backup.BackupTest;

@@ -1,12 +1,12 @@
 package io.sandstore.backup.internal.prune;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.format.BackupFiles;
 import io.sandstore.backup.internal.format.PrunedPlace;
 import io.sandstore.backup.internal.format.PrunedPlace.Copy;
 import io.sandstore.backup.internal.format.RepositoryLock;
 import io.sandstore.backup.internal.format.UsedRanges;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupPack;

@@ -1,14 +1,14 @@
 package io.sandstore.backup.internal.restore;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
 import io.sandstore.backup.internal.format.TreePath;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.QuotaRecord;
 import java.io.IOException;

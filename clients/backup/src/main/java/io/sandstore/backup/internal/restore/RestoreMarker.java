@@ -3,7 +3,7 @@ package io.sandstore.backup.internal.restore;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.ExtendedAttributes;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.List;

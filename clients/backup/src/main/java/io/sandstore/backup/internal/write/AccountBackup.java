@@ -1,10 +1,10 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AccountBook;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.IoTask;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.BackupAccounts;

@@ -1,15 +1,15 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeReader;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;

@@ -6,7 +6,7 @@ import io.sandstore.backup.internal.format.Bounds;
 import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.client.TreeReader;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.host.internal.IoCall;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,6 +17,7 @@ import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Pages;
 import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.TreePath;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.jvm.JvmClock;
 import io.sandstore.host.jvm.JvmThreads;
 import io.sandstore.task.internal.Parallel;

@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.cache;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.Clock;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.FileType;
@@ -60,11 +60,7 @@ public final class ListingPrefetcher {
    * @param name that is looked up; empty for the first page of a listing
    */
   public <T> T get(
-      Source source,
-      long directory,
-      String name,
-      IoCall<Optional<T>> cached,
-      IoCall<T> remote)
+      Source source, long directory, String name, IoCall<Optional<T>> cached, IoCall<T> remote)
       throws IOException {
     Optional<T> found = cached.run();
     if (found.isEmpty() && awaitPage()) {
@@ -99,8 +95,7 @@ public final class ListingPrefetcher {
 
   /** Returns the cached result after a page has arrived, or empty. */
   private <T> Optional<T> prefetch(
-      Source source, long directory, String name, IoCall<Optional<T>> cached)
-      throws IOException {
+      Source source, long directory, String name, IoCall<Optional<T>> cached) throws IOException {
     CompletableFuture<Boolean> arrived = new CompletableFuture<>();
     Optional<ReadTree> query = Optional.empty();
     synchronized (this) {

@@ -1,10 +1,10 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.host.internal.IoCall;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;

@@ -2,12 +2,12 @@ package io.sandstore.client.internal.io;
 
 import static io.sandstore.rpc.internal.Waits.interrupted;
 
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileRange;
 import io.sandstore.wire.NewExtent;

@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.internal.ScopedLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -54,8 +54,7 @@ public final class BufferSharing {
    * @param committed the same read through the other handle. It serves a range without unflushed
    *     bytes, so that such readers wait neither for each other nor for the writer
    */
-  public int read(ByteBuffer into, long offset, IoCall<Integer> committed)
-      throws IOException {
+  public int read(ByteBuffer into, long offset, IoCall<Integer> committed) throws IOException {
     long unflushedEnd;
     try (var _ = lock.hold()) {
       if (writer.mayHaveUnflushed(offset, UnflushedView.wanted(into, offset))) {

@@ -1,16 +1,16 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.host.internal.IoTask;
-import io.sandstore.host.internal.IoCall;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.session.Numbers;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.FileRange;
 import io.sandstore.wire.Outcome;

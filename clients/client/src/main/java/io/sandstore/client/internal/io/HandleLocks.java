@@ -1,7 +1,6 @@
 package io.sandstore.client.internal.io;
 
 import io.sandstore.client.LockHolder;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
@@ -12,6 +11,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.CancelLock;
 import io.sandstore.wire.Command;

@@ -1,9 +1,6 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.host.internal.IoCall;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.HandoverState;
@@ -12,8 +9,11 @@ import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.internal.Moment;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.DelegateLocks;
 import io.sandstore.wire.Errno;
@@ -162,11 +162,7 @@ public final class LockDelegations {
    * @param isPrivate whether the lock orders only users of this client
    */
   Outcome apply(
-      LockFile op,
-      boolean isPrivate,
-      long session,
-      Deadline deadline,
-      IoCall<Outcome> remote)
+      LockFile op, boolean isPrivate, long session, Deadline deadline, IoCall<Outcome> remote)
       throws IOException {
     if (op.getHow() == LockFile.How.RELEASE) {
       return release(op, session, deadline, remote);
@@ -199,8 +195,7 @@ public final class LockDelegations {
   }
 
   /** A release also applies to a recalled delegation, so that its return lacks those locks. */
-  private Outcome release(
-      LockFile op, long session, Deadline deadline, IoCall<Outcome> remote)
+  private Outcome release(LockFile op, long session, Deadline deadline, IoCall<Outcome> remote)
       throws IOException {
     File file = enter(op.getInode());
     try {
@@ -280,8 +275,7 @@ public final class LockDelegations {
   }
 
   /** Runs a command that needs the cluster to know the file's locks. */
-  Outcome send(long inode, Deadline deadline, IoCall<Outcome> remote)
-      throws IOException {
+  Outcome send(long inode, Deadline deadline, IoCall<Outcome> remote) throws IOException {
     return run(
             inode,
             Session.ANY,

@@ -1,15 +1,15 @@
 package io.sandstore.client.internal.io;
 
-import io.sandstore.host.internal.IoTask;
-import io.sandstore.client.internal.Attempts;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.KeepSession;

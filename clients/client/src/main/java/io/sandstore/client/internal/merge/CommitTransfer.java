@@ -1,16 +1,16 @@
 package io.sandstore.client.internal.merge;
 
-import io.sandstore.host.internal.IoCall;
 import static io.sandstore.tree.internal.ClusterPaths.join;
 import static io.sandstore.tree.internal.ClusterPaths.parent;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.MergePlan.Branch;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.EOFException;
 import java.io.IOException;

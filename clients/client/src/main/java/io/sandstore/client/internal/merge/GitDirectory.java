@@ -4,9 +4,9 @@ import static io.sandstore.tree.internal.ClusterPaths.join;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.HashMap;

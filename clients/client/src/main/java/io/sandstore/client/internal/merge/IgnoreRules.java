@@ -8,8 +8,8 @@ import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.merge.GitFiles.Contents;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

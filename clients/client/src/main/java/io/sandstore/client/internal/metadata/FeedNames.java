@@ -1,8 +1,8 @@
 package io.sandstore.client.internal.metadata;
 
 import io.sandstore.client.DirectoryPage;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.collection.internal.LruMap;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Change;
 import io.sandstore.wire.Errno;

@@ -134,8 +134,7 @@ public final class Numbers {
   // --- Requests ---
 
   /** Carries out a request under a name; {@link #answered} is to be called, whatever it came to. */
-  public <T> T call(long name, IoCall<T> request)
-      throws IOException, InterruptedException {
+  public <T> T call(long name, IoCall<T> request) throws IOException, InterruptedException {
     if (handover == null) {
       return request.run();
     }

@@ -1,10 +1,10 @@
 package io.sandstore.client.internal.session;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.internal.Moment;
 import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;

@@ -2,8 +2,8 @@ package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;

@@ -4,9 +4,9 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Answer;

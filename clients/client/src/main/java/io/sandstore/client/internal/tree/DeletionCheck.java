@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.CheckedDeletion;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Query;

@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ClusterPaths;

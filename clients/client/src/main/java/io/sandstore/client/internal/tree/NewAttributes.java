@@ -1,12 +1,12 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.host.internal.IoTask;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Xattr;
 import java.io.IOException;

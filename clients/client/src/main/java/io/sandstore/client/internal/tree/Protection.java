@@ -1,9 +1,9 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
 import io.sandstore.client.internal.transport.ClusterLevel;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;

@@ -130,8 +130,7 @@ public final class SnapshotRestore {
 
   private void restoreInParts(RestoreSnapshot.Builder op) throws IOException {
     // Only an undelete waits. A restore would discard what others have written during the outage.
-    Outages outages =
-        new Outages(client, op.hasUndelete() ? OUTAGE_LIMIT : Duration.ZERO, notices);
+    Outages outages = new Outages(client, op.hasUndelete() ? OUTAGE_LIMIT : Duration.ZERO, notices);
     op.setAfter("");
     try {
       do {

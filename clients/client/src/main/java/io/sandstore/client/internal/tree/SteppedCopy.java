@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.internal.metadata.MetadataClient;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.ContinueClone;

@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.tree;
 
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 

@@ -2,9 +2,9 @@ package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import java.io.IOException;

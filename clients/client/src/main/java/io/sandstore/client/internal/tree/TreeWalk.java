@@ -1,11 +1,11 @@
 package io.sandstore.client.internal.tree;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.tree.Listings.Listing;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.DirectoryEntry;

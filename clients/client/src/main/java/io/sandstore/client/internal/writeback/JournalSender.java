@@ -1,12 +1,12 @@
 package io.sandstore.client.internal.writeback;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Command;

@@ -1,8 +1,6 @@
 package io.sandstore.client.internal.writeback;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.Uninterrupted;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.cache.CacheStore;
 import io.sandstore.client.internal.cache.CacheView;
@@ -13,10 +11,12 @@ import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Session;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;

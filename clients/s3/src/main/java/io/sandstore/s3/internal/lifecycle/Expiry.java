@@ -1,9 +1,9 @@
 package io.sandstore.s3.internal.lifecycle;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.WholeFiles;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.BucketSettings.Document;
 import io.sandstore.s3.internal.bucket.BucketSettings.Kind;

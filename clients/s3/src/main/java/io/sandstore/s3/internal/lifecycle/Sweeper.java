@@ -1,8 +1,8 @@
 package io.sandstore.s3.internal.lifecycle;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.ShardIndexStore;
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.Buckets;
 import io.sandstore.s3.internal.multipart.Uploads;

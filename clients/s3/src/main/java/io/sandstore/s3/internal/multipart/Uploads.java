@@ -9,6 +9,7 @@ import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
 import io.sandstore.client.internal.metadata.ClientParts;
 import io.sandstore.client.internal.tree.SteppedDelete;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.Checksums;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -80,7 +81,7 @@ public record Uploads(ObjectStore store) {
   }
 
   /** Runs a call in the directory of an upload, which another request may have ended. */
-  private static <T> T inUpload(Action<T> call) throws IOException {
+  private static <T> T inUpload(IoCall<T> call) throws IOException {
     return GONE.get(call).orElseThrow(Uploads::noSuchUpload);
   }
 

@@ -1,9 +1,9 @@
 package io.sandstore.s3.internal.origin;
 
-import io.sandstore.host.internal.IoTask;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.object.ObjectCopies;
 import io.sandstore.s3.internal.protocol.Exchange;

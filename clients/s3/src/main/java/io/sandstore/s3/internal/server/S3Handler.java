@@ -1,8 +1,8 @@
 package io.sandstore.s3.internal.server;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Failures;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.auth.Signatures;
 import io.sandstore.s3.internal.event.BucketEvents;
@@ -187,8 +187,7 @@ public final class S3Handler extends Handler.Abstract {
     }
 
     /** Listeners have their own limit, so that they cannot keep other requests out. */
-    private void listen(
-        Backend backend, Exchange exchange, String user, IoTask authorization)
+    private void listen(Backend backend, Exchange exchange, String user, IoTask authorization)
         throws IOException {
       BucketEvents events = backend.dispatcher().listen(exchange, user);
       listens = true;

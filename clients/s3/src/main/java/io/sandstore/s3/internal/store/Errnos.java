@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.store;
 
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
@@ -43,7 +44,7 @@ public record Errnos(Predicate<IOException> expected) {
   }
 
   /** Returns the result of a lookup, or empty if it fails with one of these errors. */
-  <T> Optional<T> find(Action<Optional<T>> lookup) throws IOException {
+  <T> Optional<T> find(IoCall<Optional<T>> lookup) throws IOException {
     try {
       return lookup.run();
     } catch (IOException e) {
@@ -55,7 +56,7 @@ public record Errnos(Predicate<IOException> expected) {
   }
 
   /** Like {@link #find}, for a call that always has a result. */
-  public <T> Optional<T> get(Action<T> call) throws IOException {
+  public <T> Optional<T> get(IoCall<T> call) throws IOException {
     return find(() -> Optional.of(call.run()));
   }
 }

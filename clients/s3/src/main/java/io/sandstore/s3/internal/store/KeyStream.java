@@ -1,10 +1,10 @@
 package io.sandstore.s3.internal.store;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.WholeFiles.Described;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;

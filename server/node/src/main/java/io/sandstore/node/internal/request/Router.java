@@ -1,10 +1,10 @@
 package io.sandstore.node.internal.request;
 
-import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
+import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
 import io.sandstore.namespace.internal.command.Operation;
@@ -213,7 +213,10 @@ public final class Router implements Cluster {
   }
 
   private Header.Builder route(
-      Supplier<Route> where, Deadline deadline, BlockingCall<Header.Builder> local, Supplier<Header.Builder> forward)
+      Supplier<Route> where,
+      Deadline deadline,
+      BlockingCall<Header.Builder> local,
+      Supplier<Header.Builder> forward)
       throws IOException, InterruptedException {
     String why = "no request was sent";
     boolean mayHaveHappened = false;

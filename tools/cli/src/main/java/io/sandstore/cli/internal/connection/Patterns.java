@@ -1,9 +1,9 @@
 package io.sandstore.cli.internal.connection;
 
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
 import io.sandstore.client.internal.DirectoryCursor;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.text.internal.ShellPattern;
 import io.sandstore.tree.internal.ClusterPaths;

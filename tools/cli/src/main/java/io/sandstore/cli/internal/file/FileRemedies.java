@@ -2,7 +2,7 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.text.internal.Text;
 import io.sandstore.trees.check.CheckReport;
 import io.sandstore.trees.check.CheckReport.Finding;

@@ -6,7 +6,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.Quotas.Quota;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.Attempts;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.text.Escapes;
 import io.sandstore.text.internal.Text;
 import io.sandstore.trees.check.Diagnostics;

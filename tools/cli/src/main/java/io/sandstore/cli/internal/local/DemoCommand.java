@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.local;
 
-import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.cli.internal.bench.SmokeCommand;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.OnSignal;
@@ -16,6 +15,7 @@ import io.sandstore.replication.Profile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.text.internal.Text;
+import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.copy.Copier;
 import io.sandstore.trees.copy.CopyEntry;

@@ -1,11 +1,11 @@
 package io.sandstore.cli.internal.serve;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Disk;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.MountPoint;
 import io.sandstore.mount.internal.nfs.NfsMount;

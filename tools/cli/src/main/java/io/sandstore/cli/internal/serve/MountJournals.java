@@ -1,12 +1,12 @@
 package io.sandstore.cli.internal.serve;
 
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.writeback.JournalContents;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.text.internal.Text;
@@ -175,7 +175,8 @@ public final class MountJournals {
     return true;
   }
 
-  private static void replay(JournalDirectory journal, IoCall<SandstoreClient> cluster) throws IOException {
+  private static void replay(JournalDirectory journal, IoCall<SandstoreClient> cluster)
+      throws IOException {
     JournalContents left = journal.contents();
     if (left.pending().isEmpty() && !left.corrupt()) {
       return;

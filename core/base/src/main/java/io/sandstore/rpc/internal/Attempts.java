@@ -1,7 +1,7 @@
-package io.sandstore.client.internal;
+package io.sandstore.rpc.internal;
 
-import io.sandstore.host.internal.IoTask;
 import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -14,8 +14,7 @@ public final class Attempts {
   private Attempts() {}
 
   /** Returns the operation's result, or empty if it fails with an expected error. */
-  public static <T> Optional<T> get(IoCall<T> action, Errno... expected)
-      throws IOException {
+  public static <T> Optional<T> get(IoCall<T> action, Errno... expected) throws IOException {
     try {
       return Optional.of(action.run());
     } catch (PosixException e) {

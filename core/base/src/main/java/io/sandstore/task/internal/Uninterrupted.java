@@ -1,8 +1,8 @@
-package io.sandstore.client.internal;
+package io.sandstore.task.internal;
 
-import io.sandstore.host.internal.IoTask;
-import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.Host;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.internal.Waits;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
