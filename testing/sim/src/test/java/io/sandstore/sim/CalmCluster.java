@@ -111,6 +111,9 @@ public final class CalmCluster {
       environment.put("SANDSTORE_RESERVE_MB", "96");
       environment.put("SANDSTORE_SEGMENT_MB", "4");
     }
+    if (List.of("flash", "large").contains(settings.getOrDefault("SANDSTORE_PROFILE", ""))) {
+      environment.put("SANDSTORE_BLOCK_SEGMENT_MB", "8"); // A simulated segment is on the heap.
+    }
     environment.put(
         "SANDSTORE_MEMBERS",
         String.join(",", names.stream().map(n -> n + "=" + address(n)).toList()));
