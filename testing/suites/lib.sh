@@ -23,6 +23,7 @@ run_tagged() {
 
 # Every release, oldest first, as VERSION=COMMIT. Only the last one rolls.
 RELEASES=(0.1.0=86897540 0.2.0=eb4f7c37 0.3.0=f833d8a3 0.4.0=21895bde 0.5.0=6e3fe511)
+PREVIOUS_RELEASE=${RELEASES[${#RELEASES[@]} - 1]}
 
 # build_release VERSION COMMIT: caches the release's jars and its example extension. The previous release, which the
 # tests start many times, also gets its AOT cache.
@@ -41,7 +42,7 @@ build_release() {
   # Release 0.1.0 has no option that skips Error Prone, which takes most of its build.
   [ "$1" != 0.1.0 ] || perl -ni -e 'print unless /-Xplugin:ErrorProne/' "$build/pom.xml"
   (cd "$build" && mvn -B -ntp -q -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl "$cli" -am package)
-  if [ "$1=$2" = "${RELEASES[-1]}" ]; then
+  if [ "$1=$2" = "$PREVIOUS_RELEASE" ]; then
     "$build/tools/create-aot-caches.sh" 0
     find "$build/$cli/target" -maxdepth 1 \( -name servers.aot -o -name '*.native' \) -exec mv {} "$build/result" ';'
   fi
@@ -55,7 +56,7 @@ build_release() {
 # shellcheck disable=SC2120 # most suites need only that one
 build_releases() {
   local version release
-  for version in "${@:-${RELEASES[-1]%=*}}"; do
+  for version in "${@:-${PREVIOUS_RELEASE%=*}}"; do
     release=$(printf '%s\n' "${RELEASES[@]}" | grep -F "$version=") || { echo "there is no release $version" >&2; return 64; }
     build_release "$version" "${release#*=}"
   done
