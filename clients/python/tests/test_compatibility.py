@@ -96,7 +96,7 @@ def breaks(old, new):
     ]
 
 
-def test_every_call_that_the_previous_release_accepted_is_still_accepted( tmp_path):
+def test_every_call_that_the_previous_release_accepted_is_still_accepted(tmp_path):
     assert breaks(api_of(export(PREVIOUS, tmp_path)), api_of(ROOT / PACKAGE)) == []
 
 
