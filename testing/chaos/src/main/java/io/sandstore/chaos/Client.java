@@ -3,6 +3,7 @@ package io.sandstore.chaos;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.internal.IoCall;
@@ -26,6 +27,7 @@ final class Client {
 
   private static final Set<OpenFlag> NEW =
       EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
+  private static final long ROOT = 1;
   private static final String ATTRIBUTE = "user.chaos";
   private static final int RECORD_BYTES = Integer.BYTES + Long.BYTES;
 
@@ -82,7 +84,9 @@ final class Client {
                   yield Operation.OK;
                 }
                 case RENAME -> {
-                  store.rename(full, base + "/" + other);
+                  // The mode identifies a file, and SandstoreClient.rename may make that private.
+                  SandDirectory root = store.directory(ROOT);
+                  root.rename(full, root, base + "/" + other, false);
                   yield Operation.OK;
                 }
                 case LINK -> {
