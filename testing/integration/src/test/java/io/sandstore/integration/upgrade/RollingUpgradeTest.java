@@ -188,6 +188,7 @@ class RollingUpgradeTest {
 
         for (Stage stage : Stage.values()) {
           System.out.println(stage);
+          workspaces.recordUsage();
           Release release = stage == Stage.ROLLED_BACK ? old : Release.CURRENT;
           if (stage == Stage.FINALIZED) {
             for (String node : cluster.names()) {
@@ -216,6 +217,7 @@ class RollingUpgradeTest {
           }
         }
 
+        workspaces.recordUsage();
         workspaces.verifyAndExtend(old);
         backups.extend(old);
         oldClient.stop();
