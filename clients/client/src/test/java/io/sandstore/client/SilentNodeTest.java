@@ -124,12 +124,12 @@ class SilentNodeTest {
     write();
     silence();
     while (reads.get() == 0) {
-      read(content.length);
+      read(7 * BLOCK_BYTES);
     }
     wakesUp.countDown();
     int before = reads.get();
     while (reads.get() == before) {
-      assertThat(read(content.length)).isEqualTo(content);
+      assertThat(read(7 * BLOCK_BYTES)).isEqualTo(content);
     }
   }
 }
