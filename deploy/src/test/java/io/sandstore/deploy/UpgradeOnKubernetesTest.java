@@ -60,7 +60,10 @@ class UpgradeOnKubernetesTest {
   private Shell deploy(String version, String commit) throws Exception {
     String unpack = "git archive $1 | tar -x -C \"$2\"";
     here.run(LIMIT, List.of("sh", "-c", unpack, "sh", commit, checkout.toString())).succeeds();
-    Shell old = new Shell(checkout, Map.of());
+    // The flows of these releases fail with GNU awk.
+    Path programs = Files.createDirectories(checkout.resolve("target/programs"));
+    Files.createSymbolicLink(programs.resolve("awk"), Path.of("/usr/bin/mawk"));
+    Shell old = new Shell(checkout, Map.of("PATH", programs + ":" + System.getenv("PATH")));
     old.run(BUILD_LIMIT, List.of("deploy/flows/build.sh", "target/image-name")).succeeds();
 
     Path jars = ManifestsTest.ROOT.resolve("target/releases/" + version + "/lib").toRealPath();
