@@ -9,6 +9,7 @@
   <dependencies>
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-trees</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>org.eclipse.jgit</groupId><artifactId>org.eclipse.jgit</artifactId></dependency>
+    <dependency><groupId>commons-io</groupId><artifactId>commons-io</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><scope>test</scope></dependency>
   </dependencies>
 </project>

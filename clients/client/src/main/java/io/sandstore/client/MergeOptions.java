@@ -5,8 +5,8 @@ import java.util.Map;
 /**
  * The choices for a {@link MergePlan}.
  *
- * @param landIgnored whether the workspace's changes to files that git ignores land. They then
- *     replace the source's changes to the same files, which only the undo snapshot keeps
+ * @param landIgnored whether the workspace's changes to files that git ignores land. A file that
+ *     both sides have changed is then a conflict
  * @param resolutions by the path of a conflict, relative to the workspace
  */
 public record MergeOptions(boolean landIgnored, Map<String, Resolution> resolutions) {

@@ -19,7 +19,7 @@ public interface MergePlan {
     BASE,
     SOURCE,
     WORKSPACE,
-    /** After the merge. For an unresolved conflict in a text file, it has git's markers. */
+    /** After the merge. For an unresolved conflict in a text file, it has markers. */
     RESULT
   }
 
@@ -64,13 +64,20 @@ public interface MergePlan {
           .filter(file -> lands && paths.get(file) == TreeDiff.Kind.REMOVED)
           .toList();
     }
+
+    /** Returns the files of the source that the merge replaces. */
+    public List<String> replaced() {
+      return paths.keySet().stream()
+          .filter(file -> lands && paths.get(file) == TreeDiff.Kind.CHANGED)
+          .toList();
+    }
   }
 
   /**
    * A branch that brings the workspace's commits into a repository of the source.
    *
    * @param repository the directory that holds {@code .git}; "" for the top
-   * @param commits the number of commits that are new to the source
+   * @param commits the number of commits that the source's current branch lacks
    * @param subjects those of the newest commits; there may be fewer than {@code commits}
    */
   record Branch(

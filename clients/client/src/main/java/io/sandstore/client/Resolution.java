@@ -4,13 +4,13 @@ package io.sandstore.client;
 public sealed interface Resolution {
 
   /** Takes the workspace's version, or removes the path if the workspace has none. */
-  static Resolution ours() {
-    return new Ours();
+  static Resolution workspace() {
+    return new Workspace();
   }
 
   /** Takes the source's version, or leaves the path absent if the source has none. */
-  static Resolution theirs() {
-    return new Theirs();
+  static Resolution source() {
+    return new Source();
   }
 
   /** Writes a regular file with a copy of these contents. */
@@ -18,11 +18,11 @@ public sealed interface Resolution {
     return new Edited(contents);
   }
 
-  /** See {@link Resolution#ours}. */
-  record Ours() implements Resolution {}
+  /** See {@link Resolution#workspace}. */
+  record Workspace() implements Resolution {}
 
-  /** See {@link Resolution#theirs}. */
-  record Theirs() implements Resolution {}
+  /** See {@link Resolution#source}. */
+  record Source() implements Resolution {}
 
   /** See {@link Resolution#edited}. */
   final class Edited implements Resolution {

@@ -5,6 +5,7 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.merge.Landed;
 import io.sandstore.client.internal.merge.Promoter;
+import io.sandstore.client.internal.merge.Repositories;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.tree.Protection;
@@ -109,6 +110,10 @@ public final class Workspaces {
     CloneTree.Builder op = cloneOf(source, target);
     owner.ifPresent(ids -> op.setUid(ids.uid()).setGid(ids.gid()));
     create(op.setKeepBase(true));
+  }
+
+  private Promoter promoter() {
+    return new Promoter(client, Repositories.REFUSED);
   }
 
   private void create(CloneTree.Builder op) throws IOException {
@@ -216,29 +221,29 @@ public final class Workspaces {
    */
   public void promote(String workspace, String source, boolean force, Optional<String> version)
       throws IOException {
-    var _ = new Promoter(client).promote(workspace, source, force, version);
+    var _ = promoter().promote(workspace, source, force, version);
   }
 
   /**
    * Atomically applies only the clone's own changes to its source, and removes the clone. Changes
-   * that others made to the source stay. This applies a {@link #plan} in which ignored files land,
-   * and plans again if another merge lands first.
+   * that others made to the source stay. This applies a {@link #plan}, and plans again if another
+   * merge lands first.
    *
    * @param version fail with ESTALE unless the clone has this {@link #version}, or its plan has
    * @throws PosixException ESTALE, listing the paths, if there are conflicts; nothing is changed
-   *     then
+   *     then; EINVAL for a git repository, which {@code sandstore workspace merge} merges
    */
   public void merge(String workspace, String source, Optional<String> version) throws IOException {
-    var _ = new Promoter(client).merge(workspace, source, version);
+    var _ = promoter().merge(workspace, source, version);
   }
 
   /**
-   * Computes what merging a clone into its source would change, as git would merge them. Changes
-   * nothing. See docs/reference/merging.md.
+   * Computes what merging a clone into its source would change. Changes nothing. See
+   * docs/reference/merging.md.
    *
-   * @throws PosixException EINVAL for a resolution of a path without a conflict; E2BIG above
-   *     300,000 changed paths, or 100,000 in one new directory that lands; EPROTO for a clone that
-   *     was created below feature level 11
+   * @throws PosixException EINVAL for a git repository, or a resolution of a path without a
+   *     conflict; E2BIG above 300,000 changed paths, or 100,000 in one new directory that lands;
+   *     EPROTO for a clone that was created below feature level 11
    */
   public MergePlan plan(String workspace, MergeOptions options) throws IOException {
     return plan(workspace, source(workspace), options);
@@ -246,7 +251,7 @@ public final class Workspaces {
 
   /** Like {@link #plan(String, MergeOptions)}, given the current path of the source. */
   public MergePlan plan(String workspace, String source, MergeOptions options) throws IOException {
-    return new Promoter(client).plan(workspace, source, options);
+    return promoter().plan(workspace, source, options);
   }
 
   /**
@@ -256,18 +261,7 @@ public final class Workspaces {
    *     version; no file is changed then
    */
   public Merged merge(MergePlan plan) throws IOException {
-    return new Merged(new Promoter(client).merge(plan));
-  }
-
-  /**
-   * As {@link #merge(MergePlan)}.
-   *
-   * @param inode fail with ESTALE unless the clone is this directory, and not a later one of the
-   *     same name; 0: any
-   */
-  public Merged merge(MergePlan plan, long inode, Undo.Mode mode) throws IOException {
-    requireInode(plan.workspace(), inode);
-    return new Merged(new Promoter(client).with(inode, mode).merge(plan));
+    return new Merged(promoter().merge(plan));
   }
 
   /** From feature level 13, the command checks this again. */
@@ -287,7 +281,7 @@ public final class Workspaces {
    */
   public Optional<String> forcePromote(String workspace, String source, Optional<String> version)
       throws IOException {
-    return new Promoter(client).promote(workspace, source, true, version);
+    return promoter().promote(workspace, source, true, version);
   }
 
   /**

@@ -5,7 +5,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.internal.ErrorText;
 import io.sandstore.s3.internal.server.SlowReaderConnector;
 import io.sandstore.wire.ClusterStatus;
-import io.sandstore.workspaces.WorkspaceLifecycle;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
@@ -64,7 +64,7 @@ public final class ConsoleServer implements Closeable {
   public static ConsoleServer start(
       SandstoreClient client,
       Options options,
-      WorkspaceLifecycle workspaces,
+      WorkspaceService workspaces,
       Function<ClusterStatus, Map<String, Object>> overview)
       throws IOException {
     Routes routes = new Routes();

@@ -10,7 +10,7 @@ import io.sandstore.client.MergePlan.Side;
 import io.sandstore.client.Resolution;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
-import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.merge.Landed;
 import io.sandstore.collection.internal.LruMap;
 import io.sandstore.console.OpenReviews.Review;
 import io.sandstore.rpc.PosixException;
@@ -23,7 +23,7 @@ import io.sandstore.workspaces.ChangeText;
 import io.sandstore.workspaces.FilePatch;
 import io.sandstore.workspaces.PlanPatches;
 import io.sandstore.workspaces.ReviewPrinter;
-import io.sandstore.workspaces.WorkspaceLifecycle;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -63,15 +63,15 @@ final class ReviewRoutes {
   record IgnoredPage(List<IgnoredPath> entries, boolean more) {}
 
   private final SandstoreClient client;
-  private final WorkspaceLifecycle lifecycle;
+  private final WorkspaceService service;
   private final OpenReviews reviews;
 
   /** By review, so that a page whose response was lost can repeat the request. */
   private final LruMap<String, Merged> merges = new LruMap<>(OpenReviews.REVIEWS_MAX);
 
-  ReviewRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
+  ReviewRoutes(SandstoreClient client, WorkspaceService service) {
     this.client = client;
-    this.lifecycle = lifecycle;
+    this.service = service;
     this.reviews = new OpenReviews(this::compute);
   }
 
@@ -91,7 +91,7 @@ final class ReviewRoutes {
 
   private MergePlan compute(String workspace, MergeOptions options) throws IOException {
     try {
-      return new Workspaces(client).plan(workspace, options);
+      return service.plan(workspace, options);
     } catch (PosixException e) {
       requirePresent(workspace);
       if (e.errno() != Errno.EPROTO && e.errno() != Errno.E2BIG) {
@@ -207,8 +207,8 @@ final class ReviewRoutes {
       throws IOException {
     Change conflict = find(plan.conflicts(), path, "conflict");
     return switch (choice) {
-      case "ours" -> Resolution.ours();
-      case "theirs" -> Resolution.theirs();
+      case "ours" -> Resolution.source();
+      case "theirs" -> Resolution.workspace();
       case "edited" -> Resolution.edited(edited(editor(plan, conflict), call));
       default ->
           throw new IllegalArgumentException(
@@ -243,7 +243,7 @@ final class ReviewRoutes {
     }
     MergePlan plan = reviews.plan(id);
     requirePresent(plan.workspace());
-    Workspaces.Merged merged = lifecycle.merge(plan, call.inode(), call.undoMode());
+    Landed merged = service.merge(plan, call.inode(), call.undoMode());
     var branches = merged.branches().stream().map(ReviewPrinter::json).toList();
     return merges.getOrPut(id, new Merged(merged.snapshot().orElse(""), branches));
   }

@@ -2,13 +2,14 @@ package io.sandstore.console;
 
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
 import io.sandstore.workspaces.Patches;
-import io.sandstore.workspaces.WorkspaceLifecycle;
 import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,7 +20,7 @@ import java.util.Optional;
  * Finds, creates and discards workspaces. The page reviews them through {@link ReviewRoutes}; the
  * routes review, diff, patch and promote, which compare whole trees, remain for other programs.
  */
-record WorkspaceRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
+record WorkspaceRoutes(SandstoreClient client, WorkspaceService service) {
   private static final int PAGE_CHANGES = 200;
 
   /**
@@ -34,7 +35,8 @@ record WorkspaceRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
 
   void addTo(Routes routes) {
     routes.get(
-        "workspaces/list", call -> new CopySearch(client).workspaces(call.path(), lifecycle));
+        "workspaces/list",
+        call -> new CopySearch(client).workspaces(call.path(), service.lifecycle()));
     routes.get("workspaces/review", this::review);
     routes.get("workspaces/diff", this::diff);
     routes.get("workspaces/patch", this::patch);
@@ -47,12 +49,12 @@ record WorkspaceRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
   private Map<String, String> create(Call call) throws IOException {
     Optional<String> user = Optional.of(call.optional("user")).filter(name -> !name.isEmpty());
     Optional<Workspace> agents =
-        lifecycle.create(call.path(), call.path("to"), user, call.limits());
+        service.lifecycle().create(call.path(), call.path("to"), user, call.limits());
     return Map.of("name", agents.map(Workspace::name).orElse(""));
   }
 
   private WayBack discard(Call call) throws IOException {
-    return WayBack.of(lifecycle.discard(call.path(), call.inode(), call.undoMode()));
+    return WayBack.of(service.discard(call.path(), call.inode(), call.undoMode()));
   }
 
   private Review review(Call call) throws IOException {
@@ -96,13 +98,10 @@ record WorkspaceRoutes(SandstoreClient client, WorkspaceLifecycle lifecycle) {
 
   private void promote(Call call) throws IOException {
     Optional<String> version = Optional.of(call.optional("version")).filter(v -> !v.isEmpty());
-    if (call.flag("merge")) {
-      workspaces().merge(call.path(), call.path("source"), version);
-    } else {
-      workspaces().promote(call.path(), call.path("source"), false, version);
-    }
-    // While a command still runs there, its user stays until 'workspace discard'.
-    Attempts.run(() -> lifecycle.cleanUp(call.path()), Errno.EAGAIN);
+    var _ =
+        call.flag("merge")
+            ? service.merge(call.path(), call.path("source"), version, Undo.Mode.SNAPSHOT)
+            : service.promote(call.path(), call.path("source"), false, version, Undo.Mode.SNAPSHOT);
   }
 
   private Workspaces workspaces() {

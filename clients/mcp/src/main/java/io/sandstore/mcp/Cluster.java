@@ -15,6 +15,7 @@ import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -120,13 +121,17 @@ final class Cluster implements Closeable {
     return new Workspaces(client());
   }
 
+  WorkspaceService service() throws IOException {
+    return new WorkspaceService(client());
+  }
+
   /**
    * Plans a merge that lands ignored files, as {@code sandstore promote --merge} does. Returns
    * empty if the clone is too old for a plan, or its changes are too many.
    */
   Optional<MergePlan> plan(String clone, String source) throws IOException {
     MergeOptions options = new MergeOptions(true, Map.of());
-    return Attempts.get(() -> workspaces().plan(clone, source, options), Errno.EPROTO, Errno.E2BIG);
+    return Attempts.get(() -> service().plan(clone, source, options), Errno.EPROTO, Errno.E2BIG);
   }
 
   /** Returns the origin of a clone, or empty if the directory is not one or is unreadable. */

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /** The tool {@code diff}, and the previews of plans that replace a tree. */
 final class DiffTool {
@@ -59,7 +60,9 @@ final class DiffTool {
         }
         // A confined agent may not read the source.
         TreeDiff own = TreeDiff.sinceCloned(cluster.client(), path, after);
-        return fill(page, own, IgnoredPaths.below(cluster, path), after);
+        try (IgnoredPaths ignored = IgnoredPaths.below(cluster, path)) {
+          return fill(page, own, ignored, after);
+        }
       }
       if (plan.isPresent()) {
         return PlanPages.page(plan.get(), Page.limit(arguments), after);
@@ -96,9 +99,15 @@ final class DiffTool {
         return page.continuedAt(after);
       }
       List<TreeDiff.Entry> entries = diff.nextPage();
-      ignored.load(entries.stream().map(TreeDiff.Entry::path).toList());
+      ignored.load(
+          entries.stream()
+              .collect(
+                  Collectors.toMap(
+                      TreeDiff.Entry::path,
+                      entry -> entry.stat().isDirectory(),
+                      Boolean::logicalOr)));
       for (TreeDiff.Entry entry : entries) {
-        if (!ignored.contains(entry.path(), entry.stat())
+        if (!ignored.contains(entry.path())
             && !page.add(entry(entry.path(), entry.kind(), entry.stat(), diff.attributes(entry)))) {
           return page.continuedAt(after);
         }

@@ -1,25 +1,26 @@
 package io.sandstore.mcp;
 
-import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.merge.IgnoreRules;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.git.IgnoredFiles;
+import java.io.Closeable;
 import java.io.IOException;
-import java.util.List;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** The paths below a directory that are in a {@code .git} or that git ignores. Not thread-safe. */
-final class IgnoredPaths {
+final class IgnoredPaths implements Closeable {
   private static final String DOT_GIT = ".git";
 
-  private final @Nullable IgnoreRules rules;
+  private final @Nullable IgnoredFiles rules;
 
   /** The directory's path in the tree of the rules. */
   private final String prefix;
 
-  private IgnoredPaths(@Nullable IgnoreRules rules, String prefix) {
+  private IgnoredPaths(@Nullable IgnoredFiles rules, String prefix) {
     this.rules = rules;
     this.prefix = prefix;
   }
@@ -32,13 +33,18 @@ final class IgnoredPaths {
   static IgnoredPaths below(Cluster cluster, String directory) throws IOException {
     String repository = repositoryAround(cluster, directory).orElse(directory);
     String prefix = String.join("/", Cluster.names(directory.substring(repository.length())));
-    IgnoreRules rules = IgnoreRules.of(cluster.client(), repository);
-    IgnoredPaths paths =
-        rules.isIgnored(prefix, true)
-            ? new IgnoredPaths(IgnoreRules.of(cluster.client(), directory), "")
-            : new IgnoredPaths(rules, prefix);
-    paths.load(List.of(DOT_GIT)); // Any entry of the directory loads its rules.
-    return paths;
+    IgnoredFiles rules = new IgnoredFiles(cluster.client(), repository);
+    try {
+      rules.load(Map.of(prefix, true));
+    } catch (IOException e) {
+      rules.close();
+      throw e;
+    }
+    if (!rules.contains(prefix)) {
+      return new IgnoredPaths(rules, prefix);
+    }
+    rules.close();
+    return new IgnoredPaths(new IgnoredFiles(cluster.client(), directory), "");
   }
 
   private static Optional<String> repositoryAround(Cluster cluster, String directory)
@@ -54,28 +60,28 @@ final class IgnoredPaths {
     }
   }
 
-  /** Reads the rules for many paths with few requests. */
-  void load(List<String> paths) throws IOException {
+  /**
+   * Asks git about many paths at once.
+   *
+   * @param paths with true for a directory
+   */
+  void load(Map<String, Boolean> paths) throws IOException {
     if (rules != null) {
-      rules.load(paths.stream().map(path -> ClusterPaths.join(prefix, path)).toList());
+      Map<String, Boolean> all = new HashMap<>();
+      paths.forEach((path, directory) -> all.put(ClusterPaths.join(prefix, path), directory));
+      rules.load(all);
     }
   }
 
-  boolean contains(String path, FileStat stat) throws IOException {
-    return rules != null
-        && !path.isEmpty()
-        && (isInDotGit(path)
-            || rules.isIgnored(ClusterPaths.join(prefix, path), stat.isDirectory()));
+  /** Is false for a path that has not been loaded, unless it is below an ignored one. */
+  boolean contains(String path) {
+    return rules != null && !path.isEmpty() && rules.contains(ClusterPaths.join(prefix, path));
   }
 
-  /** Like {@link #contains}, but false if the rules for the path have not been read. */
-  boolean isKnownToContain(String path, FileStat stat) throws IOException {
-    return rules != null
-        && (isInDotGit(path) || rules.isLoaded(ClusterPaths.join(prefix, path)))
-        && contains(path, stat);
-  }
-
-  private static boolean isInDotGit(String path) {
-    return ("/" + path + "/").contains("/" + DOT_GIT + "/");
+  @Override
+  public void close() {
+    if (rules != null) {
+      rules.close();
+    }
   }
 }

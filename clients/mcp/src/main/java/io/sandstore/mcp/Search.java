@@ -12,8 +12,10 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Matcher;
@@ -65,7 +67,12 @@ final class Search {
             + " what git ignores. Does not follow links, and counts unreadable, binary and large"
             + " files (over 4 MiB) as skipped. Continue while there is a next_cursor, even after"
             + " an empty page.",
-        arguments -> new Search(cluster, arguments).run(Page.position(arguments)),
+        arguments -> {
+          Search search = new Search(cluster, arguments);
+          try (var _ = search.ignored) {
+            return search.run(Page.position(arguments));
+          }
+        },
         Parameter.text("path", "Directory or file (default: the root)").optional(),
         Parameter.text(
                 "name",
@@ -127,7 +134,7 @@ final class Search {
         batch.clear();
         waiting = 0;
       }
-      if (ignored.isKnownToContain(entry.path(), entry.stat())) {
+      if (ignored.contains(entry.path())) {
         walk.skip();
       } else if (nameMatches(entry) && (text.pattern().isEmpty() || entry.stat().isFile())) {
         batch.add(new Candidate(entry, skippedDirectories));
@@ -144,12 +151,12 @@ final class Search {
    * @param position of the walk; its rules let the walk leave an ignored directory early
    */
   private List<Candidate> visible(List<Candidate> batch, String position) throws IOException {
-    List<String> paths = new ArrayList<>(List.of(position));
-    batch.forEach(candidate -> paths.add(candidate.entry().path()));
+    Map<String, Boolean> paths = new HashMap<>(Map.of(ClusterPaths.parent(position), true));
+    batch.forEach(each -> paths.put(each.entry().path(), each.entry().stat().isDirectory()));
     ignored.load(paths);
     List<Candidate> visible = new ArrayList<>();
     for (Candidate candidate : batch) {
-      if (!ignored.contains(candidate.entry().path(), candidate.entry().stat())) {
+      if (!ignored.contains(candidate.entry().path())) {
         visible.add(candidate);
       }
     }

@@ -6,7 +6,6 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;
 import io.sandstore.host.internal.IoTask;
 import io.sandstore.rpc.PosixException;
@@ -14,6 +13,7 @@ import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,7 +60,7 @@ final class WorkspaceTools {
             clone,
             Parameter.flag(
                 "merge",
-                "Merge with the source's changes, as git does; a conflict changes nothing")),
+                "Keep the source's changes; git merges a repository. A conflict changes nothing")),
         planner.tool(
             "discard",
             "Remove a clone with its changes. Returns a plan first.",
@@ -151,11 +151,19 @@ final class WorkspaceTools {
           source + " has changed since it was cloned: set merge to keep both sides' changes");
     }
     TreeState state = TreeState.of(cluster, path);
-    Promoter promoter = new Promoter(cluster.client());
+    WorkspaceService service = cluster.service();
     IoTask promotion =
         merge
-            ? () -> recordUndo(source, promoter.merge(path, source, state.version()).snapshot())
-            : () -> recordUndo(source, promoter.promote(path, source, false, state.version()));
+            ? () ->
+                recordUndo(
+                    source,
+                    service.merge(path, source, state.version(), Undo.Mode.SNAPSHOT).snapshot())
+            : () ->
+                recordUndo(
+                    source,
+                    service
+                        .promote(path, source, false, state.version(), Undo.Mode.SNAPSHOT)
+                        .snapshot());
     String summary =
         "Apply the changes to %s, and remove %s.%s"
             .formatted(
@@ -175,7 +183,8 @@ final class WorkspaceTools {
             ? "Merge the changes into %s, and remove %s.".formatted(source, clone)
             : "The merge into %s will fail: %d path(s) conflict. Change them in %s first."
                 .formatted(source, plan.conflicts().size(), clone);
-    IoTask merge = () -> recordUndo(source, cluster.workspaces().merge(plan).snapshot());
+    IoTask merge =
+        () -> recordUndo(source, cluster.service().merge(plan, 0, Undo.Mode.SNAPSHOT).snapshot());
     return new Change.Destructive(
         plan.version() + snapshotsOf(clone),
         () ->
@@ -201,7 +210,7 @@ final class WorkspaceTools {
         AutoSnapshots.Scope.containing(path),
         () ->
             cluster
-                .workspaces()
+                .service()
                 .discard(path, clone.stat().inode(), Undo.Mode.SNAPSHOT)
                 .ifPresent(snapshots::recordUndo));
   }

@@ -16,6 +16,34 @@ public interface LocalState extends Closeable {
     LocalState of(String workspace) throws IOException;
   }
 
+  /** For a machine on which no workspace is mounted. */
+  LocalState NONE =
+      new LocalState() {
+        @Override
+        public void lockIfPresent() {}
+
+        @Override
+        public boolean hasPending() {
+          return false;
+        }
+
+        @Override
+        public void requireNothingPending() {}
+
+        @Override
+        public boolean dropPending() {
+          return false;
+        }
+
+        @Override
+        public boolean delete() {
+          return false;
+        }
+
+        @Override
+        public void close() {}
+      };
+
   /** Takes the lock if there are any files. Fails with EAGAIN while the workspace is in use. */
   void lockIfPresent() throws IOException;
 

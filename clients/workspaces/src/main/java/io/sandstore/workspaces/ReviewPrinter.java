@@ -95,9 +95,10 @@ public final class ReviewPrinter {
     return groups(plan).values().stream().flatMap(List::stream).toList();
   }
 
-  /** Names every file that is deleted, because no other part of the review does. */
+  /** Names every file that is replaced or deleted, because no other part of the review does. */
   private static String lines(MergePlan.Ignored ignored) {
     return line(ignored)
+        + indented(ignored.replaced().stream().map(path -> "M " + VisibleText.name(path)).toList())
         + indented(ignored.deleted().stream().map(path -> "D " + VisibleText.name(path)).toList());
   }
 
@@ -106,7 +107,7 @@ public final class ReviewPrinter {
         .formatted(
             directory(ignored.path()),
             count(ignored.files(), "changed path"),
-            ignored.lands() ? "will land" : "will be dropped",
+            ignored.lands() ? "will land" : "will not land",
             VisibleText.line(ignored.reason()));
   }
 
@@ -134,10 +135,9 @@ public final class ReviewPrinter {
 
   private static List<String> notes(MergePlan plan) {
     List<String> notes = new ArrayList<>(plan.notes());
-    if (!plan.branches().isEmpty()) {
-      notes.add(
-          "the commits may have other files than this review shows: run 'git log -p HEAD..BRANCH'"
-              + " before you merge or push a branch");
+    if (plan.branches().size() > 1
+        || plan.branches().stream().anyMatch(branch -> branch.commits() > 1)) {
+      notes.add("the changes are those of the result; a single commit may have other files");
     }
     return notes.stream().map(VisibleText::line).toList();
   }

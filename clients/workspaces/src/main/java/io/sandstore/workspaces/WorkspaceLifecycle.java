@@ -4,7 +4,6 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.client.DefaultMode;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
-import io.sandstore.client.MergePlan;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
@@ -17,6 +16,7 @@ import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.git.GitWorkspace;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -25,7 +25,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Creates, lists, merges and discards workspaces, for the commands and the console. Thread-safe.
+ * Creates and lists workspaces, and removes what belonged to one. Thread-safe.
  *
  * <p>An agent's workspace is the clone {@code /workspaces/NAME} and the user {@code
  * workspace.NAME}, who owns it and can reach nothing else. That user is created first and revoked
@@ -67,7 +67,7 @@ public final class WorkspaceLifecycle {
   /**
    * @param warnings is told of a user who cannot enter its new clone
    */
-  public WorkspaceLifecycle(
+  WorkspaceLifecycle(
       SandstoreClient client, LocalState.Finder localState, Consumer<String> warnings) {
     this.client = client;
     this.clones = new Workspaces(client);
@@ -95,8 +95,9 @@ public final class WorkspaceLifecycle {
             ? Optional.of(WorkspaceNames.require(ClusterPaths.name(path)))
             : Optional.empty();
     if (user.isEmpty() && name.isPresent() && isAdmin(name.get())) {
-      return Optional.of(open(name.get(), Optional.of(source), limits));
+      return Optional.of(open(name.get(), Optional.of(source), Optional.empty(), limits));
     }
+    GitWorkspace.requireSelfContained(client, source);
     Optional<Account> owner = user.isEmpty() ? Optional.empty() : Optional.of(writer(user.get()));
     if (name.isPresent()) {
       client.mkdirs(WorkspaceNames.HOME, DefaultMode.CONTAINER);
@@ -141,11 +142,13 @@ public final class WorkspaceLifecycle {
    * Returns an agent's workspace, after creating whatever it lacks. For admins.
    *
    * @param source empty if the workspace must exist (ENOENT)
+   * @param revision the commit that a new workspace starts at, instead of the source's files
    * @param limits totals that include the cloned files. Those that are given also replace the
    *     limits of an existing workspace
    * @throws PosixException EEXIST if the name is taken by a clone of another source or owner
    */
-  public Workspace open(String name, Optional<String> source, QuotaLimits limits)
+  public Workspace open(
+      String name, Optional<String> source, Optional<String> revision, QuotaLimits limits)
       throws IOException {
     String path = WorkspaceNames.path(name);
     Optional<Account> account = account(name);
@@ -165,6 +168,9 @@ public final class WorkspaceLifecycle {
     Account agent =
         account.filter(found -> found.getUser().getUid() == owner).orElseThrow(() -> foreign(path));
     if (hasOnlyGrant(agent, NO_DIRECTORY)) {
+      if (revision.isPresent()) {
+        startAt(path, revision.get());
+      }
       quotas.setForUser(
           owner,
           limits.bytes().orElse(origin.bytes() + SPARE_BYTES),
@@ -172,10 +178,26 @@ public final class WorkspaceLifecycle {
       confine(name, agent.getUser().toBuilder(), top.get().inode());
     } else if (!hasOnlyGrant(agent, top.get().inode())) {
       throw foreign(path);
+    } else if (revision.isPresent()) {
+      throw new PosixException(
+          Errno.EEXIST,
+          "the workspace %s exists: omit --from to enter it, or choose another --name"
+              .formatted(name));
     } else if (limits.areGiven()) {
       limits.applyToUser(client, owner);
     }
     return new Workspace(name, origin.source(), origin.created(), owner);
+  }
+
+  /** Removes the new clone if it cannot start at the commit. */
+  private void startAt(String path, String revision) throws IOException {
+    try {
+      new GitWorkspace(client, path, clones.source(path)).startAt(revision);
+    } catch (PosixException e) {
+      var _ = clones.discard(path, 0, Undo.Mode.NO_SNAPSHOT);
+      var _ = cleanUp(path);
+      throw e;
+    }
   }
 
   /** The origin of a snapshot's clone is the directory that the snapshot was taken of. */
@@ -191,6 +213,7 @@ public final class WorkspaceLifecycle {
     if (!client.stat(source).isDirectory()) {
       throw new PosixException(Errno.ENOTDIR, source + " is not a directory");
     }
+    GitWorkspace.requireSelfContained(client, source);
     if (localState.of(WorkspaceNames.path(name)).hasPending()) {
       throw new PosixException(
           Errno.EEXIST,
@@ -283,54 +306,6 @@ public final class WorkspaceLifecycle {
   }
 
   /**
-   * Applies a plan, and then calls {@link #cleanUp}.
-   *
-   * @throws PosixException EAGAIN while a command runs in the workspace on this machine, or a
-   *     killed one has left changes in its journal; as {@link Workspaces#merge(MergePlan)}
-   */
-  public Workspaces.Merged merge(MergePlan plan) throws IOException {
-    return merge(plan, 0, Undo.Mode.SNAPSHOT);
-  }
-
-  /** As {@link #merge(MergePlan)}, with the options of {@link Workspaces}. */
-  public Workspaces.Merged merge(MergePlan plan, long inode, Undo.Mode mode) throws IOException {
-    try (LocalState local = localState.of(plan.workspace())) {
-      local.lockIfPresent();
-      local.requireNothingPending();
-      Workspaces.Merged merged = clones.merge(plan, inode, mode);
-      try {
-        cleanUp(plan.workspace(), local);
-      } catch (IOException e) {
-        throw new IOException(
-            "%s was merged, but not cleaned up: %s; merge or discard it again"
-                .formatted(plan.workspace(), e.getMessage()),
-            e);
-      }
-      return merged;
-    }
-  }
-
-  /**
-   * Removes any clone unless it is gone, drops its uncommitted changes, and calls {@link #cleanUp}.
-   *
-   * @param inode as in {@link Workspaces#discard(String, long, Undo.Mode)}
-   * @throws PosixException EAGAIN while a command runs in the workspace on this machine
-   */
-  public Optional<Undo> discard(String path, long inode, Undo.Mode mode) throws IOException {
-    try (LocalState local = localState.of(path)) {
-      local.lockIfPresent();
-      Optional<Optional<Undo>> undo =
-          Attempts.get(() -> clones.discard(path, inode, mode), Errno.ENOENT);
-      boolean found = undo.isPresent();
-      found |= local.dropPending();
-      if (!cleanUp(path, local) && !found) {
-        throw missing(WorkspaceNames.argument(path));
-      }
-      return undo.flatMap(each -> each);
-    }
-  }
-
-  /**
    * Removes what belonged to a clone that is gone: the record of its review, and an agent's mount,
    * credentials, quota and user. Other users keep their ended grants; see {@link Grants}.
    *
@@ -343,7 +318,7 @@ public final class WorkspaceLifecycle {
     }
   }
 
-  private boolean cleanUp(String path, LocalState local) throws IOException {
+  boolean cleanUp(String path, LocalState local) throws IOException {
     Optional<String> name = WorkspaceNames.nameAt(path);
     Optional<Account> account =
         name.isEmpty()

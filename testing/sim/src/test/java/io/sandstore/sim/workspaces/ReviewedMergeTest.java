@@ -28,6 +28,7 @@ import io.sandstore.sim.CalmCluster;
 import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.trees.check.Diagnostics;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.git.GitMerge;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -193,7 +194,9 @@ class ReviewedMergeTest {
                 Uninterrupted.start(
                     host,
                     workspace,
-                    () -> new Promoter(client).merge(workspace, "/src", Optional.empty())));
+                    () ->
+                        new Promoter(client, new GitMerge())
+                            .merge(workspace, "/src", Optional.empty())));
           }
           List<Long> landedBefore = new ArrayList<>();
           merges.forEach(CompletableFuture::join);
@@ -379,7 +382,7 @@ class ReviewedMergeTest {
   void ownChangesLeaveOutTheSourcesAndTheirVersionGuardsEveryPromotion() throws Exception {
     run(
         () -> {
-          Promoter promoter = new Promoter(client);
+          Promoter promoter = new Promoter(client, new GitMerge());
           create("/plain", "/merged", "/released");
           write("/plain/plain", "");
           Optional<String> early = Optional.of(promoter.ownChanges("/plain", "/src").version());

@@ -8,6 +8,7 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.merge.PathVersions.Attributes;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ChangeDigest;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Answer;
@@ -18,15 +19,20 @@ import io.sandstore.wire.ListCloneChanges;
 import io.sandstore.wire.Query;
 import java.io.IOException;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
-/** The paths that a clone and its source have changed, in the cluster's order. Immutable. */
-final class ChangeListing {
+/** The paths that a clone and its source have changed, in the cluster's order. Not thread-safe. */
+public final class ChangeListing {
 
   /**
    * The bounds of a listing.
@@ -36,15 +42,19 @@ final class ChangeListing {
    *     those that would leave fewer than this many paths for other changes
    * @param sourcePaths that only the source has changed; with more, none is listed
    */
-  record Limits(int paths, int newDirectory, int sourcePaths) {
+  public record Limits(int paths, int newDirectory, int sourcePaths) {
     static final Limits DEFAULT = new Limits(300_000, 100_000, 100_000);
   }
 
   private static final int ATTEMPTS_MAX = 3;
 
+  /** With the longest paths, a request has about 256 KiB. */
+  private static final int LOOKUPS_MAX = 64;
+
   private final SequencedMap<String, CloneChange> changes = new LinkedHashMap<>();
   private final Set<String> unlisted = new HashSet<>();
   private final ListCloneChanges.Builder query;
+  private final SandstoreClient client;
   private final Limits limits;
 
   private int sourcePaths;
@@ -54,7 +64,8 @@ final class ChangeListing {
 
   private int newEntries;
 
-  private ChangeListing(ListCloneChanges.Builder query, Limits limits) {
+  private ChangeListing(SandstoreClient client, ListCloneChanges.Builder query, Limits limits) {
+    this.client = client;
     this.query = query;
     this.limits = limits;
   }
@@ -73,7 +84,7 @@ final class ChangeListing {
               .setWorkspace(location(workspace))
               .setSource(location(source))
               .setSourceChanges(sourceChanges);
-      ChangeListing listing = new ChangeListing(query, limits);
+      ChangeListing listing = new ChangeListing(client, query, limits);
       boolean more = true;
       while (more) {
         Query.Builder next = Query.newBuilder().setListCloneChanges(query);
@@ -138,26 +149,73 @@ final class ChangeListing {
     return !change.getLanding() && !isDirectory(change.getOurs());
   }
 
-  Collection<CloneChange> all() {
+  /** Returns the paths that the clone has changed, or whose directory it has removed. */
+  public List<CloneChange> landing() {
+    return changes.values().stream().filter(CloneChange::getLanding).toList();
+  }
+
+  /**
+   * Returns the present versions of any paths, changed or not. Needs feature level 13. No symbolic
+   * link is followed.
+   */
+  public Map<String, CloneChange> lookUp(Collection<String> paths) throws IOException {
+    return lookUp(client, query.getWorkspace().getPath(), query.getSource().getPath(), paths);
+  }
+
+  /** Likewise, without a listing. */
+  public static Map<String, CloneChange> lookUp(
+      SandstoreClient client, String workspace, String source, Collection<String> paths)
+      throws IOException {
+    Map<String, CloneChange> found = new HashMap<>();
+    OrderedTasks<Answer> pages =
+        OrderedTasks.ofQueries(
+            client.parts().host(),
+            page -> page.getCloneChangesList().forEach(each -> found.put(each.getPath(), each)));
+    for (List<String> page : paths.stream().gather(Gatherers.windowFixed(LOOKUPS_MAX)).toList()) {
+      var op =
+          ListCloneChanges.newBuilder()
+              .setWorkspace(location(workspace))
+              .setSource(location(source))
+              .addAllPaths(page);
+      pages.add(() -> client.parts().metadata().query(Query.newBuilder().setListCloneChanges(op)));
+    }
+    pages.finish();
+    return found;
+  }
+
+  /**
+   * Adds paths and the directories above them.
+   *
+   * @throws PosixException ESTALE if one has changed since the listing
+   */
+  public void include(Collection<String> paths) throws IOException {
+    Set<String> all = new TreeSet<>(paths);
+    paths.forEach(path -> all.addAll(ClusterPaths.ancestors(path)));
+    for (CloneChange now : lookUp(all).values()) {
+      CloneChange listed = changes.putIfAbsent(now.getPath(), now);
+      if (listed == null
+          ? now.getLanding()
+          : !listed.getTheirs().getIdentity().equals(now.getTheirs().getIdentity())) {
+        throw new PosixException(Errno.ESTALE, now.getPath() + " keeps changing");
+      }
+    }
+  }
+
+  public Collection<CloneChange> all() {
     return changes.values();
   }
 
-  @Nullable CloneChange find(String path) {
+  public @Nullable CloneChange find(String path) {
     return changes.get(path);
   }
 
-  CloneChange get(String path) {
+  public CloneChange get(String path) {
     return Objects.requireNonNull(changes.get(path), path);
   }
 
   /** Returns the new directories whose entries are too many to list. */
-  Set<String> unlisted() {
+  public Set<String> unlisted() {
     return unlisted;
-  }
-
-  /** Returns false if the changes that only the source has made are missing. */
-  boolean hasSourceChanges() {
-    return query.getSourceChanges();
   }
 
   /** Returns {@code PromoteClone.changes_digest}. */
@@ -179,11 +237,11 @@ final class ChangeListing {
   }
 
   /** Is false for an absent file. */
-  static boolean isDirectory(CloneChange.File file) {
+  public static boolean isDirectory(CloneChange.File file) {
     return file.getAttributes().getType() == FileType.DIRECTORY;
   }
 
-  static @Nullable FileStat stat(CloneChange.File file) {
+  public static @Nullable FileStat stat(CloneChange.File file) {
     return file.hasAttributes() ? FromWire.stat(file.getAttributes()) : null;
   }
 

@@ -28,20 +28,18 @@ import java.util.Set;
  * Reads the files of a {@link ChangeListing} by their inodes, so a file that takes a listed name
  * cannot stand in for the listed one. Thread-safe.
  */
-final class ClusterContents implements MergeContents {
+final class ClusterContents {
 
   private interface Reader<K> {
     Optional<byte[]> read(K key) throws IOException;
   }
 
   private final SandstoreClient client;
-  private final String source;
   private final Map<Long, String> targets = new HashMap<>();
   private final Set<Long> withoutData = new HashSet<>();
 
-  ClusterContents(SandstoreClient client, String source, ChangeListing listing) {
+  ClusterContents(SandstoreClient client, ChangeListing listing) {
     this.client = client;
-    this.source = source;
     for (CloneChange change : listing.all()) {
       for (CloneChange.File file :
           List.of(change.getBase(), change.getOurs(), change.getTheirs())) {
@@ -55,8 +53,8 @@ final class ClusterContents implements MergeContents {
     }
   }
 
-  @Override
-  public Map<FileStat, byte[]> read(List<FileStat> files) throws IOException {
+  /** Leaves out a file of a base that has not kept its data. */
+  Map<FileStat, byte[]> read(List<FileStat> files) throws IOException {
     return readAll(files, this::read);
   }
 
@@ -84,18 +82,6 @@ final class ClusterContents implements MergeContents {
         bytes.limit() == bytes.capacity()
             ? bytes.array()
             : Arrays.copyOf(bytes.array(), bytes.limit()));
-  }
-
-  @Override
-  public Map<String, byte[]> readSource(List<String> paths, int bytesMax) throws IOException {
-    return readAll(
-        paths,
-        path -> {
-          Optional<FileStat> file =
-              Attempts.get(() -> client.lstat(source + "/" + path), Errno.ENOENT, Errno.ENOTDIR)
-                  .filter(stat -> stat.isFile() && stat.size() <= bytesMax);
-          return file.isEmpty() ? Optional.empty() : read(file.get());
-        });
   }
 
   private <K> Map<K, byte[]> readAll(Collection<K> keys, Reader<K> reader) throws IOException {

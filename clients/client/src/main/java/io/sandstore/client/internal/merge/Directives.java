@@ -1,7 +1,6 @@
 package io.sandstore.client.internal.merge;
 
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.client.FileStat;
 import io.sandstore.client.internal.merge.PathOutcome.Conflict;
@@ -14,7 +13,6 @@ import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.MergeDirective;
 import io.sandstore.wire.MergeDirective.Action;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -40,8 +38,9 @@ final class Directives {
   Directives(ChangeListing listing, MergeResult result) {
     this.listing = listing;
     this.result = result;
-    result.skipped.forEach(
-        path -> add(directive(path, Action.SKIP).setChecked(result.checked.contains(path))));
+    for (String path : result.scope.skipped) {
+      add(directive(path, Action.SKIP).setChecked(result.scope.checked.contains(path)));
+    }
     // Entries come before their directory.
     for (PathOutcome outcome : result.outcomes.descendingMap().values()) {
       CloneChange change = listing.get(outcome.path());
@@ -104,10 +103,6 @@ final class Directives {
     FileStat model = write.like().orElse(null);
     if (model == null || !model.isSymlink()) {
       contents.put(outcome.path(), write.bytes());
-    } else if (!Arrays.equals(write.bytes(), target(model).getBytes(UTF_8))) {
-      // Targets are never combined, so the other side has this one.
-      PathVersions versions = outcome.versions();
-      model = model.equals(versions.ours()) ? versions.theirs() : versions.ours();
     }
     if (model == null) {
       return directive;
@@ -117,12 +112,6 @@ final class Directives {
     return holder.getOurs().getAttributes().getInode() == model.inode()
         ? directive.setInClone(holder.getPath())
         : directive.setInSource(holder.getPath());
-  }
-
-  private String target(FileStat link) {
-    CloneChange holder = holder(link);
-    boolean ours = holder.getOurs().getAttributes().getInode() == link.inode();
-    return (ours ? holder.getOurs() : holder.getTheirs()).getTarget();
   }
 
   private static boolean has(CloneChange change, FileStat file) {

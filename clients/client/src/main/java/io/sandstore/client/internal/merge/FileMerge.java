@@ -3,7 +3,6 @@ package io.sandstore.client.internal.merge;
 import static java.util.Objects.requireNonNull;
 
 import io.sandstore.client.FileStat;
-import io.sandstore.client.internal.merge.MergeDrivers.Driver;
 import io.sandstore.client.internal.merge.PathOutcome.Action;
 import io.sandstore.client.internal.merge.PathOutcome.Conflict;
 import io.sandstore.client.internal.merge.PathOutcome.KeepTheirs;
@@ -15,6 +14,7 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -23,20 +23,19 @@ import org.jspecify.annotations.Nullable;
  * the result has no file at the path, whether or not the source has one.
  */
 final class FileMerge {
-  /** Bounds the comparisons of lines for all files together. */
-  static final long STEPS_MAX = 200_000_000;
-
   private static final int OWNER_EXECUTE = 0100;
   private static final int SET_IDS = 06000;
   private static final int NEW_FILE_MODE = 0644;
 
   private final LoadedContents contents;
-  private final MergeDrivers drivers;
-  private final WorkLimit limit = new WorkLimit(STEPS_MAX);
+  private final Set<String> whole;
 
-  FileMerge(LoadedContents contents, MergeDrivers drivers) {
+  /**
+   * @param whole the paths whose lines are not merged
+   */
+  FileMerge(LoadedContents contents, Set<String> whole) {
     this.contents = contents;
-    this.drivers = drivers;
+    this.whole = whole;
   }
 
   /** Returns the files whose contents {@link #merge} needs. */
@@ -54,37 +53,23 @@ final class FileMerge {
     return present.size() > 1 ? present : List.of();
   }
 
-  /** Returns true if a side has removed the file, or changed more than its timestamps. */
-  static boolean differs(MergeSide side, PathVersions file, LoadedContents contents) {
-    return differs(side, file, contents, ~0);
-  }
-
-  private static boolean differs(
-      MergeSide side, PathVersions file, LoadedContents contents, int modeBits) {
+  /** Of the mode, only the executable bit is worth a conflict, and times never are. */
+  private boolean edited(MergeSide side, PathVersions file) {
     FileStat base = file.base();
     FileStat now = side.file(file);
     return side.changed(file)
         && (base == null
             || now == null
             || !contents.areEqual(base, now)
-            || ((base.mode() ^ now.mode()) & modeBits) != 0
+            || ((base.mode() ^ now.mode()) & OWNER_EXECUTE) != 0
             || side.changedAttributes(file));
   }
 
-  /** Of the mode, only the bit that git tracks is worth a conflict. */
-  private boolean edited(MergeSide side, PathVersions file) {
-    return differs(side, file, contents, OWNER_EXECUTE);
-  }
-
-  /**
-   * @param file the versions to merge, some of which a rename may have brought from another path
-   * @param here the versions at the path itself
-   */
-  Action merge(PathVersions file, PathVersions here) throws IOException {
+  Action merge(PathVersions file) throws IOException {
     FileStat ours = file.ours();
     FileStat theirs = file.theirs();
     if (!file.oursChanged() || !file.theirsChanged()) {
-      return take(file.oursChanged() ? ours : theirs, here);
+      return take(file.oursChanged() ? MergeSide.OURS : MergeSide.THEIRS, file);
     }
     if (ours == null || theirs == null) {
       MergeSide keeper = ours == null ? MergeSide.THEIRS : MergeSide.OURS;
@@ -93,15 +78,15 @@ final class FileMerge {
           : new Remove();
     }
     if (ours.type() == theirs.type()) {
-      return mergeSameType(file, ours, theirs, here);
+      return mergeSameType(file, ours, theirs);
     }
     if (edited(MergeSide.OURS, file) && edited(MergeSide.THEIRS, file)) {
       return conflict(bothSides(file) + ", and the file types differ");
     }
-    return take(edited(MergeSide.OURS, file) ? ours : theirs, here);
+    return take(edited(MergeSide.OURS, file) ? MergeSide.OURS : MergeSide.THEIRS, file);
   }
 
-  private Action mergeSameType(PathVersions file, FileStat ours, FileStat theirs, PathVersions here)
+  private Action mergeSameType(PathVersions file, FileStat ours, FileStat theirs)
       throws IOException {
     FileStat base = baseOfType(file, ours);
     boolean equal = file.equal() || contents.areEqual(ours, theirs);
@@ -125,10 +110,10 @@ final class FileMerge {
     }
     int mode = mode(base, ours, theirs);
     if (likeTheirs && mode == theirs.mode() && file.attributes() != Attributes.OURS) {
-      return take(theirs, here);
+      return new KeepTheirs();
     }
     if (likeOurs && mode == ours.mode() && file.attributes() != Attributes.THEIRS) {
-      return take(ours, here);
+      return new TakeOurs();
     }
     return bytes == null
         ? conflict(bothSides(file) + ", and the modes or extended attributes differ")
@@ -139,6 +124,9 @@ final class FileMerge {
       PathVersions file, @Nullable FileStat base, FileStat ours, FileStat theirs)
       throws IOException {
     String both = bothSides(file);
+    if (whole.contains(file.path())) {
+      return conflict(both + ", and git ignores it");
+    }
     if (!ours.isFile()) {
       return conflict(both + (ours.isSymlink() ? ", and the link targets differ" : ""));
     }
@@ -150,43 +138,26 @@ final class FileMerge {
     byte[] baseBytes = base == null ? new byte[0] : requireNonNull(contents.get(base));
     byte[] ourBytes = requireNonNull(contents.get(ours));
     byte[] theirBytes = requireNonNull(contents.get(theirs));
-    List<byte[]> texts = List.of(baseBytes, ourBytes, theirBytes);
-    Driver driver =
-        texts.stream().anyMatch(Lines::isBinary) ? Driver.BINARY : drivers.of(file.path());
-    if (driver == Driver.BINARY) {
+    if (Stream.of(baseBytes, ourBytes, theirBytes).anyMatch(TextMerge::isBinary)) {
       return conflict(both + ", and it is binary");
     }
     if (base == null && (ours.size() == 0 || theirs.size() == 0)) {
       return combined(file, ours, theirs, ours.size() == 0 ? theirBytes : ourBytes);
     }
-    if (texts.stream().anyMatch(text -> Lines.count(text) > TextMerge.LINES_MAX)) {
-      return conflict(both + ", and it has more than " + TextMerge.LINES_MAX + " lines");
-    }
-    try {
-      TextMerge text = new TextMerge(baseBytes, theirBytes, ourBytes, limit);
-      return text.hasConflicts() && driver != Driver.UNION
-          ? new Conflict(
-              base == null
-                  ? both + ", with different contents"
-                  : "both sides changed the same lines",
-              Optional.of(text.result(true)))
-          : combined(file, ours, theirs, text.result(false));
-    } catch (WorkLimit.Exceeded _) {
-      return conflict(both + ", and this merge has too many differences to compare");
-    }
+    TextMerge text = TextMerge.of(baseBytes, theirBytes, ourBytes);
+    return text.hasConflicts()
+        ? new Conflict(
+            base == null ? both + ", with different contents" : "both sides changed the same lines",
+            Optional.of(text.bytes()))
+        : combined(file, ours, theirs, text.bytes());
   }
 
-  /** Returns the action that puts one of the versions, or none, at a path. */
-  Action take(@Nullable FileStat chosen, PathVersions here) {
-    if (chosen == null) {
+  /** Returns the action that leaves a path with one side's file, or with none if that has none. */
+  static Action take(MergeSide side, PathVersions file) {
+    if (side.file(file) == null) {
       return new Remove();
     }
-    if (chosen.equals(here.theirs())) {
-      return new KeepTheirs();
-    }
-    return chosen.equals(here.ours())
-        ? new TakeOurs()
-        : new Write(Optional.of(chosen), chosen.mode(), requireNonNull(contents.get(chosen)));
+    return side == MergeSide.OURS ? new TakeOurs() : new KeepTheirs();
   }
 
   /** Returns the action that writes a user's text, with the attributes of a clean merge. */

@@ -12,8 +12,11 @@ import java.util.Optional;
  * @param workspace brings back the clone, if some of its files did not land
  */
 public record Landed(
-    Optional<String> snapshot, List<MergePlan.Branch> branches, Optional<Undo> workspace) {
+    Optional<String> snapshot,
+    List<MergePlan.Branch> branches,
+    Optional<Undo> workspace,
+    List<String> notes) {
   public Landed(Optional<String> snapshot) {
-    this(snapshot, List.of(), Optional.empty());
+    this(snapshot, List.of(), Optional.empty(), List.of());
   }
 }

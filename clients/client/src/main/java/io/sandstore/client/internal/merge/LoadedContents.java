@@ -19,35 +19,28 @@ final class LoadedContents {
 
   private static final byte[] EMPTY = {};
 
-  private final MergeContents reader;
+  private final ClusterContents reader;
   private final Set<FileStat> requested = new HashSet<>();
   private final List<FileStat> pending = new ArrayList<>();
   private final Map<FileStat, byte[]> loaded = new HashMap<>();
   private long requestedBytes;
 
-  LoadedContents(MergeContents reader) {
+  LoadedContents(ClusterContents reader) {
     this.reader = reader;
   }
 
   /** Returns true for a regular file or symbolic link that is not too large to be read. */
-  static boolean isReadable(FileStat file) {
+  private static boolean isReadable(FileStat file) {
     return (file.isFile() || file.isSymlink()) && file.size() <= FILE_BYTES_MAX;
   }
 
   /** Adds the files that fit the bounds to the next {@link #fetch}, in order. */
   void request(List<FileStat> files) {
-    request(files, FILES_MAX, TOTAL_BYTES_MAX);
-  }
-
-  /** Like {@link #request(List)}, with additional bounds for this call. */
-  void request(List<FileStat> files, int filesMax, int bytesMax) {
-    int filesEnd = Math.min(FILES_MAX, requested.size() + filesMax);
-    long bytesEnd = Math.min(TOTAL_BYTES_MAX, requestedBytes + bytesMax);
     for (FileStat file : files) {
       if (isReadable(file)
           && file.size() > 0
-          && requested.size() < filesEnd
-          && requestedBytes + file.size() <= bytesEnd
+          && requested.size() < FILES_MAX
+          && requestedBytes + file.size() <= TOTAL_BYTES_MAX
           && requested.add(file)) {
         requestedBytes += file.size();
         pending.add(file);

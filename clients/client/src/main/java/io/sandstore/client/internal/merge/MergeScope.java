@@ -1,178 +1,142 @@
 package io.sandstore.client.internal.merge;
 
-import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
-
-import io.sandstore.client.SandstoreClient;
+import com.google.protobuf.ByteString;
+import io.sandstore.client.MergePlan;
 import io.sandstore.tree.internal.ClusterPaths;
-import io.sandstore.wire.CloneChange;
+import io.sandstore.wire.MergeDirective;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Optional;
-import java.util.SortedMap;
-import java.util.TreeMap;
+import java.util.Set;
+import java.util.TreeSet;
 
-/** Divides the changed paths into those of repositories, ignored ones, and those to merge. */
-final class MergeScope {
-  private static final String GIT = ".git";
-  private static final int HOOKS_NAMED_MAX = 10;
+/**
+ * The exceptions to the merge by path: what {@link Repositories} have decided, and what stays out.
+ * Closing releases their local files. Not thread-safe.
+ */
+public final class MergeScope implements Closeable {
 
-  /** The paths that are merged one by one. */
-  final List<CloneChange> merged = new ArrayList<>();
+  /** A directive inside a skipped path, with the contents that it writes, if any. */
+  public record Step(MergeDirective directive, Optional<ByteString> contents) {}
 
-  /** By a {@code .git} in which nothing may land, its paths. */
-  final SortedMap<String, List<CloneChange>> repositories = new TreeMap<>();
+  /** Brings commits into the source. */
+  public interface Delivery extends Closeable {
+    /** Copies what nothing refers to yet, and returns the steps that complete the merge. */
+    List<Step> prepareMerge() throws IOException;
 
-  /** By the topmost ignored path, the paths at and below it. They land together or not at all. */
-  final SortedMap<String, List<CloneChange>> ignored = new TreeMap<>();
+    /** Creates the branches, and changes no checkout. */
+    void deliverBranches() throws IOException;
 
-  /** By a {@code .git} that only the workspace has, its paths. They are also in another group. */
-  final SortedMap<String, List<CloneChange>> newRepositories = new TreeMap<>();
+    /** Identifies the state of the source's repositories. */
+    String state();
+  }
+
+  final Map<String, PathOutcome.Action> decided = new HashMap<>();
+
+  /** By a file's new path, its path in the source. */
+  final Map<String, String> renames = new HashMap<>();
+
+  /** The tops of what stays as it is in the source. */
+  final NavigableSet<String> skipped = new TreeSet<>();
+
+  /** Those among them whose changes must still fail the command, so that no new commit is lost. */
+  final Set<String> checked = new HashSet<>();
+
+  /** The paths whose lines are never merged. */
+  final Set<String> whole = new HashSet<>();
+
+  /** Those among them that a review only counts, unless they conflict. */
+  final Set<String> counted = new HashSet<>();
+
+  final List<MergePlan.Ignored> ignored = new ArrayList<>();
+  final List<MergePlan.Branch> branches = new ArrayList<>();
+  final List<String> notes = new ArrayList<>();
+  final List<String> versionParts = new ArrayList<>();
+  final Set<String> usedResolutions = new HashSet<>();
+  Optional<Delivery> delivery = Optional.empty();
 
   private final ChangeListing listing;
 
-  private MergeScope(ChangeListing listing) {
+  MergeScope(ChangeListing listing) {
     this.listing = listing;
   }
 
-  /**
-   * @param landIgnored if so, only what the source's rules ignore too counts as ignored. Otherwise
-   *     the workspace could add a rule, and land files that a review only counts
-   */
-  static MergeScope of(
-      SandstoreClient client,
-      String workspace,
-      String source,
-      ChangeListing listing,
-      boolean landIgnored)
-      throws IOException {
-    MergeScope scope = new MergeScope(listing);
-    List<CloneChange> rest = scope.withoutRepositories();
-    IgnoreRules rules = IgnoreRules.of(client, workspace, source);
-    rules.load(rest.stream().map(MergeScope::decidingPath).toList());
-    for (CloneChange change : rest) {
-      Optional<String> top = scope.topmostIgnored(rules, change);
-      if (top.isPresent()) {
-        scope.ignored.computeIfAbsent(top.get(), _ -> new ArrayList<>()).add(change);
-      } else {
-        scope.merged.add(change);
-      }
-    }
-    scope.ignored.values().removeIf(group -> group.stream().noneMatch(CloneChange::getLanding));
-    if (landIgnored && !scope.ignored.isEmpty()) {
-      scope.keepIgnoredBy(IgnoreRules.of(client, source));
-    }
-    return scope;
+  public ChangeListing listing() {
+    return listing;
   }
 
-  private List<CloneChange> withoutRepositories() {
-    List<CloneChange> rest = new ArrayList<>();
-    SortedMap<String, List<CloneChange>> all = new TreeMap<>();
-    for (CloneChange change : listing.all()) {
-      gitDirectory(change.getPath())
-          .map(git -> all.computeIfAbsent(git, _ -> new ArrayList<>()))
-          .orElse(rest)
-          .add(change);
-    }
-    all.values().removeIf(paths -> paths.stream().noneMatch(CloneChange::getLanding));
-    all.forEach(
-        (git, paths) -> {
-          CloneChange top = listing.get(git);
-          if (!top.hasBase() && !top.hasTheirs()) {
-            newRepositories.put(git, paths);
-            rest.addAll(paths);
-          } else if (isRemovedWithItsFiles(git, paths)) {
-            rest.addAll(paths);
-          } else {
-            repositories.put(git, paths);
-          }
-        });
-    return rest;
+  /** Sets the result for the file at a listed path. Directories follow from their files. */
+  public void decide(String path, PathOutcome.Action action) {
+    decided.put(path, action);
   }
 
-  /** Such a removal cannot meet a conflict, and so never leaves a part of the repository. */
-  private boolean isRemovedWithItsFiles(String git, List<CloneChange> paths) {
-    CloneChange directory = listing.find(ClusterPaths.parent(git));
-    return directory != null
-        && !isDirectory(directory.getOurs())
-        && paths.stream().noneMatch(CloneChange::getTheirsChanged);
+  public void showAsRenamed(String from, String to) {
+    renames.put(to, from);
   }
 
-  /** Returns the topmost {@code .git} at or above a path. */
-  static Optional<String> gitDirectory(String path) {
-    int at = ("/" + path + "/").indexOf("/" + GIT + "/");
-    return at < 0 ? Optional.empty() : Optional.of(path.substring(0, at + GIT.length()));
+  /** Records that the request's resolution of a path has been applied. */
+  public void resolved(String path) {
+    usedResolutions.add(path);
   }
 
-  /** A {@code .git} is ignored only with the directory that holds it. */
-  private static String decidingPath(CloneChange change) {
-    return gitDirectory(change.getPath()).map(ClusterPaths::parent).orElse(change.getPath());
-  }
-
-  private Optional<String> topmostIgnored(IgnoreRules rules, CloneChange change)
-      throws IOException {
-    String path = decidingPath(change);
-    boolean directory = !path.equals(change.getPath()) || hasDirectory(change);
-    Optional<String> top = rules.topmostIgnored(path, directory);
-    return top.isPresent() && isIgnored(rules, top.get()) ? top : Optional.empty();
-  }
-
-  /** A path that has changed its type must be ignored both as a file and as a directory. */
-  private boolean isIgnored(IgnoreRules rules, String path) throws IOException {
-    CloneChange change = listing.find(path);
-    if (change == null) {
-      return rules.isIgnored(path, true);
-    }
-    for (CloneChange.File file : List.of(change.getBase(), change.getOurs(), change.getTheirs())) {
-      if (file.hasAttributes() && !rules.isIgnored(path, isDirectory(file))) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  private static boolean hasDirectory(CloneChange change) {
-    return isDirectory(change.getBase())
-        || isDirectory(change.getOurs())
-        || isDirectory(change.getTheirs());
-  }
-
-  private void keepIgnoredBy(IgnoreRules rules) throws IOException {
-    rules.load(ignored.keySet());
-    for (String top : List.copyOf(ignored.keySet())) {
-      if (!isIgnored(rules, top)) {
-        merged.addAll(ignored.remove(top));
-      }
+  /** Lets nothing at or below a path land. It may change until the merge. */
+  public void skip(String path) {
+    if (listing.find(path) != null) {
+      skipped.add(path);
     }
   }
 
-  /** Returns a warning for each new repository that lands. */
-  List<String> notes(Map<String, PathOutcome> outcomes) {
-    List<String> notes = new ArrayList<>();
-    newRepositories.forEach(
-        (git, paths) -> {
-          PathOutcome outcome = outcomes.get(git);
-          if (outcome == null || outcome.action() instanceof PathOutcome.KeepTheirs) {
-            return;
-          }
-          List<String> hooks =
-              paths.stream()
-                  .map(CloneChange::getPath)
-                  .filter(path -> ClusterPaths.parent(path).equals(git + "/hooks"))
-                  .filter(path -> !path.endsWith(".sample"))
-                  .map(ClusterPaths::name)
-                  .toList();
-          String named =
-              String.join(", ", hooks.subList(0, Math.min(hooks.size(), HOOKS_NAMED_MAX)));
-          notes.add(
-              "%s is new, and lands with its configuration%s: check it before you run git there"
-                  .formatted(
-                      git,
-                      hooks.isEmpty()
-                          ? ""
-                          : " and %d hook(s) (%s)".formatted(hooks.size(), named)));
-        });
-    return notes;
+  /** Like {@link #skip}, but a change outside other skipped paths makes the merge plan again. */
+  public void skipChecked(String path) {
+    skip(path);
+    checked.add(path);
+  }
+
+  /** Lets one side's file land, or conflict. */
+  public void landWhole(String path, boolean shown) {
+    whole.add(path);
+    if (!shown) {
+      counted.add(path);
+    }
+  }
+
+  public void add(MergePlan.Ignored files) {
+    ignored.add(files);
+  }
+
+  public void add(MergePlan.Branch branch) {
+    branches.add(branch);
+    addToVersion(String.join("\0", branch.repository(), branch.name(), branch.commit()));
+  }
+
+  public void note(String text) {
+    notes.add(text);
+  }
+
+  /** The text must not depend on resolutions. */
+  public void addToVersion(String text) {
+    versionParts.add(text);
+  }
+
+  public void deliverWith(Delivery commits) {
+    delivery = Optional.of(commits);
+  }
+
+  public boolean isSkipped(String path) {
+    return skipped.contains(path)
+        || ClusterPaths.ancestors(path).stream().anyMatch(skipped::contains);
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (delivery.isPresent()) {
+      delivery.get().close();
+    }
   }
 }

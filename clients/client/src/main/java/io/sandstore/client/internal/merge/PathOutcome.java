@@ -7,23 +7,22 @@ import java.util.Optional;
  * The result of a merge at one path. It never covers the entries of a directory, which have their
  * own outcomes.
  *
- * @param versions the versions that were merged; after a rename, some are from the old path
  * @param renamedFrom the path that this file has in the source, whose outcome removes it there
  */
-record PathOutcome(
+public record PathOutcome(
     String path, Action action, PathVersions versions, Optional<String> renamedFrom) {
 
   /** The change to the source. */
-  sealed interface Action {}
+  public sealed interface Action {}
 
   /** Leaves the path as it is in the source, where it may be absent. */
-  record KeepTheirs() implements Action {}
+  public record KeepTheirs() implements Action {}
 
   /** Puts the workspace's file or directory of this path in the source. */
-  record TakeOurs() implements Action {}
+  public record TakeOurs() implements Action {}
 
   /** Removes the path, which the source has. */
-  record Remove() implements Action {}
+  public record Remove() implements Action {}
 
   /**
    * Puts a new regular file or symbolic link at the path.
@@ -33,12 +32,12 @@ record PathOutcome(
    * @param bytes the contents or the link's target
    */
   @SuppressWarnings("ArrayRecordComponent") // Large, and never compared.
-  record Write(Optional<FileStat> like, int mode, byte[] bytes) implements Action {}
+  public record Write(Optional<FileStat> like, int mode, byte[] bytes) implements Action {}
 
   /**
    * An unresolved conflict.
    *
-   * @param marked the merged text with git's conflict markers, if lines conflict
+   * @param marked the merged text with conflict markers, if lines conflict
    */
-  record Conflict(String reason, Optional<byte[]> marked) implements Action {}
+  public record Conflict(String reason, Optional<byte[]> marked) implements Action {}
 }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param theirsChanged likewise for theirs
  * @param equal ours and theirs are known to have the same contents, without reading them
  */
-record PathVersions(
+public record PathVersions(
     String path,
     @Nullable FileStat base,
     @Nullable FileStat ours,
@@ -23,7 +23,7 @@ record PathVersions(
     Attributes attributes) {
 
   /** The side that has changed the extended attributes or the owner, compared with the base. */
-  enum Attributes {
+  public enum Attributes {
     UNCHANGED,
     OURS,
     THEIRS,
@@ -42,11 +42,5 @@ record PathVersions(
       boolean oursChanged,
       boolean theirsChanged) {
     this(path, base, ours, theirs, oursChanged, theirsChanged, false, Attributes.UNCHANGED);
-  }
-
-  /** Returns the same versions under another path. */
-  PathVersions at(String other) {
-    return new PathVersions(
-        other, base, ours, theirs, oursChanged, theirsChanged, equal, attributes);
   }
 }

@@ -63,12 +63,14 @@ final class PlanView implements MergePlan {
     OrderedTasks<Optional<Item>> window = view.window();
     for (PathOutcome outcome : result.outcomes.values()) {
       boolean folded = outcome.action() instanceof Remove && renamed.contains(outcome.path());
-      if (!folded && !result.keeps(outcome.path()) && !result.counted.contains(outcome.path())) {
+      boolean counted =
+          planned.scope.counted.contains(outcome.path()) && !(outcome.action() instanceof Conflict);
+      if (!folded && !counted && !result.keeps(outcome.path())) {
         window.add(() -> view.describe(outcome));
       }
     }
     window.finish();
-    if (result.skipped.stream().mapToLong(PromotionSender::bytesToSkip).sum()
+    if (planned.scope.skipped.stream().mapToLong(PromotionSender::bytesToSkip).sum()
         > PromotionSender.DIRECTIVE_BYTES_MAX) {
       view.notes.add("there are too many ignored paths to merge: remove some from the workspace");
     }
@@ -85,9 +87,12 @@ final class PlanView implements MergePlan {
       }
     }
     window.finish();
-    planned.result().outcomes.values().forEach(view::noteIndirectEffect);
-    view.notes.addAll(planned.result().losses());
-    view.notes.replaceAll(note -> "in a merge, " + note);
+    if (Repositories.isTouched(planned.request, planned.listing)) {
+      view.notes.add("git does the merge of a repository: 'sandstore workspace review' shows it");
+    } else {
+      planned.result().outcomes.values().forEach(view::noteIndirectEffect);
+      view.notes.replaceAll(note -> "in a merge, " + note);
+    }
     long theirs = planned.listing.all().stream().filter(CloneChange::getTheirsChanged).count();
     if (theirs > 0) {
       view.notes.add(
@@ -156,6 +161,10 @@ final class PlanView implements MergePlan {
         switch (outcome.action()) {
           case Write write -> written(write, versions);
           case TakeOurs _ -> ChangeListing.stat(here.getOurs());
+          case Conflict conflict when before == null && versions.ours() == null ->
+              written(
+                  new Write(Optional.empty(), 0644, conflict.marked().orElse(new byte[0])),
+                  versions);
           case Conflict _ -> versions.ours();
           case Remove _, KeepTheirs _ -> null;
         };
@@ -225,7 +234,7 @@ final class PlanView implements MergePlan {
         Stream.of(write.like().orElse(null), versions.ours(), versions.theirs(), versions.base())
             .filter(Objects::nonNull)
             .findFirst()
-            .orElseThrow();
+            .orElse(new FileStat(0, FileStat.Type.FILE, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0));
     return new FileStat(
         0,
         write.like().map(FileStat::type).orElse(FileStat.Type.FILE),
@@ -265,12 +274,12 @@ final class PlanView implements MergePlan {
 
   @Override
   public List<Ignored> ignored() {
-    return planned.result().ignored();
+    return List.copyOf(planned.scope.ignored);
   }
 
   @Override
   public List<Branch> branches() {
-    return planned.transfer.branches();
+    return List.copyOf(planned.scope.branches);
   }
 
   @Override

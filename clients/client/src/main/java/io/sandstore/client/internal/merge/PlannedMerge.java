@@ -3,94 +3,84 @@ package io.sandstore.client.internal.merge;
 import static io.sandstore.client.internal.merge.ChangeListing.isDirectory;
 
 import com.google.protobuf.ByteString;
-import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
-import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.internal.merge.PathOutcome.Conflict;
-import io.sandstore.client.internal.merge.PathOutcome.KeepTheirs;
-import io.sandstore.client.internal.merge.PathOutcome.Write;
+import io.sandstore.client.Resolution;
+import io.sandstore.client.Snapshots;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ChangeDigest;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.CloneChange;
 import io.sandstore.wire.Errno;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.function.Predicate;
 
 /** Computes what merging a workspace does to its source (decision 111). Changes nothing. */
-final class PlannedMerge {
+final class PlannedMerge implements Closeable {
 
-  /** All that determines a plan, apart from the two trees. */
-  record Request(
-      SandstoreClient client,
-      String workspace,
-      String source,
-      MergeOptions options,
-      ChangeListing.Limits limits) {
+  /** Each lost race means that another merge has landed, or that the workspace is in use. */
+  static final int ATTEMPTS_MAX = 32;
 
-    ChangeListing list(boolean sourceChanges) throws IOException {
-      return ChangeListing.read(client, workspace, source, sourceChanges, limits);
-    }
-  }
-
-  final Request request;
+  final MergeRequest request;
+  final Repositories repositories;
   final ChangeListing listing;
+  final MergeScope scope;
   final ClusterContents contents;
-  final CommitTransfer transfer;
 
   /** Covers everything that a merge lands, without the resolutions. */
   final String version;
 
-  /** Also covers the workspace's changes that a merge leaves out, but a plain promotion lands. */
+  /** Covers all changes of the workspace, which a plain promotion lands. */
   final String versionOfAll;
 
-  private final MergeScope scope;
-  private final List<PathVersions> paths;
   private MergeResult result;
 
-  /** Plans without the resolutions, which may be for another version. */
-  PlannedMerge(Request request) throws IOException {
-    SandstoreClient client = request.client;
+  /** Plans without the resolutions of the merge by path, which may be for another version. */
+  static PlannedMerge of(MergeRequest request, Repositories repositories) throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      MergeScope scope = new MergeScope(request.list(true));
+      try {
+        repositories.decide(request, scope);
+        return new PlannedMerge(request, repositories, scope);
+      } catch (IOException | RuntimeException e) {
+        scope.close();
+        boolean outdated = e instanceof PosixException cause && cause.errno() == Errno.ESTALE;
+        if (!outdated || attempt == ATTEMPTS_MAX) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private PlannedMerge(MergeRequest request, Repositories repositories, MergeScope scope)
+      throws IOException {
     this.request = request;
-    this.listing = request.list(true);
-    this.contents = new ClusterContents(client, request.source, listing);
-    this.scope =
-        MergeScope.of(
-            client, request.workspace, request.source, listing, request.options.landIgnored());
-    this.paths = scope.merged.stream().map(ChangeListing::versions).toList();
-    this.result = merge(MergeOptions.DEFAULT);
-    this.transfer =
-        CommitTransfer.plan(
-            client,
-            request.source,
-            request.workspace,
-            ClusterPaths.name(request.workspace.replaceFirst("/+$", "")),
-            scope.repositories.values().stream()
-                .flatMap(List::stream)
-                .map(ChangeListing::versions)
-                .toList(),
-            contents);
-    this.version = version(_ -> false);
-    this.versionOfAll =
-        version(
-            change -> change.getOursChanged() && !result.outcomes.containsKey(change.getPath()));
+    this.repositories = repositories;
+    this.scope = scope;
+    this.listing = scope.listing();
+    this.contents = new ClusterContents(request.client(), listing);
+    this.result = merge(Map.of());
+    this.version = version(false);
+    this.versionOfAll = version(true);
   }
 
   /** Applies the request's resolutions. */
   PlannedMerge resolve() throws IOException {
-    if (!request.options.resolutions().isEmpty()) {
-      result = merge(request.options);
+    Map<String, Resolution> resolutions = new HashMap<>(request.options().resolutions());
+    resolutions.keySet().removeAll(scope.usedResolutions);
+    if (!resolutions.isEmpty()) {
+      result = merge(resolutions);
     }
     return this;
   }
 
-  private MergeResult merge(MergeOptions options) throws IOException {
-    List<PathOutcome> outcomes = ThreeWayMerge.merge(paths, contents, options.resolutions());
-    return new MergeResult(listing, scope, outcomes, request.options.landIgnored());
+  private MergeResult merge(Map<String, Resolution> resolutions) throws IOException {
+    return new MergeResult(scope, ThreeWayMerge.merge(scope, contents, resolutions));
   }
 
   MergeResult result() {
@@ -98,17 +88,28 @@ final class PlannedMerge {
   }
 
   List<String> notes() {
-    List<String> notes = new ArrayList<>(transfer.notes());
-    notes.addAll(result.notes);
+    List<String> notes = new ArrayList<>(scope.notes);
+    if (!result.keeps(Snapshots.DIRECTORY)) {
+      notes.add("a file named .snapshots lands, so no snapshot can undo this merge or later ones");
+    }
     listing.unlisted().stream()
         .sorted()
         .forEach(path -> notes.add(tooLarge(path) + ", which are not counted"));
-    if (!listing.hasSourceChanges()) {
-      notes.add(
-          "the source has changed more than %d paths, so its renames are not followed"
-              .formatted(request.limits.sourcePaths()));
-    }
     return notes;
+  }
+
+  /** Returns what to tell a user who has merged without a review. */
+  List<String> droppedAndNotes() {
+    List<String> lines = notes();
+    for (MergePlan.Ignored files : scope.ignored) {
+      String directory = files.path().isEmpty() ? "." : files.path();
+      if (!files.lands()) {
+        lines.add(
+            "%d changed file(s) in %s/ do not land (%s)"
+                .formatted(files.files(), directory, files.reason()));
+      }
+    }
+    return lines;
   }
 
   /**
@@ -122,7 +123,7 @@ final class PlannedMerge {
       throw new PosixException(
           Errno.E2BIG,
           "cannot review %s: %s; remove it, or use 'sandstore promote --merge' without a version"
-              .formatted(request.workspace, tooLarge(unlisted.get())));
+              .formatted(request.workspace(), tooLarge(unlisted.get())));
     }
   }
 
@@ -136,59 +137,51 @@ final class PlannedMerge {
 
   private String tooLarge(String directory) {
     return "the new directory %s has more than %d entries"
-        .formatted(directory, request.limits.newDirectory());
+        .formatted(directory, request.limits().newDirectory());
   }
 
-  private String version(Predicate<CloneChange> additional) {
+  /** The versions of the files determine what lands, together with what git has added. */
+  private String version(boolean ofAll) {
     ChangeDigest digest = new ChangeDigest();
-    for (PathOutcome outcome : result.outcomes.values()) {
-      CloneChange change = listing.get(outcome.path());
-      if (isPlainNewDirectory(change, outcome)) {
-        digest.add(change.getPath(), change.getOurs().getIdentity(), ByteString.EMPTY).add("");
-      } else if (change.getOursChanged()
-          || !(outcome.action() instanceof KeepTheirs)
-          || (change.getLanding() && isBelowConflict(change))) {
-        digest
-            .add(change.getPath(), change.getOurs().getIdentity(), change.getTheirs().getIdentity())
-            .add(outcome.action().getClass().getSimpleName());
-        if (outcome.action() instanceof Write write) {
-          digest.add(write.mode()).add(ByteString.copyFrom(write.bytes()));
-        } else if (outcome.action() instanceof Conflict conflict) {
-          digest.add(conflict.reason());
-        }
+    for (CloneChange change : listing.landing()) {
+      String path = change.getPath();
+      if ((ofAll || !scope.isSkipped(path))
+          && (change.getOursChanged() || replacesDirectory(path))) {
+        boolean decidedByGit =
+            ofAll ? Repositories.gitDirectory(path).isPresent() : scope.decided.containsKey(path);
+        digest.add(
+            path,
+            change.getOurs().getIdentity(),
+            decidedByGit || isPlainNewDirectory(change)
+                ? ByteString.EMPTY
+                : change.getTheirs().getIdentity());
       }
     }
-    for (MergePlan.Branch branch : transfer.branches()) {
-      digest.add(branch.repository()).add(branch.name()).add(branch.commit());
+    if (!ofAll) {
+      scope.versionParts.forEach(digest::add);
     }
-    listing.all().stream()
-        .filter(additional)
-        .forEach(change -> digest.add(change.getPath()).add(change.getOurs().getIdentity()));
     return HexFormat.of().formatHex(digest.finish().toByteArray());
   }
 
-  /**
-   * Returns true for a new directory that lands only for the sake of its entries. It makes no
-   * difference whether another workspace has added it first.
-   */
-  private boolean isPlainNewDirectory(CloneChange change, PathOutcome outcome) {
-    boolean shared = isDirectory(change.getTheirs()) && outcome.action() instanceof KeepTheirs;
-    boolean added = !change.hasTheirs() && !(outcome.action() instanceof Conflict);
+  /** It makes no difference whether another workspace has added such a directory first. */
+  private static boolean isPlainNewDirectory(CloneChange change) {
     return !change.hasBase()
         && isDirectory(change.getOurs())
-        && (shared || added)
-        && (!result.below(change.getPath()).isEmpty() || hasSkippedBelow(change));
+        && (!change.hasTheirs() || isDirectory(change.getTheirs()));
   }
 
-  /** A resolution may remove what the source has added there. */
-  private boolean isBelowConflict(CloneChange change) {
-    return ClusterPaths.ancestors(change.getPath()).stream()
-        .map(result.outcomes::get)
-        .anyMatch(outcome -> outcome != null && outcome.action() instanceof Conflict);
+  /**
+   * If the workspace has a file above a path, a resolution may remove what the source has there.
+   */
+  private boolean replacesDirectory(String path) {
+    return ClusterPaths.ancestors(path).stream()
+        .map(listing::get)
+        .anyMatch(above -> above.hasOurs() && !isDirectory(above.getOurs()));
   }
 
-  private boolean hasSkippedBelow(CloneChange directory) {
-    String next = result.skipped.ceiling(directory.getPath() + "/");
-    return next != null && next.startsWith(directory.getPath() + "/");
+  /** Releases what landing the plan needs. A view of it stays valid. */
+  @Override
+  public void close() throws IOException {
+    scope.close();
   }
 }

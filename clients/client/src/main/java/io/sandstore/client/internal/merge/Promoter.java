@@ -2,8 +2,6 @@ package io.sandstore.client.internal.merge;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
-import com.google.protobuf.ByteString;
-import io.sandstore.client.FileStat;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
@@ -14,59 +12,49 @@ import io.sandstore.wire.DescribeTree;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Query;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 
 /** Plans, merges and promotes clones. {@code Workspaces} documents the operations. Thread-safe. */
 public final class Promoter {
-  /** Each lost race means that another merge has landed, or that the workspace is in use. */
-  private static final int ATTEMPTS_MAX = 32;
-
   /** A plain promotion can remove more, but it cannot check their digest. */
   private static final int REMOVED_MAX = 100_000;
 
   private static final int CONFLICT_CHARS_MAX = 8192;
 
-  /** As in releases that knew no ignored files. */
+  /** What git ignores lands too, unless a caller asks for a plan. */
   private static final MergeOptions LAND_ALL = MergeOptions.DEFAULT.withLandIgnored(true);
 
+  /** For a plan that only lists the clone's changes. */
+  private static final Repositories UNMERGED =
+      (_, scope) ->
+          scope.listing().landing().stream()
+              .flatMap(change -> Repositories.gitDirectory(change.getPath()).stream())
+              .forEach(scope::skip);
+
   private final SandstoreClient client;
+  private final Repositories repositories;
   private final ChangeListing.Limits limits;
-  private final Consumer<String> notes;
   private final long inode;
   private final Undo.Mode mode;
 
-  public Promoter(SandstoreClient client) {
-    this(client, _ -> {});
+  public Promoter(SandstoreClient client, Repositories repositories) {
+    this(client, repositories, ChangeListing.Limits.DEFAULT, 0, Undo.Mode.SNAPSHOT);
   }
 
-  /**
-   * @param notes is told after a merge which changes of either side it has dropped
-   */
-  public Promoter(SandstoreClient client, Consumer<String> notes) {
-    this(client, notes, ChangeListing.Limits.DEFAULT);
-  }
-
-  Promoter(SandstoreClient client, Consumer<String> notes, ChangeListing.Limits limits) {
-    this(client, notes, limits, 0, Undo.Mode.SNAPSHOT);
-  }
-
-  private Promoter(
+  Promoter(
       SandstoreClient client,
-      Consumer<String> notes,
+      Repositories repositories,
       ChangeListing.Limits limits,
       long inode,
       Undo.Mode mode) {
+    this.client = client;
+    this.repositories = repositories;
+    this.limits = limits;
     this.inode = inode;
     this.mode = mode;
-    this.notes = notes;
-    this.client = client;
-    this.limits = limits;
   }
 
   /**
@@ -75,23 +63,17 @@ public final class Promoter {
    * @param expectedInode the clone's top directory; 0: any
    */
   public Promoter with(long expectedInode, Undo.Mode newMode) {
-    return new Promoter(client, notes, limits, expectedInode, newMode);
+    return new Promoter(client, repositories, limits, expectedInode, newMode);
   }
 
   private PromotionSender sender(String workspace, String source) {
     return new PromotionSender(client, workspace, source, inode, mode);
   }
 
-  /** Returns true if a directory has {@code .git} at its top, so its clones should keep a base. */
-  public boolean isRepository(String directory) throws IOException {
-    Optional<FileStat> git =
-        Attempts.get(
-            () -> client.lstat(directory + "/.git"), Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES);
-    return git.isPresent();
-  }
-
   public MergePlan plan(String workspace, String source, MergeOptions options) throws IOException {
-    return PlanView.ofMerge(planned(workspace, source, options).resolve());
+    try (PlannedMerge planned = planned(workspace, source, options, repositories)) {
+      return PlanView.ofMerge(planned.resolve());
+    }
   }
 
   /**
@@ -103,7 +85,7 @@ public final class Promoter {
    *     level 11
    */
   public MergePlan ownChanges(String workspace, String source) throws IOException {
-    PlannedMerge planned = planned(workspace, source, LAND_ALL);
+    PlannedMerge planned = planned(workspace, source, LAND_ALL, UNMERGED);
     if (planned.listing.all().stream().filter(each -> each.getLanding() && !each.hasOurs()).count()
         > REMOVED_MAX) {
       throw new PosixException(
@@ -112,23 +94,55 @@ public final class Promoter {
     return PlanView.ofOwnChanges(planned);
   }
 
-  private PlannedMerge planned(String workspace, String source, MergeOptions options)
+  private PlannedMerge planned(
+      String workspace, String source, MergeOptions options, Repositories deciding)
       throws IOException {
-    return new PlannedMerge(new PlannedMerge.Request(client, workspace, source, options, limits));
+    return PlannedMerge.of(new MergeRequest(client, workspace, source, options, limits), deciding);
   }
 
   public Landed merge(MergePlan plan) throws IOException {
+    PlannedMerge planned = plannedOf(plan);
+    if (inode != 0 && client.lstat(plan.workspace()).inode() != inode) {
+      throw new PosixException(
+          Errno.ESTALE,
+          plan.workspace() + " is another clone than the expected one: it was created again");
+    }
+    return merge(
+        planned.scope.delivery.isEmpty()
+            ? planned
+            : PlannedMerge.of(planned.request, planned.repositories),
+        next -> next.version.equals(plan.version()),
+        Optional.empty());
+  }
+
+  /** Creates the branches of a plan in the source, whether or not it has conflicts. */
+  public void deliverBranches(MergePlan plan) throws IOException {
+    PlannedMerge planned = plannedOf(plan);
+    for (int attempt = 1; ; attempt++) {
+      try (PlannedMerge now = PlannedMerge.of(planned.request, planned.repositories)) {
+        requireReviewed(now, next -> next.scope.branches.equals(plan.branches()));
+        if (now.scope.delivery.isEmpty()
+            || Attempts.run(now.scope.delivery.get()::deliverBranches, Errno.ESTALE)) {
+          return;
+        } else if (attempt == PlannedMerge.ATTEMPTS_MAX) {
+          throw new PosixException(Errno.ESTALE, plan.source() + " keeps changing: try again");
+        }
+      }
+    }
+  }
+
+  private static PlannedMerge plannedOf(MergePlan plan) throws PosixException {
     if (!(plan instanceof PlanView view) || view.ofAll) {
       throw new PosixException(
           Errno.EINVAL, "cannot merge a plan that is not from Workspaces.plan");
     }
-    return merge(view.planned, next -> next.version.equals(plan.version()), Optional.empty());
+    return view.planned;
   }
 
   public Landed merge(String workspace, String source, Optional<String> version)
       throws IOException {
     Optional<String> ofTree = treeVersion(workspace, version);
-    Optional<PlannedMerge> planned = plannedIfSupported(workspace, source);
+    Optional<PlannedMerge> planned = plannedIfSupported(workspace, source, repositories);
     if (planned.isEmpty()) {
       PromotionSender sender = sender(workspace, source);
       return new Landed(sender.merge().ifTreeVersion(version).send());
@@ -136,53 +150,49 @@ public final class Promoter {
     if (version.isEmpty() || ofTree.isPresent()) {
       return merge(planned.get(), _ -> true, ofTree);
     }
-    Predicate<PlannedMerge> reviewed =
-        plan -> List.of(plan.version, plan.versionOfAll).contains(version.get());
-    requireReviewed(planned.get(), reviewed);
-    planned.get().requireListed(false);
-    return merge(planned.get(), reviewed, Optional.empty());
-  }
-
-  /** Plans again if the cluster finds other changes than the plan has listed. */
-  private Landed merge(
-      PlannedMerge first, Predicate<PlannedMerge> reviewed, Optional<String> treeVersion)
-      throws IOException {
-    PlannedMerge plan = first;
-    PlannedMerge.Request request = first.request;
-    for (int attempt = 1; ; attempt++) {
-      requireNoConflicts(plan);
-      Directives directives = new Directives(plan.listing, plan.result());
-      try {
-        Landed landed =
-            sender(request.workspace(), request.source())
-                .ifTreeVersion(treeVersion)
-                .send(plan, directives);
-        plan.notes().forEach(notes);
-        plan.result().losses().forEach(notes);
-        return landed;
-      } catch (PosixException e) {
-        if (e.errno() != Errno.ESTALE || attempt == ATTEMPTS_MAX) {
-          throw e;
-        }
-        PlannedMerge next = new PlannedMerge(request);
-        requireReviewed(next, reviewed);
-        if (isSameRequest(plan, directives, next.resolve())) {
-          throw e;
-        }
-        plan = next;
-      }
+    try (PlannedMerge first = planned.get()) {
+      first.requireListed(false);
+      return merge(
+          first,
+          plan -> List.of(plan.version, plan.versionOfAll).contains(version.get()),
+          Optional.empty());
     }
   }
 
-  private static boolean isSameRequest(
-      PlannedMerge plan, Directives directives, PlannedMerge next) {
-    return next.version.equals(plan.version)
-        && digest(next).equals(digest(plan))
-        && new Directives(next.listing, next.result()).all.equals(directives.all);
-  }
-
-  private static ByteString digest(PlannedMerge plan) {
-    return plan.listing.digest(plan.result().unchecked(), true);
+  /** Plans again if the cluster finds other changes than the plan has listed. Closes each plan. */
+  private Landed merge(
+      PlannedMerge first, Predicate<PlannedMerge> reviewed, Optional<String> treeVersion)
+      throws IOException {
+    MergeRequest request = first.request;
+    List<Object> refused = List.of();
+    PosixException refusal = null;
+    for (int attempt = 1; ; attempt++) {
+      try (PlannedMerge plan =
+          attempt == 1 ? first : PlannedMerge.of(request, first.repositories)) {
+        requireReviewed(plan, reviewed);
+        requireNoConflicts(plan.resolve());
+        Directives directives = new Directives(plan.listing, plan.result());
+        List<Object> command =
+            List.of(
+                plan.listing.digest(plan.result().unchecked(), true),
+                directives.all,
+                plan.scope.delivery.map(MergeScope.Delivery::state));
+        if (refusal != null && (command.equals(refused) || attempt > PlannedMerge.ATTEMPTS_MAX)) {
+          throw refusal;
+        }
+        try {
+          return sender(request.workspace(), request.source())
+              .ifTreeVersion(treeVersion)
+              .send(plan, directives);
+        } catch (PosixException e) {
+          if (e.errno() != Errno.ESTALE) {
+            throw e;
+          }
+          refusal = e;
+          refused = command;
+        }
+      }
+    }
   }
 
   /** Makes the source equal to the clone. Returns the name of the source's snapshot. */
@@ -192,7 +202,7 @@ public final class Promoter {
     Optional<PlannedMerge> planned =
         version.isEmpty() || treeVersion(workspace, version).isPresent()
             ? Optional.empty()
-            : plannedIfSupported(workspace, source);
+            : plannedIfSupported(workspace, source, UNMERGED);
     if (planned.isEmpty()) {
       return sender.ifTreeVersion(version).send();
     }
@@ -218,9 +228,9 @@ public final class Promoter {
   }
 
   /** Returns empty for a clone from below feature level 11. */
-  private Optional<PlannedMerge> plannedIfSupported(String workspace, String source)
-      throws IOException {
-    return Attempts.get(() -> planned(workspace, source, LAND_ALL), Errno.EPROTO);
+  private Optional<PlannedMerge> plannedIfSupported(
+      String workspace, String source, Repositories deciding) throws IOException {
+    return Attempts.get(() -> planned(workspace, source, LAND_ALL, deciding), Errno.EPROTO);
   }
 
   private static void requireReviewed(PlannedMerge plan, Predicate<PlannedMerge> reviewed)
@@ -238,8 +248,7 @@ public final class Promoter {
         plan.result().outcomes.values().stream()
             .filter(outcome -> outcome.action() instanceof PathOutcome.Conflict)
             .map(PathOutcome::path)
-            .collect(Collectors.toCollection(ArrayList::new));
-    paths.addAll(plan.result().stranded);
+            .toList();
     if (paths.isEmpty()) {
       return;
     }

@@ -22,8 +22,8 @@ import io.sandstore.wire.PromoteClone;
 import io.sandstore.wire.SnapshotPurpose;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -102,23 +102,21 @@ final class PromotionSender {
     }
     planned = plan;
     skipped = plan.result().unchecked();
-    op.setMerge(true)
-        .addAllDirectives(directives.all)
-        .setOnlyUndoably(mode == Undo.Mode.SNAPSHOT && plan.result().replacesIgnored());
+    op.setMerge(true).addAllDirectives(directives.all);
     Map<String, byte[]> contents = new HashMap<>(directives.contents);
-    for (CommitTransfer.RefFile ref : plan.transfer.stage()) {
-      contents.put(ref.path(), ref.contents().getBytes(StandardCharsets.UTF_8));
-      op.addDirectivesBuilder()
-          .setPath(ref.path())
-          .setAction(MergeDirective.Action.WRITE)
-          .setMode(ref.mode())
-          .setSourceIdentity(ByteString.EMPTY);
+    Optional<MergeScope.Delivery> delivery = plan.scope.delivery;
+    if (delivery.isPresent()) {
+      for (MergeScope.Step step : delivery.get().prepareMerge()) {
+        op.addDirectives(step.directive());
+        step.contents()
+            .ifPresent(data -> contents.put(step.directive().getPath(), data.toByteArray()));
+      }
     }
     Queue<SandFile> staged = new ConcurrentLinkedQueue<>();
     try {
       stage(contents, staged);
-      if (directives.all.isEmpty()) {
-        return new Landed(send(), plan.transfer.branches(), Optional.empty());
+      if (op.getDirectivesCount() == 0) {
+        return new Landed(send(), List.of(), Optional.empty(), plan.droppedAndNotes());
       }
       // Files of the clone that are ignored, or lose a conflict, would be gone with it.
       AtomicReference<Optional<String>> snapshot = new AtomicReference<>(Optional.empty());
@@ -126,8 +124,9 @@ final class PromotionSender {
       protection.aroundRemoval(plan.request.workspace(), () -> snapshot.set(send()));
       return new Landed(
           Objects.requireNonNull(snapshot.get()),
-          plan.transfer.branches(),
-          protection.undos().stream().findAny());
+          List.copyOf(plan.scope.branches),
+          protection.undos().stream().findAny(),
+          plan.droppedAndNotes());
     } finally {
       staged.forEach(PromotionSender::release);
     }
@@ -226,7 +225,7 @@ final class PromotionSender {
         throw mode == Undo.Mode.SNAPSHOT ? Protection.withWaiver(e) : e;
       }
     }
-    if (op.getUndoable() && !op.getOnlyUndoably()) {
+    if (op.getUndoable()) {
       Optional<Outcome> outcome = Attempts.get(this::sendOnce, noRoom);
       if (outcome.isPresent()) {
         return outcome.get();

@@ -1,4 +1,4 @@
-/** Plans and applies the merge of a clone, as git would. Start with {@code ThreeWayMerge}. */
+/** Plans and applies the merge of a clone. Start with {@code PlannedMerge}. */
 @NullMarked
 package io.sandstore.client.internal.merge;
 

@@ -87,8 +87,13 @@ public final class AtomicFile {
 
   /** Makes the write fail unless the path still has this version of a file. */
   public AtomicFile ifUnchanged(FileStat file, long overwrites) {
-    condition = new WholeFiles.Condition.Unchanged(file);
     files = files.expectingOverwrites(overwrites);
+    return ifUnchanged(file);
+  }
+
+  /** Likewise, judging by the inode, the size and the modification time. */
+  public AtomicFile ifUnchanged(FileStat file) {
+    condition = new WholeFiles.Condition.Unchanged(file);
     return this;
   }
 

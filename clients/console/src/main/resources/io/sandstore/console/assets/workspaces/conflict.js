@@ -12,8 +12,8 @@ const MARKER = /^(<{7}|>{7}) /m;
 
 /** @type {Record<Choice, string>} */
 const CHOICES = {
-  ours: "the workspace's",
-  theirs: "the source's",
+  ours: "the source's",
+  theirs: "the workspace's",
   edited: "edited here",
   none: "unresolved",
 };
@@ -57,8 +57,8 @@ export function Conflict({ review: { plan, resolve, drafts }, path, hasFile }) {
 
   const choices = div(
     { class: "toolbar" },
-    action("Take the workspace's", () => attempt(() => resolve(path, "ours"))),
-    action("Keep the source's", () => attempt(() => resolve(path, "theirs"))),
+    action("Take the workspace's", () => attempt(() => resolve(path, "theirs"))),
+    action("Keep the source's", () => attempt(() => resolve(path, "ours"))),
     hasFile && action("Edit", () => attempt(edit)),
   );
   const editor = text !== undefined && [

@@ -8,7 +8,7 @@ import io.sandstore.client.TreeDiff;
 import io.sandstore.client.TreeRemoval;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
-import io.sandstore.client.internal.merge.Promoter;
+import io.sandstore.client.internal.merge.Landed;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.s3.internal.protocol.Exchange;
@@ -19,6 +19,7 @@ import io.sandstore.s3.internal.store.KeyNames;
 import io.sandstore.s3.internal.store.ObjectStore;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
@@ -33,12 +34,14 @@ final class CloneRequests {
   private final Exchange exchange;
   private final ObjectStore store;
   private final Workspaces workspaces;
+  private final WorkspaceService service;
 
   CloneRequests(WorkspaceRequest request) {
     this.request = request;
     this.exchange = request.exchange();
     this.store = request.store();
     this.workspaces = new Workspaces(store.client());
+    this.service = new WorkspaceService(store.client());
   }
 
   /**
@@ -82,14 +85,8 @@ final class CloneRequests {
   }
 
   private void copy(String source, String target, Optional<Account.User> owner) throws IOException {
-    if (new Promoter(store.client()).isRepository(source)) {
-      workspaces.create(
-          source, target, owner.map(user -> new Workspaces.Owner(user.getUid(), user.getGid())));
-    } else if (owner.isPresent()) {
-      workspaces.clone(source, target, owner.get().getUid(), owner.get().getGid());
-    } else {
-      workspaces.clone(source, target);
-    }
+    service.clone(
+        source, target, owner.map(user -> new Workspaces.Owner(user.getUid(), user.getGid())));
   }
 
   void origin(ObjectNode result) throws IOException {
@@ -169,18 +166,17 @@ final class CloneRequests {
     if (request.flag("merge") && request.flag("force")) {
       throw new PosixException(Errno.EINVAL, "merge and force exclude each other");
     }
-    Promoter promoter =
-        new Promoter(store.client(), result.putArray("notes")::add).with(0, request.undoMode());
-    Optional<String> snapshot =
+    Landed landed =
         request.flag("merge")
-            ? promoter.merge(path, source, version).snapshot()
-            : promoter.promote(path, source, request.flag("force"), version);
-    snapshot.ifPresent(name -> result.put("snapshot", name));
+            ? service.merge(path, source, version, request.undoMode())
+            : service.promote(path, source, request.flag("force"), version, request.undoMode());
+    landed.notes().forEach(result.putArray("notes")::add);
+    landed.snapshot().ifPresent(name -> result.put("snapshot", name));
     pruneParents();
   }
 
   void discard(ObjectNode result) throws IOException {
-    Optional<Undo> undo = workspaces.discard(request.path(), 0, request.undoMode());
+    Optional<Undo> undo = service.discard(request.path(), 0, request.undoMode());
     pruneParents();
     if (undo.isPresent()) {
       request.describe(undo.get(), result);

@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Computes one page of {@link CloneChanges}, within the bounds of a {@link DiffQuery}. */
 final class CloneChangesQuery {
+  private static final int PATHS_MAX = 64;
+
   private final NamespaceState state;
   private final Access caller;
   private final CloneComparison comparison;
@@ -52,6 +54,9 @@ final class CloneChangesQuery {
     if (source != null && source.id() != clone.getSource()) {
       throw new Refused(Errno.EINVAL, Reason.PROMOTE_WRONG_SOURCE, op.getSource().getPath());
     }
+    if (op.getPathsCount() > 0) {
+      return new CloneChangesQuery(state, caller, clone, source).lookUp(op, clone, source);
+    }
     CloneChanges changes = new CloneChanges(state, caller, clone, source, op.getSourceChanges());
     if (!op.getAfter().isEmpty()) {
       changes.seek(op.getAfter());
@@ -60,6 +65,20 @@ final class CloneChangesQuery {
       }
     }
     return new CloneChangesQuery(state, caller, clone, source).page(changes);
+  }
+
+  private Answer lookUp(ListCloneChanges op, TreeRecord clone, @Nullable Inode source) {
+    if (op.getPathsCount() > PATHS_MAX) {
+      throw new Refused(Errno.E2BIG, Reason.TOO_MANY_ENTRIES, PATHS_MAX);
+    }
+    Answer.Builder answer = Answer.newBuilder();
+    for (String path : op.getPathsList()) {
+      Tree.checkPath(path);
+      CloneChanges.Found found = new CloneChanges(state, caller, clone, source, false).at(path);
+      answer.addCloneChanges(
+          found == null ? CloneChange.newBuilder().setPath(path).build() : describe(found));
+    }
+    return answer.build();
   }
 
   private Answer page(CloneChanges changes) {

@@ -80,6 +80,7 @@ public final class CloneChanges {
   private @Nullable Level below;
 
   private String position = "";
+  private boolean reportsAll;
 
   /**
    * @param source null to compare the clone only with its start
@@ -162,6 +163,20 @@ public final class CloneChanges {
     position = path;
   }
 
+  /** Returns the versions of one path, changed or not, or null if it has none. Precedes no step. */
+  public @Nullable Found at(String path) {
+    reportsAll = true;
+    Found found = null;
+    for (String name : path.split("/", -1)) {
+      if (below == null) {
+        return null;
+      }
+      enter();
+      found = visit(levels.getLast(), name);
+    }
+    return found;
+  }
+
   /** Skips everything below the last path. */
   public void skipEntries() {
     below = null;
@@ -211,7 +226,7 @@ public final class CloneChanges {
       Tree.checkPath(path);
     }
     position = path;
-    if (level.unchanged.test(name)) {
+    if (!reportsAll && level.unchanged.test(name)) {
       return null;
     }
     Inode base = tree.visibleChild(level.directories.base, name);
@@ -234,10 +249,11 @@ public final class CloneChanges {
     next.moved = level.moved || (theirs != null && comparison.hasArrived(theirs));
     next.displaced = landing && next.directories.ours == null;
     boolean theirsAbove = sourceChanges && (next.moved || !areSame(next.original, theirs));
-    if ((landing || oursAbove || theirsAbove) && mayEnter(next.directories, landing || oursAbove)) {
+    boolean reported = landing || oursAbove || reportsAll;
+    if ((reported || theirsAbove) && mayEnter(next.directories, reported)) {
       below = next;
     }
-    return landing || oursAbove || (sourceChanges && theirsChanged)
+    return reported || (sourceChanges && theirsChanged)
         ? new Found(
             path,
             level.directories,

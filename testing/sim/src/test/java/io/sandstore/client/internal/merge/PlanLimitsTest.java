@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.sim.Simulated;
+import io.sandstore.workspaces.git.GitMerge;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
@@ -29,7 +31,7 @@ class PlanLimitsTest {
     Simulated.cluster(
         (_, admin) -> {
           client = admin;
-          promoter = new Promoter(client, _ -> {}, SMALL);
+          promoter = new Promoter(client, new GitMerge(), SMALL, 0, Undo.Mode.SNAPSHOT);
           client.mkdirs("/src/.git");
           new AtomicFile(client, "/src/.gitignore").write("*.o".getBytes(StandardCharsets.UTF_8));
           new Workspaces(client).create("/src", "/w", Optional.empty());
@@ -106,7 +108,7 @@ class PlanLimitsTest {
   void directivesAreBoundedByTheSizeOfACommand() throws Exception {
     run(
         () -> {
-          promoter = new Promoter(client);
+          promoter = new Promoter(client, new GitMerge());
           // Each directive takes 256 bytes.
           int fitting = PromotionSender.DIRECTIVE_BYTES_MAX / 256;
           String suffix = "x".repeat(229) + ".o";

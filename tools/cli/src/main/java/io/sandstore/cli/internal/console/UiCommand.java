@@ -69,7 +69,7 @@ public final class UiCommand extends FileCommand {
   public static ConsoleServer serve(SandstoreClient client, ConsoleServer.Options options)
       throws IOException {
     return ConsoleServer.start(
-        client, options, LocalWorkspace.lifecycle(client), StatusJson::overview);
+        client, options, LocalWorkspace.service(client), StatusJson::overview);
   }
 
   private GatewayKeys gatewayKeys() throws IOException {

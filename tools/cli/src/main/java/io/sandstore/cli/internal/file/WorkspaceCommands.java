@@ -13,12 +13,12 @@ import io.sandstore.client.TreeDiff;
 import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.merge.Landed;
-import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.text.Escapes;
 import io.sandstore.wire.Errno;
 import io.sandstore.workspaces.Patches;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -63,14 +63,8 @@ public final class WorkspaceCommands {
       String clone = absolute(destination);
       Optional<UserIds> ids =
           owner == null ? Optional.empty() : Optional.of(UserIds.parse(client, owner));
-      if (new Promoter(client).isRepository(absolute(source))) {
-        workspaces.create(
-            absolute(source), clone, ids.map(id -> new Workspaces.Owner(id.uid(), id.gid())));
-      } else if (ids.isPresent()) {
-        workspaces.clone(absolute(source), clone, ids.get().uid(), ids.get().gid());
-      } else {
-        workspaces.clone(absolute(source), clone);
-      }
+      new WorkspaceService(client)
+          .clone(absolute(source), clone, ids.map(id -> new Workspaces.Owner(id.uid(), id.gid())));
       if (limits.isGiven()) {
         try {
           new Quotas(client).setForDirectory(clone, bytesMax, filesMax);
@@ -123,7 +117,7 @@ public final class WorkspaceCommands {
       }
       String source = new Workspaces(client).source(now);
       try {
-        print(new Promoter(client).ownChanges(now, source));
+        print(new WorkspaceService(client).ownChanges(now, source));
       } catch (PosixException e) {
         if (e.errno() != Errno.E2BIG && e.errno() != Errno.EPROTO) {
           throw e;
@@ -145,9 +139,6 @@ public final class WorkspaceCommands {
 
     private void print(MergePlan own) throws IOException {
       System.err.println("version " + own.version());
-      for (MergePlan.Branch branch : own.branches()) {
-        System.err.println(Escapes.value("a merge creates the branch " + branch.name()));
-      }
       own.notes().forEach(note -> System.err.println(Escapes.value(note)));
       if (patch) {
         warnOfOmitted(
@@ -271,7 +262,7 @@ public final class WorkspaceCommands {
     @Option(
         names = "--merge",
         description =
-            "keep the changes made to the source, as git merges them; a conflict changes nothing")
+            "keep the changes made to the source; git merges a repository; a conflict changes nothing")
     boolean merge;
 
     @Option(
@@ -295,14 +286,13 @@ public final class WorkspaceCommands {
       if (force && merge) {
         throw new PosixException(Errno.EINVAL, "--merge and --force exclude each other");
       }
-      Promoter promoter =
-          new Promoter(client, note -> System.err.println(Escapes.value(note)))
-              .with(0, undo.mode());
+      WorkspaceService service = new WorkspaceService(client);
       Optional<String> reviewed = Optional.ofNullable(version);
       Landed result =
           merge
-              ? promoter.merge(absolute(clone), onto, reviewed)
-              : new Landed(promoter.promote(absolute(clone), onto, force, reviewed));
+              ? service.merge(absolute(clone), onto, reviewed, undo.mode())
+              : service.promote(absolute(clone), onto, force, reviewed, undo.mode());
+      result.notes().forEach(note -> System.err.println(Escapes.value(note)));
       for (MergePlan.Branch branch : result.branches()) {
         System.err.println(Escapes.value("the clone's commits are in the branch " + branch.name()));
       }
@@ -334,7 +324,7 @@ public final class WorkspaceCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      new Workspaces(client)
+      new WorkspaceService(client)
           .discard(absolute(clone), 0, undo.mode())
           .ifPresent(UndoSnapshots::print);
     }

@@ -4,6 +4,7 @@ import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.host.internal.Digests;
 import io.sandstore.host.internal.MountEntry;
+import io.sandstore.host.jvm.StateDirectory;
 import io.sandstore.mount.internal.nfs.SystemMounts;
 import io.sandstore.rpc.UntrustedException;
 import java.io.IOException;

@@ -7,6 +7,7 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.PrivateFiles;
+import io.sandstore.host.jvm.StateDirectory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -3,16 +3,16 @@ package io.sandstore.cli.internal.workspace;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.serve.EmbeddedMount;
 import io.sandstore.cli.internal.serve.MountJournals;
-import io.sandstore.cli.internal.serve.StateDirectory;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.host.internal.Digests;
 import io.sandstore.host.jvm.PrivateFiles;
+import io.sandstore.host.jvm.StateDirectory;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import io.sandstore.workspaces.LocalState;
-import io.sandstore.workspaces.WorkspaceLifecycle;
 import io.sandstore.workspaces.WorkspaceNames;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
@@ -37,9 +37,9 @@ public final class LocalWorkspace implements LocalState {
     this.directory = directory;
   }
 
-  /** Returns a lifecycle that includes this machine's files, and warns on standard error. */
-  public static WorkspaceLifecycle lifecycle(SandstoreClient client) {
-    return new WorkspaceLifecycle(client, workspace -> of(client, workspace), Output::warn);
+  /** Returns a service that includes this machine's files, and warns on standard error. */
+  public static WorkspaceService service(SandstoreClient client) {
+    return new WorkspaceService(client, workspace -> of(client, workspace), Output::warn);
   }
 
   /** Creates nothing. Only an agent's workspace ever has local files. */

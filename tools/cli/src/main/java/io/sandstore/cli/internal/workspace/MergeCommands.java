@@ -13,7 +13,7 @@ import io.sandstore.client.MergePlan;
 import io.sandstore.client.Resolution;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Undo;
-import io.sandstore.client.Workspaces;
+import io.sandstore.client.internal.merge.Landed;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.text.internal.Text;
 import io.sandstore.text.internal.VisibleText;
@@ -23,6 +23,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.workspaces.ReviewPrinter;
 import io.sandstore.workspaces.ReviewRecord;
 import io.sandstore.workspaces.WorkspaceLifecycle;
+import io.sandstore.workspaces.git.GitWorkspace;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -37,7 +38,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** The commands {@code workspace review} and {@code workspace merge}. */
+/** The commands {@code workspace update}, {@code workspace review} and {@code workspace merge}. */
 final class MergeCommands {
 
   /** The size of a file that is shown or edited as a whole. */
@@ -45,12 +46,8 @@ final class MergeCommands {
 
   private MergeCommands() {}
 
-  /** A command that plans a merge. */
-  abstract static class Planning extends WorkspaceCommand.OnWorkspace {
-    @Option(
-        names = "--with-ignored",
-        description = "let the changes to files that git ignores land too")
-    boolean withIgnored;
+  /** A command that needs all of a workspace's changes in the cluster. */
+  abstract static class Committed extends WorkspaceCommand.OnWorkspace {
 
     /** Commits what a killed command has left in its journal, as the agent. */
     void recover(SandstoreClient client, LocalWorkspace local)
@@ -63,8 +60,58 @@ final class MergeCommands {
       MountJournals.warnAbout(local.mountPoint());
     }
 
+    /** Fails while a command runs in the workspace. */
+    void recover(SandstoreClient client) throws IOException, InterruptedException {
+      try (LocalWorkspace local = LocalWorkspace.of(client, path())) {
+        local.lockIfPresent();
+        recover(client, local);
+      }
+    }
+  }
+
+  @Command(
+      name = "update",
+      description =
+          "Bring the new commits of the source's current branch into a workspace, as source/BRANCH,"
+              + " and merge them unless they conflict.")
+  static final class Update extends Committed {
+    @Override
+    protected void run(SandstoreClient client) throws IOException, InterruptedException {
+      if (ClusterFiles.find(client, path(), false).isEmpty()) {
+        throw WorkspaceLifecycle.missing(workspace);
+      }
+      recover(client);
+      GitWorkspace.Update update = LocalWorkspace.service(client).update(path());
+      String reference = VisibleText.name(update.reference());
+      if (update.obstacles().isEmpty()) {
+        System.out.printf("merged %d commit(s) of %s%n", update.commits(), reference);
+        return;
+      }
+      exitCode = ExitCode.REFUSED;
+      Output.error(
+          "the workspace has %s now, but its files are unchanged, because of:"
+              .formatted(reference));
+      update.obstacles().forEach(MergeCommands::printConflict);
+      System.err.println(
+          "let the agent commit its work and run: git merge " + Text.shellWord(reference));
+    }
+  }
+
+  private static void printConflict(String path, String reason) {
+    System.err.printf("  %s: %s%n", VisibleText.name(path), VisibleText.line(reason));
+  }
+
+  /** A command that plans a merge. */
+  abstract static class Planning extends Committed {
+
+    @Option(
+        names = "--with-ignored",
+        description = "let the changes to files that git ignores land too")
+    boolean withIgnored;
+
     MergePlan plan(SandstoreClient client, Map<String, Resolution> resolutions) throws IOException {
-      return new Workspaces(client).plan(path(), new MergeOptions(withIgnored, resolutions));
+      return LocalWorkspace.service(client)
+          .plan(path(), new MergeOptions(withIgnored, resolutions));
     }
 
     String again(String verb) {
@@ -75,8 +122,8 @@ final class MergeCommands {
       System.err.printf(
           """
           Resolve each conflict with an option of '%s':
-            --ours PATH         take the workspace's version
-            --theirs PATH       keep the source's version
+            --ours PATH         keep the source's version
+            --theirs PATH       take the workspace's version
             --edited PATH FILE  take a local file; for a start, run '%s --show PATH > FILE'
           """,
           again("merge"), again("review"));
@@ -164,7 +211,7 @@ final class MergeCommands {
       name = "merge",
       description =
           "Apply exactly what your last review showed, atomically, and remove the workspace with"
-              + " its user, credentials and quota. Commits arrive as the branch workspace/NAME."
+              + " its user, credentials and quota. In a repository, this is a git merge of the branch workspace/NAME into the current branch."
               + " Repeat it after an interruption.")
   static final class Merge extends Planning {
     @Option(
@@ -176,13 +223,13 @@ final class MergeCommands {
     @Option(
         names = "--ours",
         paramLabel = "PATH",
-        description = "resolve a conflict with the workspace's version; repeatable")
+        description = "resolve a conflict with the source's version; repeatable")
     List<String> ours = new ArrayList<>();
 
     @Option(
         names = "--theirs",
         paramLabel = "PATH",
-        description = "resolve a conflict with the source's version; repeatable")
+        description = "resolve a conflict with the workspace's version; repeatable")
     List<String> theirs = new ArrayList<>();
 
     @Option(
@@ -192,6 +239,11 @@ final class MergeCommands {
         hideParamSyntax = true,
         description = "resolve a conflict with a local file of up to 16 MiB; repeatable")
     List<String> edited = new ArrayList<>();
+
+    @Option(
+        names = "--branch",
+        description = "only create the branch workspace/NAME in the source, and keep the workspace")
+    boolean onlyBranch;
 
     @Mixin final UndoSnapshots undo = new UndoSnapshots();
 
@@ -203,6 +255,10 @@ final class MergeCommands {
     @Override
     protected void run(SandstoreClient client) throws IOException, InterruptedException {
       Map<String, Resolution> resolutions = resolutions();
+      if (onlyBranch && (withIgnored || !resolutions.isEmpty())) {
+        throw new IllegalArgumentException(
+            "--branch lands no files, so it takes no --with-ignored and no resolution");
+      }
       if (version.filter(given -> !given.matches("[0-9a-f]{32}")).isPresent()) {
         throw new IllegalArgumentException(
             "--if-version must be the 32 hexadecimal digits that a review prints");
@@ -211,17 +267,18 @@ final class MergeCommands {
         finishRemoval(client);
         return;
       }
-      try (LocalWorkspace local = LocalWorkspace.of(client, path())) {
-        local.lockIfPresent();
-        recover(client, local);
-      }
+      recover(client);
       String reviewed = version.isPresent() ? version.get() : lastReview(client);
       MergePlan plan = plan(client, resolutions);
       if (!plan.version().equals(reviewed)) {
         throw needsReview("what would land has changed since version " + reviewed);
       }
-      if (plan.conflicts().isEmpty()) {
-        report(plan, LocalWorkspace.lifecycle(client).merge(plan, 0, undo.mode()));
+      if (onlyBranch) {
+        LocalWorkspace.service(client).deliverBranches(plan);
+        printBranches(plan);
+        System.err.println("the workspace stays until you run: " + suggestion("discard", path()));
+      } else if (plan.conflicts().isEmpty()) {
+        report(plan, LocalWorkspace.service(client).merge(plan, 0, undo.mode()));
       } else {
         reportConflicts(plan);
       }
@@ -229,7 +286,7 @@ final class MergeCommands {
 
     /** Completes a merge that was interrupted after it had landed. */
     private void finishRemoval(SandstoreClient client) throws IOException {
-      if (!LocalWorkspace.lifecycle(client).cleanUp(path())) {
+      if (!LocalWorkspace.service(client).lifecycle().cleanUp(path())) {
         throw WorkspaceLifecycle.missing(workspace);
       }
       System.out.println(
@@ -258,8 +315,8 @@ final class MergeCommands {
 
     private Map<String, Resolution> resolutions() throws IOException {
       Map<String, Resolution> all = new HashMap<>();
-      ours.forEach(path -> add(all, path, Resolution.ours()));
-      theirs.forEach(path -> add(all, path, Resolution.theirs()));
+      ours.forEach(path -> add(all, path, Resolution.source()));
+      theirs.forEach(path -> add(all, path, Resolution.workspace()));
       for (int i = 0; i < edited.size(); i += 2) {
         add(all, edited.get(i), Resolution.edited(read(edited.get(i + 1))));
       }
@@ -278,7 +335,7 @@ final class MergeCommands {
         byte[] bytes = in.readNBytes(FILE_BYTES_MAX + 1);
         if (bytes.length > FILE_BYTES_MAX) {
           throw new IllegalArgumentException(
-              "--edited: %s is larger than %s; put it into the workspace, review again, and use --ours"
+              "--edited: %s is larger than %s; put it into the workspace, review again, and use --theirs"
                   .formatted(file, Text.bytes(FILE_BYTES_MAX)));
         }
         return bytes;
@@ -288,24 +345,25 @@ final class MergeCommands {
     private void reportConflicts(MergePlan plan) {
       exitCode = ExitCode.REFUSED;
       Output.error("nothing was merged, because these paths conflict:");
-      for (MergePlan.Change change : plan.conflicts()) {
-        System.err.printf(
-            "  %s: %s%n",
-            VisibleText.name(change.path()), VisibleText.line(change.conflict().orElse("")));
-      }
+      plan.conflicts()
+          .forEach(change -> printConflict(change.path(), change.conflict().orElse("")));
       explainConflicts();
     }
 
-    private static void report(MergePlan plan, Workspaces.Merged merged) {
-      System.out.printf(
-          "merged %s into %s%n",
-          VisibleText.name(plan.workspace()), VisibleText.name(plan.source()));
-      for (MergePlan.Branch branch : merged.branches()) {
+    private static void printBranches(MergePlan plan) {
+      for (MergePlan.Branch branch : plan.branches()) {
         System.out.printf(
             "branch %s in %s%n",
             VisibleText.name(branch.name()),
             VisibleText.name(ClusterPaths.join(plan.source(), branch.repository())));
       }
+    }
+
+    private static void report(MergePlan plan, Landed merged) {
+      System.out.printf(
+          "merged %s into %s%n",
+          VisibleText.name(plan.workspace()), VisibleText.name(plan.source()));
+      printBranches(plan);
       merged
           .snapshot()
           .ifPresentOrElse(
@@ -317,7 +375,10 @@ final class MergeCommands {
       merged
           .workspace()
           .map(back -> VisibleText.line(back.command()))
-          .ifPresent(command -> System.out.println("to get what did not land: " + command));
+          .ifPresent(
+              command ->
+                  System.out.println(
+                      "to get the workspace back, with what did not land: " + command));
     }
   }
 }

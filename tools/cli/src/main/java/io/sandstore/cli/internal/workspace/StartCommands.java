@@ -13,6 +13,7 @@ import io.sandstore.text.internal.VisibleText;
 import io.sandstore.workspaces.QuotaLimits;
 import io.sandstore.workspaces.WorkspaceLifecycle.Workspace;
 import io.sandstore.workspaces.WorkspaceNames;
+import io.sandstore.workspaces.git.VirtualEnvironments;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
@@ -49,6 +50,12 @@ final class StartCommands {
     Optional<String> name = Optional.empty();
 
     @Option(
+        names = "--from",
+        paramLabel = "REF",
+        description = "start a new workspace of a git repository at this branch, tag or commit")
+    Optional<String> revision = Optional.empty();
+
+    @Option(
         names = "--guest-certs",
         paramLabel = "DIR",
         description = "a guest certificate for agents, if the CA key is out of reach; needed once")
@@ -71,7 +78,8 @@ final class StartCommands {
       QuotaLimits given = limits.parse();
       AgentAccess.Issuer issuer = new AgentAccess.Issuer(client, target.where, guest);
       Optional<String> source = existing.isEmpty() ? Optional.of(path) : Optional.empty();
-      Workspace workspace = LocalWorkspace.lifecycle(client).open(chosen, source, given);
+      Workspace workspace =
+          LocalWorkspace.service(client).lifecycle().open(chosen, source, revision, given);
       System.err.printf(
           "workspace %s of %s, created %s%n",
           workspace.name(),
@@ -145,6 +153,12 @@ final class StartCommands {
           Path directory = local.workingDirectory();
           access.applyTo(child.directory(directory.toFile()).environment());
           child.environment().put("PWD", directory.toString());
+          VirtualEnvironments environments = new VirtualEnvironments(client, access.workspace());
+          if (!environments.isEmpty()) {
+            try (SandstoreClient agent = access.connect(target.timeoutSeconds)) {
+              environments.moveTo(agent, directory.toString(), child.environment());
+            }
+          }
           status = ChildCommand.run(child);
         }
         if (MountJournals.warnAbout(local.mountPoint())) {

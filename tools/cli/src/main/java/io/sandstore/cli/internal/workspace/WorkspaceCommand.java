@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
 
 /** The command {@code workspace}, with {@code list} and {@code discard}. */
 @Command(
-    synopsisSubcommandLabel = "(create | run | list | review | merge | discard)",
+    synopsisSubcommandLabel = "(create | run | list | update | review | merge | discard)",
     description =
         "A workspace is a clone in /workspaces, with a quota and a user who can reach nothing else"
             + " in the cluster. It does not sandbox the local machine. For admins. See"
@@ -31,6 +31,7 @@ import picocli.CommandLine.Parameters;
       StartCommands.Create.class,
       StartCommands.Run.class,
       WorkspaceCommand.ListAll.class,
+      MergeCommands.Update.class,
       MergeCommands.Review.class,
       MergeCommands.Merge.class,
       WorkspaceCommand.Discard.class
@@ -69,7 +70,7 @@ public final class WorkspaceCommand {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      WorkspaceLifecycle lifecycle = LocalWorkspace.lifecycle(client);
+      WorkspaceLifecycle lifecycle = LocalWorkspace.service(client).lifecycle();
       List<String> withoutClone = new ArrayList<>(lifecycle.namesWithUser());
       List<Map<String, String>> rows = new ArrayList<>();
       for (Workspace workspace : lifecycle.list()) {
@@ -125,7 +126,7 @@ public final class WorkspaceCommand {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      LocalWorkspace.lifecycle(client)
+      LocalWorkspace.service(client)
           .discard(path(), 0, undo.mode())
           .ifPresent(UndoSnapshots::print);
     }

@@ -1,0 +1,115 @@
+package io.sandstore.workspaces.git;
+
+import io.sandstore.rpc.PosixException;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The configuration of the local copies. Of the user's and the source's settings it takes only
+ * those that name no program, and of a workspace's none.
+ *
+ * @param format the text of the file {@code config}
+ * @param filters the names of the user's and the source's filters that are not run
+ */
+record GitSettings(String format, Map<String, String> values, Set<String> filters) {
+
+  private static final Pattern HARMLESS =
+      Pattern.compile(
+          "user\\.(name|email)|core\\.(autocrlf|eol|filemode)|diff\\.(renames|renamelimit)"
+              + "|merge\\.(renames|renamelimit|directoryrenames|conflictstyle|renormalize|ff)");
+  private static final Pattern FILTER = Pattern.compile("filter\\.(.+)\\.(clean|smudge|process)");
+  private static final Pattern STORAGE = Pattern.compile("extensions\\.(objectformat|refstorage)");
+  private static final Pattern KNOWN_EXTENSION =
+      Pattern.compile(
+          "extensions\\.(noop.*|partialclone|preciousobjects|worktreeconfig|relativeworktrees)");
+
+  private static final Map<String, String> FIXED =
+      Map.of(
+          "core.hookspath", "/dev/null",
+          "core.logallrefupdates", "true",
+          "core.splitindex", "false",
+          "core.protecthfs", "true",
+          "core.fsync", "none",
+          "user.name", "Sand Store",
+          "user.email", "sandstore@localhost");
+
+  /** With this address, git-lfs downloads nothing, and leaves the pointer of what it lacks. */
+  private static final Map<String, String> LFS =
+      Map.of(
+          "filter.lfs.process", "git-lfs filter-process",
+          "filter.lfs.required", "true",
+          "lfs.url", "file:///dev/null",
+          "lfs.skipdownloaderrors", "true");
+
+  /**
+   * @param config the contents of the source's {@code .git/config}
+   * @param hasLfs whether the source stores objects of Git LFS
+   */
+  static GitSettings read(Scratch scratch, byte[] config, boolean hasLfs) throws IOException {
+    Git git = Git.ofUser(scratch);
+    Map<String, String> values = new TreeMap<>(FIXED);
+    Map<String, String> all = parse(git.fields("config", "--list", "-z"));
+    Optional.ofNullable(all.get("core.excludesfile"))
+        .ifPresent(file -> values.put("core.excludesfile", file));
+    Map<String, String> own =
+        parse(git.fields("config", "--list", "-z", "--no-includes", "-f", "" + git.store(config)));
+    all.putAll(own);
+    Set<String> filters = new HashSet<>(hasLfs ? Set.of("lfs") : Set.of());
+    all.forEach(
+        (key, value) -> {
+          Matcher filter = FILTER.matcher(key);
+          if (HARMLESS.matcher(key).matches()) {
+            values.put(key, value);
+          } else if (filter.matches()) {
+            filters.add(filter.group(1));
+          } else if (key.matches("merge\\..+\\.driver")) {
+            values.put(key, value.equals("true") ? "true" : "false"); // The latter is a conflict.
+          } else if (key.matches("remote\\..+\\.promisor|extensions\\.partialclone")) {
+            values.put("remote.origin.promisor", "true");
+          }
+        });
+    if (Git.installed("git-lfs").isPresent() && filters.remove("lfs")) {
+      values.putAll(LFS);
+    }
+    return new GitSettings(format(own), values, filters);
+  }
+
+  private static Map<String, String> parse(List<String> fields) {
+    Map<String, String> values = new LinkedHashMap<>();
+    for (String field : fields) {
+      String[] parts = field.split("\n", 2);
+      values.put(parts[0], parts.length == 1 ? "true" : parts[1]);
+    }
+    return values;
+  }
+
+  private static String format(Map<String, String> config) throws PosixException {
+    StringBuilder text = new StringBuilder("[core]\nrepositoryformatversion=1\n[extensions]\n");
+    for (Map.Entry<String, String> setting : config.entrySet()) {
+      String key = setting.getKey();
+      Matcher storage = STORAGE.matcher(key);
+      if (storage.matches() && setting.getValue().matches("\\w+")) {
+        text.append(storage.group(1)).append('=').append(setting.getValue()).append('\n');
+      } else if (key.startsWith("extensions.") && !KNOWN_EXTENSION.matcher(key).matches()) {
+        throw Git.refusal("the repository uses %s, which workspaces do not support".formatted(key));
+      }
+    }
+    return text.toString();
+  }
+
+  boolean runsLfs() {
+    return values.containsKey("lfs.url");
+  }
+
+  boolean mayFastForward() {
+    return !Set.of("false", "no", "off", "0").contains(values.getOrDefault("merge.ff", ""));
+  }
+}

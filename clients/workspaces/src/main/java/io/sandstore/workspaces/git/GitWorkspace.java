@@ -1,0 +1,199 @@
+package io.sandstore.workspaces.git;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+
+import io.sandstore.client.FileStat;
+import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.internal.merge.ChangeListing;
+import io.sandstore.client.internal.merge.Repositories;
+import io.sandstore.tree.internal.ClusterPaths;
+import io.sandstore.wire.CloneChange;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+
+/**
+ * Changes the checkout of a workspace, in which no command may be running. After an interruption,
+ * repeating a call completes it. Thread-safe.
+ */
+public final class GitWorkspace {
+
+  /**
+   * The result of an update.
+   *
+   * @param reference the name of the source's commit in the workspace
+   * @param commits the number of commits that the workspace lacked
+   * @param obstacles by path, why they were not merged; empty if they were
+   */
+  public record Update(String reference, int commits, SortedMap<String, String> obstacles) {}
+
+  private final ClusterTree source;
+  private final ClusterTree workspace;
+
+  public GitWorkspace(SandstoreClient client, String workspace, String source) {
+    this.source = new ClusterTree(client, source);
+    this.workspace = new ClusterTree(client, workspace);
+  }
+
+  /** Rejects a source whose clone would make git read or write outside it (EINVAL). */
+  public static void requireSelfContained(SandstoreClient client, String source)
+      throws IOException {
+    ClusterTree tree = new ClusterTree(client, source);
+    Map<String, FileStat> found =
+        tree.findAll(List.of(".git", ".git/commondir", ".git/objects/info/alternates"));
+    FileStat git = found.get(".git");
+    String problem = "";
+    if (git == null) {
+      return;
+    } else if (!git.isDirectory() || found.containsKey(".git/commondir")) {
+      problem = "is a linked worktree or a submodule, whose commits would go to another repository";
+    } else if (found.size() > 1) {
+      problem = "borrows objects from another repository";
+    } else if (Pattern.compile("(?im)^\\s*worktree\\s*=\\s*\"?/")
+        .matcher(new String(tree.read(".git/config"), UTF_8))
+        .find()) {
+      problem = "sets core.worktree to a directory outside it";
+    }
+    if (!problem.isEmpty()) {
+      throw Git.refusal(
+          "%s %s: store the result of 'git clone --dissociate' instead".formatted(source, problem));
+    }
+  }
+
+  /** Puts a new workspace on a branch of its own at any commit of its source. */
+  public void startAt(String revision) throws IOException {
+    try (Scratch scratch = new Scratch()) {
+      CheckoutPair pair = open(scratch);
+      Checkout agent = pair.workspace();
+      String commit =
+          pair.source()
+              .git
+              .commitOf(revision)
+              .orElseThrow(
+                  () -> Git.refusal("%s has no commit %s".formatted(source.top(), revision)));
+      Set<String> present = agent.tips();
+      TreeSwitch change = new TreeSwitch(agent, commit);
+      change.checkOut(pair.source().mirror);
+      if (!change.obstacles.isEmpty()) {
+        String path = change.obstacles.firstKey();
+        throw Git.refusal("cannot check out %s: %s".formatted(path, change.obstacles.get(path)));
+      }
+      change.updateIndex(true);
+      String branch =
+          "refs/heads/workspace/" + Branches.component(ClusterPaths.name(workspace.top()));
+      agent.git.run("update-ref", branch, commit);
+      agent.git.run("symbolic-ref", "HEAD", branch);
+      MirrorUpload upload = new MirrorUpload(agent.mirror);
+      upload.addObjects(List.of(commit), present);
+      writeFiles(change);
+      upload.writeChanges();
+    }
+  }
+
+  /**
+   * Gives the workspace the commit of its source's current branch, and merges it into the
+   * workspace's unless that conflicts or meets uncommitted changes.
+   */
+  public Update update() throws IOException {
+    try (Scratch scratch = new Scratch()) {
+      CheckoutPair pair = open(scratch);
+      Checkout agent = pair.workspace();
+      String tip =
+          pair.source().head.orElseThrow(() -> Git.refusal(source.top() + " has no commit yet"));
+      String reference = "source/" + pair.source().branch().replaceFirst("^refs/heads/", "");
+      Set<String> present = agent.tips();
+      agent.git.run(
+          "update-ref", "-m", "sandstore workspace update", "refs/remotes/" + reference, tip);
+      int commits =
+          Integer.parseInt(
+              agent.git.run(
+                  "rev-list", "--count", agent.head.map(head -> head + "..").orElse("") + tip));
+      MirrorUpload upload = new MirrorUpload(agent.mirror);
+      upload.addLfsObjects(pair.source().mirror);
+      upload.addObjects(List.of(tip), present);
+      SortedMap<String, String> obstacles = new TreeMap<>();
+      agent.obstacle().ifPresent(reason -> obstacles.put(Repositories.DOT_GIT, reason));
+      if (commits > 0 && obstacles.isEmpty()) {
+        obstacles.putAll(merge(pair, reference, tip, upload));
+      }
+      upload.writeChanges();
+      return new Update(reference, commits, obstacles);
+    }
+  }
+
+  /**
+   * Returns the obstacles. If there is none, the files are written and the mirror has the result.
+   */
+  private Map<String, String> merge(
+      CheckoutPair pair, String reference, String tip, MirrorUpload upload) throws IOException {
+    Checkout agent = pair.workspace();
+    CommitMerge merge = new CommitMerge(agent, reference, tip, false);
+    if (!merge.conflicts.isEmpty()) {
+      Map<String, String> reasons = new TreeMap<>();
+      merge.conflicts.forEach((path, conflict) -> reasons.put(path, conflict.reason()));
+      return reasons;
+    }
+    TreeSwitch change = new TreeSwitch(agent, merge.tree());
+    Set<String> paths = new TreeSet<>();
+    change.changes.keySet().forEach(path -> paths.addAll(ClusterPaths.ancestors(path + "/x")));
+    Map<String, CloneChange> present =
+        ChangeListing.lookUp(workspace.client(), workspace.top(), source.top(), paths);
+    change.compare(path -> requireNonNull(present.get(path)).getOurs());
+    change.checkOut(pair.source().mirror);
+    if (change.obstacles.isEmpty()) {
+      String commit = merge.commit();
+      upload.addObjects(List.of(commit), agent.tips());
+      change.updateIndex(false);
+      agent.moveHead(commit, "merge " + reference);
+      writeFiles(change);
+    }
+    return change.obstacles;
+  }
+
+  private CheckoutPair open(Scratch scratch) throws IOException {
+    Optional<String> git = Checkout.gitDirectory(source, "");
+    if (git.isEmpty() || !git.equals(Checkout.gitDirectory(workspace, ""))) {
+      throw Git.refusal(
+          "%s and %s must both be git repositories".formatted(source.top(), workspace.top()));
+    }
+    GitMerge.requireLevel(source.client());
+    return CheckoutPair.open(source, workspace, "", git.get(), scratch);
+  }
+
+  private void writeFiles(TreeSwitch change) throws IOException {
+    OwnedWriter writer = new OwnedWriter(workspace, 0755);
+    Map<String, TreeSwitch.Change> pending = new TreeMap<>(change.changes);
+    pending.keySet().removeAll(change.done);
+    for (Map.Entry<String, TreeSwitch.Change> each : pending.entrySet()) {
+      if (each.getValue().before().filter(GitEntry::isSubmodule).isPresent()) {
+        writer.prune(each.getKey());
+      } else if (each.getValue().after().filter(entry -> !entry.isSubmodule()).isEmpty()) {
+        writer.unlink(each.getKey());
+        writer.prune(ClusterPaths.parent(each.getKey()));
+      }
+    }
+    for (Map.Entry<String, TreeSwitch.Change> each : pending.entrySet()) {
+      String path = each.getKey();
+      GitEntry entry = each.getValue().after().orElse(null);
+      Path contents = change.contents.get(path);
+      if (entry != null && contents == null) {
+        var _ = writer.directory(path); // A submodule.
+      } else if (entry != null && contents != null && entry.isLink()) {
+        writer.symlink(path, Files.readString(contents));
+      } else if (entry != null && contents != null) {
+        int bits = entry.mode().equals(GitEntry.EXECUTABLE) ? 0777 : 0666;
+        writer.start(writer.file(path, bits), OwnedWriter.contentOf(contents));
+      }
+    }
+    writer.finish();
+  }
+}

@@ -1,0 +1,43 @@
+package io.sandstore.workspaces.git;
+
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * The entries of an index, as git lists them.
+ *
+ * @param sparse the paths that a sparse checkout leaves out
+ */
+record Index(NavigableMap<String, GitEntry> entries, Set<String> sparse, boolean hasConflicts) {
+
+  static Index of(Git git) throws IOException {
+    NavigableMap<String, GitEntry> entries = new TreeMap<>();
+    Set<String> sparse = new HashSet<>();
+    boolean conflicts = false;
+    for (String line : git.fields("ls-files", "--stage", "-t", "-z")) {
+      int tab = line.indexOf('\t');
+      String[] words = line.substring(0, tab).split(" ", -1);
+      String path = line.substring(tab + 1);
+      entries.put(path, new GitEntry(words[1], words[2]));
+      conflicts |= !words[3].equals("0");
+      if (words[0].equals("S")) {
+        sparse.add(path);
+      }
+    }
+    return new Index(entries, sparse, conflicts);
+  }
+
+  Optional<GitEntry> at(String path) {
+    return Optional.ofNullable(entries.get(path));
+  }
+
+  /** Returns true if there is an entry at or below a path. */
+  boolean tracks(String path) {
+    String below = entries.ceilingKey(path + "/");
+    return entries.containsKey(path) || (below != null && below.startsWith(path + "/"));
+  }
+}
