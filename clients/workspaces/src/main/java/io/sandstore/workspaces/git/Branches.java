@@ -90,7 +90,7 @@ final class Branches {
         workspace.git.lines(
             "for-each-ref", "--format=%(objectname) %(refname:lstrip=2)", "refs/heads");
     Set<String> known = new TreeSet<>(present);
-    known.addAll(source.git.lines("rev-list", "--reflog", "--no-walk"));
+    known.addAll(source.git.lines("rev-list", "--all", "--reflog", "--no-walk"));
     String range =
         MirrorUpload.range(all.stream().map(line -> line.split(" ", 2)[0]).toList(), known);
     Set<String> missing =
@@ -127,7 +127,9 @@ final class Branches {
           taken.contains(branch)
               ? !reference.equals(source.branch())
                   && (source.git.isAncestor(reference, commit) || isMerged(reference))
-              : taken.stream().noneMatch(other -> other.startsWith(branch + "/"));
+              : taken.stream()
+                  .noneMatch(
+                      other -> other.equalsIgnoreCase(branch) || other.startsWith(branch + "/"));
       if (free && created.putIfAbsent(branch, commit) == null) {
         source.git.run("update-ref", "-m", "sandstore workspace", reference, commit);
         return branch;

@@ -1,5 +1,6 @@
 package io.sandstore.workspaces.git;
 
+import io.sandstore.rpc.PosixException;
 import java.io.IOException;
 
 /** One repository in a source and in its workspace. Both mirrors have their objects. */
@@ -19,7 +20,12 @@ record CheckoutPair(Checkout source, Checkout workspace) {
     Mirror agent = new Mirror(workspace.below(gitDirectory), settings, scratch);
     owner.copyObjects();
     agent.copyObjectsBeyond(owner);
-    return new CheckoutPair(
-        new Checkout(source.below(root), owner), new Checkout(workspace.below(root), agent));
+    try {
+      return new CheckoutPair(
+          new Checkout(source.below(root), owner), new Checkout(workspace.below(root), agent));
+    } catch (PosixException e) {
+      owner.requireCurrent(); // A copy from during another merge may be inconsistent.
+      throw e;
+    }
   }
 }

@@ -87,6 +87,10 @@ record ClusterTree(SandstoreClient client, String top) {
     OrderedTasks<Path> downloads = OrderedTasks.ofQueries(client.parts().host(), _ -> {});
     Set<String> created = new HashSet<>();
     for (Map.Entry<String, FileStat> file : files.entrySet()) {
+      if (file.getKey().matches("(?s)/.*|(.*/)?\\.\\.(/.*)?")) {
+        throw Git.refusal(
+            "the repository %s has the invalid path %s".formatted(top, file.getKey()));
+      }
       String parent = ClusterPaths.parent(file.getKey());
       if (created.add(parent)) {
         Files.createDirectories(directory.resolve(parent));

@@ -139,6 +139,9 @@ final class CommitMerge {
 
   /** Returns the commit that {@code HEAD} moves to. There must be no conflict. */
   String commit() throws IOException {
+    if (!conflicts.isEmpty()) {
+      throw new IllegalStateException("unresolved conflict at " + conflicts.firstKey());
+    }
     return fastForward
         ? tip
         : git.run(

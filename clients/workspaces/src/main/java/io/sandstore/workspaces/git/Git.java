@@ -3,6 +3,7 @@ package io.sandstore.workspaces.git;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sandstore.rpc.PosixException;
+import io.sandstore.text.internal.Text;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -23,6 +24,13 @@ import java.util.stream.Stream;
  */
 record Git(Scratch scratch, Path directory, Map<String, String> variables) {
 
+  /** Bounds what is read into the heap at once. */
+  static final long MEMORY_BYTES_MAX = 256 << 20;
+
+  /** A small pack can expand without bound, so a long command must leave this much of the disk. */
+  private static final long FREE_BYTES_MIN = 1 << 30;
+
+  private static final int USAGE_ERROR = 129;
   private static final Duration TIME_MAX = Duration.ofMinutes(10);
   private static final int MESSAGE_CHARS_MAX = 1000;
 
@@ -35,6 +43,10 @@ record Git(Scratch scratch, Path directory, Map<String, String> variables) {
   /** The end of a command. */
   record Exit(int code, Path output, String errors) {
     String text() throws IOException {
+      if (Files.size(output) > MEMORY_BYTES_MAX) {
+        throw refusal(
+            "the repository is too large: git lists more than " + Text.bytes(MEMORY_BYTES_MAX));
+      }
       return new String(Files.readAllBytes(output), UTF_8);
     }
 
@@ -50,6 +62,14 @@ record Git(Scratch scratch, Path directory, Map<String, String> variables) {
         .map(entry -> Path.of(entry, program))
         .filter(Files::isExecutable)
         .findFirst();
+  }
+
+  static Path program() throws PosixException {
+    return installed("git")
+        .orElseThrow(
+            () ->
+                refusal(
+                    "git is not installed here: run 'sandstore workspace' on a machine with git 2.39 or later"));
   }
 
   /** Returns a git outside any repository that reads the user's own configuration. */
@@ -148,13 +168,7 @@ record Git(Scratch scratch, Path directory, Map<String, String> variables) {
   }
 
   private Exit execute(Path input, int codeMax, String... arguments) throws IOException {
-    Path program =
-        installed("git")
-            .orElseThrow(
-                () ->
-                    refusal(
-                        "git is not installed here: run 'sandstore workspace' on a machine with git 2.39 or later"));
-    ProcessBuilder builder = new ProcessBuilder(program.toString());
+    ProcessBuilder builder = new ProcessBuilder(program().toString());
     builder.command().addAll(List.of(arguments));
     builder.environment().keySet().removeIf(name -> name.startsWith("GIT_"));
     builder.environment().putAll(variables);
@@ -166,8 +180,15 @@ record Git(Scratch scratch, Path directory, Map<String, String> variables) {
     Process process =
         builder.redirectOutput(output.toFile()).redirectError(errors.toFile()).start();
     try {
-      if (!process.waitFor(TIME_MAX)) {
-        throw refusal("git %s took over %d minutes".formatted(arguments[0], TIME_MAX.toMinutes()));
+      for (int seconds = 1; !process.waitFor(Duration.ofSeconds(1)); seconds++) {
+        if (seconds >= TIME_MAX.toSeconds()) {
+          throw refusal(
+              "git %s took over %d minutes".formatted(arguments[0], TIME_MAX.toMinutes()));
+        } else if (directory.toFile().getUsableSpace() < FREE_BYTES_MIN) {
+          throw refusal(
+              "git %s was stopped, because the disk of %s is almost full"
+                  .formatted(arguments[0], directory));
+        }
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -176,7 +197,10 @@ record Git(Scratch scratch, Path directory, Map<String, String> variables) {
       process.destroyForcibly();
     }
     String message = new String(Files.readAllBytes(errors), UTF_8).strip();
-    if (process.exitValue() > codeMax) {
+    if (process.exitValue() == USAGE_ERROR) {
+      throw refusal(
+          "git %s lacks an option: workspaces need git 2.39 or later".formatted(arguments[0]));
+    } else if (process.exitValue() > codeMax) {
       String start = message.substring(0, Math.min(message.length(), MESSAGE_CHARS_MAX));
       throw refusal("git %s failed: %s".formatted(arguments[0], start.replace('\n', ' ')));
     }

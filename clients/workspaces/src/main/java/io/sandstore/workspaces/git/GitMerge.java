@@ -39,7 +39,8 @@ public final class GitMerge implements Repositories {
   public void decide(MergeRequest request, MergeScope scope) throws IOException {
     ChangeListing listing = scope.listing();
     for (CloneChange change : listing.landing()) {
-      if (VirtualEnvironments.isMoved(change)) {
+      if (VirtualEnvironments.isMoved(
+          new ClusterTree(request.client(), request.workspace()), change)) {
         String directory = ClusterPaths.parent(change.getPath());
         new IgnoredChanges(scope)
             .drop(List.of(directory), "a virtual environment, which has the workspace's paths");
@@ -82,9 +83,6 @@ public final class GitMerge implements Repositories {
   private static void decideOther(MergeRequest request, MergeScope scope, CloneChange git)
       throws IOException {
     String path = git.getPath();
-    if (RepositoryMerge.isRemoved(scope.listing(), ClusterPaths.parent(path))) {
-      return;
-    }
     if (git.hasBase() || git.hasTheirs() || !ChangeListing.isDirectory(git.getOurs())) {
       scope.skip(path);
       scope.note("the changes in %s do not land".formatted(path));

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -17,9 +18,10 @@ import java.util.regex.Pattern;
  * those that name no program, and of a workspace's none.
  *
  * @param format the text of the file {@code config}
- * @param filters the names of the user's and the source's filters that are not run
+ * @param filters is true for a value of the attribute {@code filter} that names a program that is
+ *     not run
  */
-record GitSettings(String format, Map<String, String> values, Set<String> filters) {
+record GitSettings(String format, Map<String, String> values, Predicate<String> filters) {
 
   private static final Pattern HARMLESS =
       Pattern.compile(
@@ -79,7 +81,15 @@ record GitSettings(String format, Map<String, String> values, Set<String> filter
     if (Git.installed("git-lfs").isPresent() && filters.remove("lfs")) {
       values.putAll(LFS);
     }
-    return new GitSettings(format(own), values, filters);
+    boolean incomplete =
+        own.keySet().stream()
+                .anyMatch(key -> key.matches("include\\..*|extensions\\.worktreeconfig"))
+            || all.keySet().stream().anyMatch(key -> key.startsWith("includeif."));
+    return new GitSettings(
+        format(own),
+        values,
+        name ->
+            filters.contains(name) || (incomplete && !name.matches("lfs|unspecified|unset|set")));
   }
 
   private static Map<String, String> parse(List<String> fields) {

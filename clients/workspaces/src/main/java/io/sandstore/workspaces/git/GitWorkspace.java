@@ -7,8 +7,10 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.merge.ChangeListing;
 import io.sandstore.client.internal.merge.Repositories;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.CloneChange;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +22,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * Changes the checkout of a workspace, in which no command may be running. After an interruption,
@@ -82,6 +85,7 @@ public final class GitWorkspace {
                   () -> Git.refusal("%s has no commit %s".formatted(source.top(), revision)));
       Set<String> present = agent.tips();
       TreeSwitch change = new TreeSwitch(agent, commit);
+      change.addUncommitted();
       change.checkOut(pair.source().mirror);
       if (!change.obstacles.isEmpty()) {
         String path = change.obstacles.firstKey();
@@ -145,18 +149,28 @@ public final class GitWorkspace {
     TreeSwitch change = new TreeSwitch(agent, merge.tree());
     Set<String> paths = new TreeSet<>();
     change.changes.keySet().forEach(path -> paths.addAll(ClusterPaths.ancestors(path + "/x")));
-    Map<String, CloneChange> present =
-        ChangeListing.lookUp(workspace.client(), workspace.top(), source.top(), paths);
-    change.compare(path -> requireNonNull(present.get(path)).getOurs());
+    Map<String, CloneChange.File> present = filesAt(paths);
+    change.compare(path -> requireNonNull(present.get(path)), false);
     change.checkOut(pair.source().mirror);
     if (change.obstacles.isEmpty()) {
       String commit = merge.commit();
       upload.addObjects(List.of(commit), agent.tips());
       change.updateIndex(false);
       agent.moveHead(commit, "merge " + reference);
+      // An agent that uses MCP holds no lock.
+      if (!filesAt(paths).equals(present)) {
+        throw new PosixException(Errno.ESTALE, workspace.top() + " keeps changing: try again");
+      }
       writeFiles(change);
     }
     return change.obstacles;
+  }
+
+  private Map<String, CloneChange.File> filesAt(Set<String> paths) throws IOException {
+    return ChangeListing.lookUp(workspace.client(), workspace.top(), source.top(), paths)
+        .values()
+        .stream()
+        .collect(Collectors.toMap(CloneChange::getPath, CloneChange::getOurs));
   }
 
   private CheckoutPair open(Scratch scratch) throws IOException {

@@ -2,10 +2,13 @@ package io.sandstore.workspaces.git;
 
 import java.io.IOException;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * The entries of an index, as git lists them.
@@ -13,6 +16,26 @@ import java.util.TreeMap;
  * @param sparse the paths that a sparse checkout leaves out
  */
 record Index(NavigableMap<String, GitEntry> entries, Set<String> sparse, boolean hasConflicts) {
+
+  /** The time, in seconds, and the size that a file had when git last looked at it. */
+  record Recorded(long mtime, long size) {}
+
+  /** An entry of {@code git ls-files --debug} without flags. */
+  private static final Pattern PLAIN_ENTRY =
+      Pattern.compile("(?md)^([^\0\n]*)\0.*\n  mtime: (\\d+).*\n.*\n.*\n  size: (\\d+)\tflags: 0$");
+
+  /** Leaves out the entries that git does not compare with their files. */
+  static Map<String, Recorded> recorded(Git git) throws IOException {
+    return PLAIN_ENTRY
+        .matcher(git.run("ls-files", "--debug", "-z"))
+        .results()
+        .collect(
+            Collectors.toMap(
+                entry -> entry.group(1),
+                entry ->
+                    new Recorded(Long.parseLong(entry.group(2)), Long.parseLong(entry.group(3))),
+                (first, _) -> first));
+  }
 
   static Index of(Git git) throws IOException {
     NavigableMap<String, GitEntry> entries = new TreeMap<>();

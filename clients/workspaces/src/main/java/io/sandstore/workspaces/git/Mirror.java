@@ -4,6 +4,7 @@ import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.task.internal.OrderedTasks;
+import io.sandstore.text.internal.Text;
 import io.sandstore.tree.internal.ChangeDigest;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -51,7 +52,7 @@ final class Mirror {
 
   private final Set<String> topNames = new HashSet<>();
   private final Map<String, FileStat> files;
-  private final Map<String, byte[]> originals = new HashMap<>();
+  private final Map<String, byte[]> originals;
   private Set<String> objectFiles = Set.of();
 
   static GitSettings settingsOf(ClusterTree remote, Scratch scratch) throws IOException {
@@ -63,10 +64,13 @@ final class Mirror {
     this.settings = settings;
     this.local = scratch.newDirectory();
     this.files = list(topNames);
-    remote.download(files, local);
-    for (String name : files.keySet()) {
-      originals.put(name, Files.readAllBytes(local.resolve(name)));
+    if (files.values().stream().mapToLong(FileStat::size).sum() > Git.MEMORY_BYTES_MAX) {
+      throw Git.refusal(
+          "the references, reflogs and index of %s exceed %s"
+              .formatted(remote.top(), Text.bytes(Git.MEMORY_BYTES_MAX)));
     }
+    remote.download(files, local);
+    originals = readLocal();
     Files.createDirectories(local.resolve("objects/info"));
     Files.createDirectories(local.resolve("refs"));
     Files.writeString(local.resolve("config"), settings.format());
@@ -154,21 +158,29 @@ final class Mirror {
    */
   SortedMap<String, Optional<byte[]>> changes() throws IOException {
     SortedMap<String, Optional<byte[]>> changes = new TreeMap<>();
-    files.keySet().forEach(name -> changes.put(name, Optional.empty()));
+    originals.keySet().forEach(name -> changes.put(name, Optional.empty()));
+    readLocal()
+        .forEach(
+            (name, bytes) -> {
+              changes.put(name, Optional.of(bytes));
+              if (Arrays.equals(bytes, originals.get(name))) {
+                changes.remove(name);
+              }
+            });
+    return changes;
+  }
+
+  /** A disk that ignores case may spell a directory differently from the cluster. */
+  private Map<String, byte[]> readLocal() throws IOException {
+    Map<String, byte[]> contents = new HashMap<>();
     for (Path top : listed(Files.list(local))) {
-      if (!COPIED.matcher("" + top.getFileName()).matches()) {
-        continue;
-      }
-      for (Path file : listed(Files.walk(top).filter(Files::isRegularFile))) {
-        String name = local.relativize(file).toString();
-        byte[] bytes = Files.readAllBytes(file);
-        changes.put(name, Optional.of(bytes));
-        if (Arrays.equals(bytes, originals.get(name))) {
-          changes.remove(name);
+      if (COPIED.matcher("" + top.getFileName()).matches()) {
+        for (Path file : listed(Files.walk(top).filter(Files::isRegularFile))) {
+          contents.put(local.relativize(file).toString(), Files.readAllBytes(file));
         }
       }
     }
-    return changes;
+    return contents;
   }
 
   private static List<Path> listed(Stream<Path> paths) {

@@ -96,12 +96,14 @@ final class MirrorUpload {
         writer.start(writer.file(object.getKey(), 0666), file -> copyVerified(object, file));
       }
     }
-    Path computed = other.local.resolve("lfs/objects");
-    try (Stream<Path> files = Files.exists(computed) ? Files.walk(computed) : Stream.empty()) {
-      for (Path file : files.toList()) {
-        String name = other.local.relativize(file).toString();
-        if (LFS_OBJECT.matcher(name).matches() && present.add(name)) {
-          writer.start(writer.file(name, 0666), OwnedWriter.contentOf(file));
+    for (Path local : List.of(other.local, mirror.local)) {
+      Path computed = local.resolve("lfs/objects");
+      try (Stream<Path> files = Files.exists(computed) ? Files.walk(computed) : Stream.empty()) {
+        for (Path file : files.toList()) {
+          String name = local.relativize(file).toString();
+          if (LFS_OBJECT.matcher(name).matches() && present.add(name)) {
+            writer.start(writer.file(name, 0666), OwnedWriter.contentOf(file));
+          }
         }
       }
     }
@@ -138,6 +140,10 @@ final class MirrorUpload {
   void writeChanges() throws IOException {
     SortedMap<String, Optional<byte[]>> changes = mirror.changes();
     List<String> names = new ArrayList<>(changes.keySet());
+    var locks = mirror.remote.findAll(names.stream().map(name -> name + ".lock").toList());
+    if (!locks.isEmpty()) {
+      throw locked(locks.keySet().iterator().next());
+    }
     names.sort(
         Comparator.comparing((String name) -> requireNonNull(changes.get(name)).isEmpty())
             .thenComparing(name -> mirror.original(name).isPresent())
@@ -185,10 +191,7 @@ final class MirrorUpload {
       Optional<FileStat> found =
           Optional.ofNullable(ChangeListing.stat(file)).filter(FileStat::isFile);
       if (name.endsWith(".lock") && found.isPresent()) {
-        throw new PosixException(
-            Errno.EAGAIN,
-            "%s exists: wait for the git that runs there, or delete the file if none does"
-                .formatted(mirror.remote.absolute(name)));
+        throw locked(name);
       } else if (!found.map(Mirror::version).equals(mirror.original(name).map(Mirror::version))) {
         throw mirror.changed();
       }
@@ -204,5 +207,12 @@ final class MirrorUpload {
       steps.add(new MergeScope.Step(step.build(), contents.map(ByteString::copyFrom)));
     }
     return steps;
+  }
+
+  private PosixException locked(String lock) {
+    return new PosixException(
+        Errno.EAGAIN,
+        "%s exists: wait for the git that runs there, or delete the file if none does"
+            .formatted(mirror.remote.absolute(lock)));
   }
 }

@@ -69,9 +69,6 @@ final class RepositoryMerge {
 
   /** Returns empty if the workspace has no repository there any more. */
   static Optional<RepositoryMerge> plan(Context context, String root) throws IOException {
-    if (isRemoved(context.scope.listing(), root)) {
-      return Optional.empty();
-    }
     Optional<String> git = Checkout.gitDirectory(context.source(), root);
     String problem = "";
     if (git.isEmpty()) {
@@ -90,14 +87,6 @@ final class RepositoryMerge {
     }
     new IgnoredChanges(context.scope).drop(List.of(root), problem);
     return Optional.empty();
-  }
-
-  /** Returns true if only the workspace has changed a directory, by removing it. */
-  static boolean isRemoved(ChangeListing listing, String directory) {
-    CloneChange change = listing.find(directory);
-    return change != null
-        && !change.hasOurs()
-        && below(listing, directory).stream().noneMatch(CloneChange::getTheirsChanged);
   }
 
   static List<CloneChange> below(ChangeListing listing, String directory) {
@@ -142,6 +131,13 @@ final class RepositoryMerge {
     Optional<String> received = branches.receive(last.id());
     branches.describe(root).forEach(scope::add);
     noteWhatStays();
+    for (Map.Entry<String, CloneChange> file : uncommitted.entrySet()) {
+      if (workspace.index.sparse().contains(file.getKey()) && file.getValue().hasOurs()) {
+        scope.note(
+            "%s does not land, because git skips it (skip-worktree)"
+                .formatted(absolute(file.getKey())));
+      }
+    }
 
     Set<String> merged = new TreeSet<>();
     if (received.isPresent()) {
@@ -174,7 +170,7 @@ final class RepositoryMerge {
             "-r",
             "-z",
             "--name-only",
-            "--diff-filter=AM",
+            "--diff-filter=A",
             source.headOrEmpty(),
             workspace.headOrEmpty())) {
       CloneChange listed = listing.find(absolute(path));
@@ -279,7 +275,7 @@ final class RepositoryMerge {
     Set<String> paths = new TreeSet<>(files.changes.keySet());
     paths.addAll(commits.conflicts.keySet());
     listing.include(paths.stream().map(this::absolute).toList());
-    files.compare(path -> listing.get(absolute(path)).getTheirs());
+    files.compare(path -> listing.get(absolute(path)).getTheirs(), true);
     files.checkOut(workspace.mirror);
     files.renames().forEach((to, from) -> scope.showAsRenamed(absolute(from), absolute(to)));
 
@@ -322,9 +318,12 @@ final class RepositoryMerge {
       }
     } else if (entries.after().isPresent() || !entries.before().orElseThrow().isSubmodule()) {
       scope.decide(absolute(path), actions.action(path, listed));
-      if (files.done.contains(path) && !source.index.sparse().contains(path)) {
-        scope.note(
-            "the source's uncommitted version of %s becomes committed".formatted(absolute(path)));
+      if (files.done.contains(path)) {
+        String text =
+            source.index.sparse().contains(path)
+                ? "%s is deleted outside the sparse checkout"
+                : "the source's uncommitted version of %s becomes committed";
+        scope.note(text.formatted(absolute(path)));
       } else if (entries.after().isPresent()) {
         CloneChange parent = listing.find(ClusterPaths.parent(absolute(path)));
         if (parent != null && !ChangeListing.isDirectory(parent.getOurs()) && !parent.hasTheirs()) {

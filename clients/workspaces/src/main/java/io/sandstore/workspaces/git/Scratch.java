@@ -26,6 +26,7 @@ final class Scratch implements Closeable {
   private final AtomicLong names = new AtomicLong();
 
   Scratch() throws IOException {
+    var _ = Git.program(); // A machine without git may have no writable directory either.
     PrivateFiles.createDirectory(home);
     Instant oldest = Instant.now().minus(KEPT);
     try (Stream<Path> entries = Files.list(home)) {

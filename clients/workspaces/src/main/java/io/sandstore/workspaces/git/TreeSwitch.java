@@ -34,10 +34,6 @@ final class TreeSwitch {
       Pattern.compile("(?m)^oid sha256:((..)(..)[0-9a-f]{60})$");
   private static final int LFS_POINTER_BYTES_MAX = 1024;
 
-  /** An entry of {@code git ls-files --stage --debug} without flags. */
-  private static final Pattern PLAIN_ENTRY =
-      Pattern.compile("(?m)^(\\d{6} \\w+ 0\t[^\0\n]*)\0.*\n  mtime: (\\d+).*\n.*\n.*\n.*flags: 0$");
-
   /** The entries of a path in {@code HEAD} and in the new tree. */
   record Change(Optional<GitEntry> before, Optional<GitEntry> after) {}
 
@@ -86,8 +82,9 @@ final class TreeSwitch {
    * Finds the obstacles, and what is done already.
    *
    * @param present returns the working tree's entry at a changed path or a directory above one
+   * @param widen also check out the changed files that a sparse checkout leaves out
    */
-  void compare(Function<String, CloneChange.File> present) throws IOException {
+  void compare(Function<String, CloneChange.File> present, boolean widen) throws IOException {
     Map<String, Optional<WorkingFiles.Version>> versions = new TreeMap<>();
     changes
         .keySet()
@@ -106,7 +103,9 @@ final class TreeSwitch {
           } else if (files.filtered().containsKey(path)) {
             obstacles.put(path, WorkingFiles.explainFilter(files.filtered().get(path)));
           } else if (file.isEmpty() && target.index.sparse().contains(path)) {
-            done.add(path);
+            if (!widen || change.after.isEmpty()) {
+              done.add(path);
+            }
           } else if (!file.equals(old) && file.equals(change.after)) {
             done.add(path);
           } else if (!file.equals(old)) {
@@ -139,7 +138,7 @@ final class TreeSwitch {
         path -> done.contains(path) || obstacles.containsKey(path) || blobAt(path).isEmpty());
     Git git = target.git.inNewTree().withIndexOf(to);
     for (Map.Entry<String, String> filter : Checkout.filters(git, paths).entrySet()) {
-      if (target.mirror.settings.filters().contains(filter.getValue())) {
+      if (target.mirror.settings.filters().test(filter.getValue())) {
         obstacles.put(filter.getKey(), WorkingFiles.explainFilter(filter.getValue()));
       } else if (filter.getValue().equals("lfs") && target.mirror.settings.runsLfs()) {
         provideLfsObject(blobAt(filter.getKey()).orElseThrow(), other);
@@ -198,15 +197,39 @@ final class TreeSwitch {
    * so it would hide an edit from that second.
    */
   private void forgetRecentTimes() throws IOException {
-    long written =
-        target.mirror.original("index").map(index -> index.mtime().getEpochSecond()).orElse(0L);
-    List<String> recent =
-        PLAIN_ENTRY
-            .matcher(target.git.run("ls-files", "--stage", "--debug", "-z"))
-            .results()
-            .filter(entry -> Long.parseLong(entry.group(2)) >= written)
-            .map(entry -> entry.group(1))
-            .toList();
-    target.git.feed(Git.terminated(recent), "update-index", "-z", "--index-info");
+    Map<String, Optional<GitEntry>> recent = new TreeMap<>();
+    Index.recorded(target.git)
+        .forEach(
+            (path, file) -> {
+              if (isRecent(file) && target.index.at(path).isPresent()) {
+                recent.put(path, target.index.at(path));
+              }
+            });
+    GitEntry.setAll(target.git, recent);
+  }
+
+  private boolean isRecent(Index.Recorded file) {
+    return file.mtime()
+        >= target.mirror.original("index").map(index -> index.mtime().getEpochSecond()).orElse(0L);
+  }
+
+  /** Adds the tracked files that may have uncommitted changes, so that those are overwritten. */
+  void addUncommitted() throws IOException {
+    Set<String> paths =
+        new TreeSet<>(target.git.fields("diff-index", "--cached", "--name-only", "-z", from));
+    Map<String, Index.Recorded> recorded = Index.recorded(target.git);
+    Map<String, FileStat> present = target.files.findAll(recorded.keySet());
+    recorded.forEach(
+        (path, file) -> {
+          FileStat now = present.get(path);
+          if (now == null
+              || isRecent(file)
+              || !file.equals(new Index.Recorded(now.mtime().getEpochSecond(), now.size()))) {
+            paths.add(path);
+          }
+        });
+    Index wanted = Index.of(target.git.withIndexOf(to));
+    paths.forEach(
+        path -> changes.putIfAbsent(path, new Change(target.index.at(path), wanted.at(path))));
   }
 }

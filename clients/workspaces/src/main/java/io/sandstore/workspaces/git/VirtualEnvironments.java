@@ -65,11 +65,10 @@ public final class VirtualEnvironments {
     return directories.isEmpty();
   }
 
-  /**
-   * Returns true for the configuration of an environment that the workspace has from its source.
-   */
-  static boolean isMoved(CloneChange change) {
-    return change.getPath().endsWith("/" + CONFIG) && change.hasBase() && change.hasOurs();
+  /** Returns true for the configuration of an environment whose paths lead into a workspace. */
+  static boolean isMoved(ClusterTree workspace, CloneChange change) throws IOException {
+    return change.getPath().endsWith("/" + CONFIG)
+        && new String(workspace.read(change.getPath()), UTF_8).contains("\n" + KEY);
   }
 
   /**

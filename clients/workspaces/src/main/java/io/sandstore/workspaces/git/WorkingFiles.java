@@ -40,7 +40,7 @@ record WorkingFiles(Git git, Map<String, String> filtered) {
       throws IOException {
     Git git = checkout.withAttributes(files.keySet()).withIndexOf(checkout.headOrEmpty());
     Map<String, String> filtered = Checkout.filters(git, files.keySet());
-    filtered.values().retainAll(checkout.mirror.settings.filters());
+    filtered.values().removeIf(checkout.mirror.settings.filters().negate());
     Map<String, Optional<GitEntry>> entries = new TreeMap<>();
     Map<String, FileStat> regular = new TreeMap<>();
     Map<String, String> links = new TreeMap<>();

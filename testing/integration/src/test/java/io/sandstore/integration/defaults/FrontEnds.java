@@ -154,8 +154,17 @@ final class FrontEnds implements AutoCloseable {
   }
 
   private void post(Step step, String route, byte[] body) throws Exception {
-    HttpResponse<byte[]> response = console.send("POST", route + "&path=" + step.path(), body);
+    send("POST", route + "&path=" + step.path(), body);
+  }
+
+  JsonNode console(String method, String route) throws Exception {
+    return JSON.readTree(send(method, route, new byte[0]));
+  }
+
+  private byte[] send(String method, String route, byte[] body) throws Exception {
+    HttpResponse<byte[]> response = console.send(method, route, body);
     require(response.statusCode() == 200, new String(response.body(), UTF_8));
+    return response.body();
   }
 
   private void addMcp() {
@@ -188,7 +197,7 @@ final class FrontEnds implements AutoCloseable {
   }
 
   /** Also confirms the plan, if the tool answers with one. */
-  private void tool(String name, ObjectNode arguments) throws IOException {
+  void tool(String name, ObjectNode arguments) throws IOException {
     ObjectNode request =
         JSON.createObjectNode().put("jsonrpc", "2.0").put("id", 1).put("method", "tools/call");
     request.putObject("params").put("name", name).set("arguments", arguments);
@@ -255,7 +264,7 @@ final class FrontEnds implements AutoCloseable {
     on.put(Operation.DISCARD, s -> call("workspaces.discard('%s'[1:])".formatted(s.path())));
   }
 
-  private void call(String method) throws IOException {
+  void call(String method) throws IOException {
     String outcome = python.outcome("c." + method);
     require("ok".equals(outcome), outcome);
   }

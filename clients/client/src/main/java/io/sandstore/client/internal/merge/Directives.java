@@ -18,6 +18,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -41,11 +42,30 @@ final class Directives {
     for (String path : result.scope.skipped) {
       add(directive(path, Action.SKIP).setChecked(result.scope.checked.contains(path)));
     }
+    Set<String> active = new HashSet<>();
+    for (PathOutcome outcome : result.outcomes.values()) {
+      if (!(outcome.action() instanceof KeepTheirs)) {
+        active.addAll(ClusterPaths.ancestors(outcome.path() + "/x"));
+      }
+    }
+    Set<String> idle = new HashSet<>();
     // Entries come before their directory.
     for (PathOutcome outcome : result.outcomes.descendingMap().values()) {
       CloneChange change = listing.get(outcome.path());
       if (ClusterPaths.ancestors(outcome.path()).stream().noneMatch(this::losesDirectory)
           && !isImplied(change, outcome)) {
+        // After a rebase, both sides have changed many files alike.
+        Optional<String> top =
+            ClusterPaths.ancestors(outcome.path() + "/x").reversed().stream()
+                .filter(path -> !active.contains(path))
+                .findFirst()
+                .filter(path -> !path.equals(outcome.path()) || idle.contains(path));
+        if (top.isPresent()) {
+          if (idle.add(top.get())) {
+            add(directive(top.get(), Action.SKIP).setChecked(true));
+          }
+          continue;
+        }
         MergeDirective.Builder directive = translate(change, outcome);
         if (!change.getLanding() && directive.getAction() != Action.KEEP) {
           directive.setSourceIdentity(change.getTheirs().getIdentity()); // The digest lacks it.

@@ -2,7 +2,9 @@ package io.sandstore.client.internal.merge;
 
 import com.google.protobuf.ByteString;
 import io.sandstore.client.MergePlan;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.MergeDirective;
 import java.io.Closeable;
 import java.io.IOException;
@@ -14,6 +16,7 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -131,6 +134,20 @@ public final class MergeScope implements Closeable {
   public boolean isSkipped(String path) {
     return skipped.contains(path)
         || ClusterPaths.ancestors(path).stream().anyMatch(skipped::contains);
+  }
+
+  /**
+   * Rejects a result of git inside a skipped path, which would be committed without being shown.
+   */
+  void requireNoneHidden() throws PosixException {
+    for (Map.Entry<String, PathOutcome.Action> each : new TreeMap<>(decided).entrySet()) {
+      if (!(each.getValue() instanceof PathOutcome.KeepTheirs) && isSkipped(each.getKey())) {
+        throw new PosixException(
+            Errno.EINVAL,
+            "cannot merge: the workspace's commits change %s, which is in a submodule, another repository or a virtual environment: take it out of them"
+                .formatted(each.getKey()));
+      }
+    }
   }
 
   @Override

@@ -46,6 +46,7 @@ final class PlannedMerge implements Closeable {
       MergeScope scope = new MergeScope(request.list(true));
       try {
         repositories.decide(request, scope);
+        scope.requireNoneHidden();
         return new PlannedMerge(request, repositories, scope);
       } catch (IOException | RuntimeException e) {
         scope.close();

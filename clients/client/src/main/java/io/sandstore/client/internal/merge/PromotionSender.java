@@ -96,7 +96,7 @@ final class PromotionSender {
       throw new PosixException(
           Errno.E2BIG,
           ("cannot merge %s: the %d paths that are ignored, or changed on both sides, take %d"
-                  + " bytes, and at most %d are allowed; remove ignored files from it")
+                  + " bytes, and at most %d are allowed; remove ignored files from it, or use --branch")
               .formatted(
                   plan.request.workspace(), directives.all.size(), bytes, DIRECTIVE_BYTES_MAX));
     }

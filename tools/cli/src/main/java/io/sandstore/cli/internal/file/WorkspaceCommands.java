@@ -5,6 +5,7 @@ import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
+import io.sandstore.cli.internal.workspace.LocalWorkspace;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
@@ -286,7 +287,7 @@ public final class WorkspaceCommands {
       if (force && merge) {
         throw new PosixException(Errno.EINVAL, "--merge and --force exclude each other");
       }
-      WorkspaceService service = new WorkspaceService(client);
+      WorkspaceService service = LocalWorkspace.service(client);
       Optional<String> reviewed = Optional.ofNullable(version);
       Landed result =
           merge
@@ -324,7 +325,7 @@ public final class WorkspaceCommands {
 
     @Override
     protected void run(SandstoreClient client) throws IOException {
-      new WorkspaceService(client)
+      LocalWorkspace.service(client)
           .discard(absolute(clone), 0, undo.mode())
           .ifPresent(UndoSnapshots::print);
     }
