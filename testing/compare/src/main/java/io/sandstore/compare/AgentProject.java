@@ -29,6 +29,14 @@ final class AgentProject {
       """
           .formatted(1 + FILES_PER_PACKAGE);
 
+  /** Changes the 20 files of one package, and commits them. */
+  private static final String EDIT =
+      """
+      set -eu
+      for file in "src/p$1"/*.sh; do echo "# $SANDSTORE_WORKSPACE" >>"$file"; done
+      git -c user.name=agent -c user.email=agent@example.invalid commit -qam edit
+      """;
+
   private static final String WORKTREE =
       """
       set -eu
@@ -42,6 +50,7 @@ final class AgentProject {
   final String name;
 
   final Path script;
+  final Path edit;
 
   private final Rig rig;
   private final Path worktreeScript;
@@ -52,6 +61,7 @@ final class AgentProject {
     this.rig = rig;
     this.name = name;
     script = Files.writeString(rig.path(name + "-agent.sh"), AGENT);
+    edit = Files.writeString(rig.path(name + "-edit.sh"), EDIT);
     worktreeScript = Files.writeString(rig.path(name + "-worktree.sh"), WORKTREE);
     commands = new Commands(rig.path(name + "-home"));
     Path top = rig.path(name);

@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
     name = "agents",
     description =
         "Compare the time until an agent has run its first test: in a workspace, and after 'git "
-            + "worktree add' and a copy of the dependencies on a local disk and on SeaweedFS. "
+            + "worktree add' and a copy of the dependencies on a local disk and on SeaweedFS. Also time a review and a merge. "
             + "Needs root. See docs/internals/benchmarking.md.",
     mixinStandardHelpOptions = true)
 final class CompareAgents implements Callable<Integer> {
@@ -35,11 +35,16 @@ final class CompareAgents implements Callable<Integer> {
   /** SeaweedFS would need many minutes for all dependencies. */
   private static final int SLOW_LINK_DEPENDENCIES = 2_000;
 
+  /** The repository of the merge has this size at every scale but the smallest ones. */
+  private static final int TRACKED = 20_000;
+
   private enum Row implements Comparison.Metric {
     FIRST_TEST,
     FIRST_STATUS,
     SLOW_LINK_FIRST_TEST,
-    SLOW_LINK_FIRST_STATUS;
+    SLOW_LINK_FIRST_STATUS,
+    SLOW_LINK_REVIEW,
+    SLOW_LINK_MERGE;
 
     @Override
     public String unit() {
@@ -81,12 +86,16 @@ final class CompareAgents implements Callable<Integer> {
     AgentProject large = new AgentProject(rig, "large", scaled(SOURCES), scaled(DEPENDENCIES));
     AgentProject small =
         new AgentProject(rig, "small", scaled(SOURCES), scaled(SLOW_LINK_DEPENDENCIES));
+    AgentProject tracked =
+        new AgentProject(
+            rig, "tracked", Math.min(TRACKED, 4 * scaled(TRACKED)), AgentProject.FILES_PER_PACKAGE);
     DefaultCluster cluster = new DefaultCluster(rig, comparison.profile);
     Path near = new SeaweedContender(false).mount(rig);
     for (AgentProject project : List.of(large, small)) {
       cluster.run("put -q %s /%s", rig.path(project.name), project.name);
       project.copyTo(near);
     }
+    cluster.run("put -q %s /%s", rig.path(tracked.name), tracked.name);
     List<String> endpoints = new ArrayList<>(SeaweedContender.endpoints());
     endpoints.addAll(Addresses.split(LocalCluster.SEEDS));
     Laptop laptop = new Laptop(rig.path("laptop"), endpoints, SlowLink.Speed.WIFI);
@@ -113,11 +122,45 @@ final class CompareAgents implements Callable<Integer> {
                   List<Double> times = new ArrayList<>();
                   times.addAll(measure(rig, _ -> {}, both.getFirst(), large, round));
                   times.addAll(measure(rig, laptop::host, both.getLast(), small, round));
+                  if (name.equals("sandstore")) {
+                    times.addAll(land(rig, cluster, laptop, tracked, round));
+                  }
                   Map<Row, Double> rows = new EnumMap<>(Row.class);
                   times.forEach(time -> rows.put(Row.values()[rows.size()], time));
                   return rows;
                 }));
     return runs;
+  }
+
+  /**
+   * Returns the milliseconds of a review and of its merge, after the source has got another commit.
+   * The laptop has not seen the repository before.
+   */
+  private static List<Double> land(
+      Rig rig, DefaultCluster cluster, Laptop laptop, AgentProject project, int round)
+      throws IOException, InterruptedException {
+    String agent = project.name + round;
+    List<String> agents = List.of(agent + "-earlier", agent);
+    for (String name : agents) {
+      rig.with(
+          project::isolate,
+          () ->
+              cluster.run(
+                  "workspace run /%s --name %s -- sh %s %s",
+                  project.name, name, project.edit, agents.indexOf(name)));
+    }
+    rig.with(
+        project::isolate, () -> cluster.run("promote --merge /workspaces/%s", agents.getFirst()));
+    rig.run("rm -r %s", rig.path("state/sandstore/git"));
+    rig.run("sync --file-system %s", rig.path(""));
+    Consumer<ProcessBuilder> place = laptop::host;
+    List<Double> times = new ArrayList<>();
+    for (String verb : List.of("review", "merge")) {
+      long start = System.nanoTime();
+      rig.with(place.andThen(project::isolate), () -> cluster.run("workspace %s %s", verb, agent));
+      times.add((System.nanoTime() - start) / 1e6);
+    }
+    return times;
   }
 
   private int scaled(int count) {

@@ -23,6 +23,7 @@ record Plan(long seed, String profile, List<Feature> features, boolean desk) {
         new SnapshotsFeature(),
         new ClonesFeature(),
         new LargeTreesFeature(),
+        new RepositoriesFeature(),
         new TreeCopyFeature(),
         new DeletesFeature(),
         new CachesFeature(),

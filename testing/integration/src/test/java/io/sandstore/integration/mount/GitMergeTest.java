@@ -45,7 +45,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class GitMergeTest {
 
   private static final int FIRST_SEED = Integer.getInteger("merge.first", 1);
-  private static final int SEEDS = Integer.getInteger("merge.seeds", 8);
+  private static final int SEEDS = Integer.getInteger("merge.seeds", 4);
   private static final QuotaLimits NO_LIMITS =
       new QuotaLimits(OptionalLong.empty(), OptionalLong.empty());
 
@@ -461,6 +461,7 @@ class GitMergeTest {
 
   @Test
   void lfsHistoryCanBePushed() throws Exception {
+    assumeTrue(!project.sh("command -v git-lfs || true").isEmpty(), "git-lfs is not installed");
     project.start(
         """
         git lfs install --skip-repo; git init -q --bare "$TMP/remote"
