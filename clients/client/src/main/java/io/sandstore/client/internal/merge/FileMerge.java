@@ -43,7 +43,9 @@ final class FileMerge {
     FileStat base = file.base();
     FileStat ours = file.ours();
     FileStat theirs = file.theirs();
-    if (!file.oursChanged() || !file.theirsChanged() || file.equal()) {
+    // Equal contents with different modes may need a new file with the bits of both.
+    boolean alike = file.equal() && ours != null && theirs != null && ours.mode() == theirs.mode();
+    if (!file.oursChanged() || !file.theirsChanged() || alike) {
       return List.of();
     }
     List<FileStat> present =
