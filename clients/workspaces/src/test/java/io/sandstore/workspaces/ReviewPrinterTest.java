@@ -46,10 +46,17 @@ class ReviewPrinterTest {
   }
 
   @Test
-  void ignoredFilesThatLandNameTheirDeletions() throws IOException {
-    var paths = Map.of("build/old", TreeDiff.Kind.REMOVED, "build/new", TreeDiff.Kind.ADDED);
-    plan.ignored.add(new MergePlan.Ignored("build", 2, true, "ignored by git", paths));
-    assertThat(review(false)).contains("(ignored by git)\n    D build/old\n\n");
+  void ignoredFilesThatLandNameWhatTheyReplaceOrDelete() throws IOException {
+    var paths =
+        Map.of(
+            "build/old",
+            TreeDiff.Kind.REMOVED,
+            "build/new",
+            TreeDiff.Kind.ADDED,
+            "build/out",
+            TreeDiff.Kind.CHANGED);
+    plan.ignored.add(new MergePlan.Ignored("build", 3, true, "ignored by git", paths));
+    assertThat(review(false)).contains("(ignored by git)\n    M build/out\n    D build/old\n\n");
   }
 
   @Test
@@ -91,7 +98,7 @@ class ReviewPrinterTest {
             +2
 
             Ignored files
-              .venv/: 20000 changed paths, will be dropped (ignored by git)
+              .venv/: 20000 changed paths, will not land (ignored by git)
               ./: 1 changed path, will land (as requested)
 
             Branches
@@ -101,8 +108,7 @@ class ReviewPrinterTest {
 
             Notes
               .git/hooks does not land
-              the commits may have other files than this review shows: \
-            run 'git log -p HEAD..BRANCH' before you merge or push a branch
+              the changes are those of the result; a single commit may have other files
 
             version 0123456789abcdef0123456789abcdef
             """);

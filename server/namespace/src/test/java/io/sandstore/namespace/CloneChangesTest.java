@@ -16,6 +16,7 @@ import static io.sandstore.namespace.TestTrees.set;
 import static io.sandstore.namespace.TestTrees.snapshot;
 import static io.sandstore.namespace.TestTrees.unlink;
 import static io.sandstore.namespace.TestTrees.xattr;
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -28,6 +29,7 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -289,6 +291,81 @@ class CloneChangesTest {
     Credentials caller = Credentials.newBuilder().setUser(user).setItself(true).build();
     return trees.namespace.ask(
         Ask.newBuilder().setQuery(query("%s", text)).setCredentials(caller).build());
+  }
+
+  private static String lookUp(List<String> paths) {
+    return "list_clone_changes { workspace { path: '/w' } source { path: '/t' } %s }"
+        .formatted(paths.stream().map("paths: '%s'"::formatted).collect(joining(" ")));
+  }
+
+  private Answer ask(List<String> paths) {
+    return trees.namespace.ask(query("%s", lookUp(paths)));
+  }
+
+  @Test
+  void givenPathsAreReturnedInOrderWhetherOrNotTheyHaveChanged() {
+    trees.ok(cloneOf("/t", "/w"), put("/w/a", "ours"), unlink("/w/d/a"), put("/t/b", "new"));
+    Answer answer = ask(List.of("d/e/a", "b", "a", "d/a"));
+    assertThat(answer.getMore()).isFalse();
+    assertThat(answer.getCloneChangesList())
+        .extracting(
+            CloneChange::getPath,
+            CloneChange::getOursChanged,
+            CloneChange::getTheirsChanged,
+            CloneChange::getLanding,
+            each -> each.getOurs().getAttributes().getSize(),
+            each -> each.getTheirs().getAttributes().getSize())
+        .containsExactly(
+            tuple("d/e/a", false, false, false, 3L, 3L),
+            tuple("b", false, true, false, 1L, 3L),
+            tuple("a", true, false, true, 4L, 1L),
+            tuple("d/a", true, false, true, 0L, 2L));
+    assertThat(list(true)).containsAll(answer.getCloneChangesList().subList(1, 4));
+  }
+
+  @Test
+  void givenPathThatIsMissingOrBelowASymbolicLinkHasNoVersions() {
+    trees.ok(command("symlink { location { path: '/t/link' } target: 'd' }"), cloneOf("/t", "/w"));
+    List<String> paths = List.of("gone", "gone/a", "d/gone", "a/a", "link/a", "link/e/a");
+    assertThat(ask(paths).getCloneChangesList())
+        .isEqualTo(
+            paths.stream().map(path -> CloneChange.newBuilder().setPath(path).build()).toList());
+    assertThat(ask(List.of("link")).getCloneChanges(0).getTheirs().getTarget()).isEqualTo("d");
+  }
+
+  @Test
+  void givenPathCannotLeaveTheTrees() {
+    trees.ok(put("/outside", "x"), cloneOf("/t", "/w"));
+    for (String path : List.of("../outside", "d/../../outside", "/outside", "..", ".", "")) {
+      assertThat(ask(List.of(path)).getCloneChangesList())
+          .as(path)
+          .noneMatch(each -> each.hasBase() || each.hasOurs() || each.hasTheirs());
+    }
+  }
+
+  @Test
+  void givenPathInAnUnreadableDirectoryIsRejected() {
+    trees.ok(cloneOf("/t", "/w"), set("/w", "mode: 0755"));
+    Ask ask =
+        Ask.newBuilder()
+            .setQuery(query("%s", lookUp(List.of("a", "d/e/a"))))
+            .setCredentials(Credentials.newBuilder().setUid(7).setGid(7))
+            .build();
+    assertThat(trees.namespace.ask(ask).getFault().getMessage()).isEmpty();
+    for (String directory : List.of("/w/d", "/t/d")) {
+      trees.ok(set(directory, "mode: 0700"));
+      assertThat(trees.namespace.ask(ask).getFault().getErrno())
+          .as(directory)
+          .isEqualTo(Errno.EACCES);
+      trees.ok(set(directory, "mode: 0755"));
+    }
+  }
+
+  @Test
+  void atMost64PathsCanBeGiven() {
+    trees.ok(cloneOf("/t", "/w"));
+    assertThat(ask(Collections.nCopies(64, "a")).getCloneChangesList()).hasSize(64);
+    assertThat(ask(Collections.nCopies(65, "a")).getFault().getErrno()).isEqualTo(Errno.E2BIG);
   }
 
   private int snapshotsOf(String directory) {

@@ -124,9 +124,7 @@ class ArchitectureTest {
           "tree.AutomaticSnapshots",
           "tree.SnapshotRestore",
           // Merges of clones.
-          "merge.Promoter",
-          "merge.Landed",
-          "merge.IgnoreRules");
+          "merge.Landed");
 
   /** Captures the top-level type of an import. */
   private static final Pattern IMPORT =
@@ -606,7 +604,7 @@ class ArchitectureTest {
             "io.sandstore.backup..")
         .and()
         .haveNameNotMatching(
-            ".*\\.(BackupSource|BrowseTools|ClusterCommand|EntryTools|FileCommands|FileRoutes|Patterns|Restore|WorkspaceLifecycle)(\\$.*)?")
+            ".*\\.(BackupSource|BrowseTools|ClusterCommand|EntryTools|FileCommands|FileRoutes|Mirror|Patterns|Restore|VirtualEnvironments|WorkspaceLifecycle)(\\$.*)?")
         .should()
         .accessTargetWhere(
             DescribedPredicate.describe("is readdir", access -> access.getName().equals("readdir")))

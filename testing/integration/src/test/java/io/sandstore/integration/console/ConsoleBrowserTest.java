@@ -11,6 +11,7 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.Workspaces;
 import io.sandstore.integration.Browser;
+import io.sandstore.integration.GitMirror;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.s3.S3Door;
 import io.sandstore.rpc.internal.Attempts;
@@ -625,10 +626,11 @@ class ConsoleBrowserTest {
   }
 
   @Test
-  void reviewShowsInvisibleTextModesAndIgnoredFilesAndRunsNoMarkup() throws Exception {
-    store.write("/subtle/main/.git/HEAD", "ref: refs/heads/main\n");
-    store.write("/subtle/main/.gitignore", "build/\n");
-    store.write("/subtle/main/auth.py", "admin = False\n");
+  void reviewShowsInvisibleTextModesAndIgnoredFilesAndRunsNoMarkup(@TempDir Path scratch)
+      throws Exception {
+    GitMirror git = new GitMirror(store.client, scratch);
+    git.sh("subtle/main", "git init -q; commit .gitignore build/; commit auth.py 'admin = False'");
+    git.upload("subtle/main");
     store.write("/subtle/main/build/old.bin", "old");
     new Workspaces(store.client).create("/subtle/main", "/subtle/agent", Optional.empty());
     store.write("/subtle/agent/auth.py", "ad" + Character.toString(0x200b) + "min = False\n");
@@ -649,7 +651,7 @@ class ConsoleBrowserTest {
             "new link to /etc/passwd",
             "Cargo.lock",
             "build/: ",
-            "will be dropped");
+            "will not land");
     page.screenshot("subtle");
     page.click("Land ignored files");
     page.awaitText("build/old.bin");

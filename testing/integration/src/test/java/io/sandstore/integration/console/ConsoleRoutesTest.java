@@ -386,8 +386,8 @@ class ConsoleRoutesTest {
       plan = api.post("workspaces/resolve?choice=edited&entry=" + name + idOf(plan), typed);
     }
     api.post("workspaces/merge?" + idOf(plan));
-    assertThat(store.read("/clash/main/ours")).isEqualTo("agent\n");
-    assertThat(store.read("/clash/main/theirs")).isEqualTo("main\n");
+    assertThat(store.read("/clash/main/ours")).isEqualTo("main\n");
+    assertThat(store.read("/clash/main/theirs")).isEqualTo("agent\n");
     for (Map.Entry<String, String> file : edited.entrySet()) {
       assertThat(store.client.readAll("/clash/main/" + file.getKey()))
           .asString(ISO_8859_1)

@@ -14,6 +14,7 @@ import io.sandstore.client.Snapshots;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.tree.AtomicFile;
+import io.sandstore.integration.GitMirror;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.mcp.McpService;
 import io.sandstore.mcp.StdioTransport;
@@ -244,11 +245,11 @@ class McpToolsTest {
   }
 
   @Test
-  void everyToolWorksWithItsDefaultsForAnAgentThatReachesOnlyItsWorkspace() throws IOException {
-    create("project/src/a.py", "one\n");
-    create("project/.gitignore", "build\n");
-    create("project/.git/HEAD", "one\n");
-    client.rename("/work/project", "/project");
+  void everyToolWorksWithItsDefaultsForAnAgentThatReachesOnlyItsWorkspace(@TempDir Path scratch)
+      throws Exception {
+    GitMirror git = new GitMirror(client, scratch);
+    git.sh("project", "git init -q; commit src/a.py one; commit .gitignore build");
+    git.upload("project");
     client.mkdir("/agents", 0755);
     new Workspaces(client)
         .create("/project", "/agents/task", Optional.of(new Workspaces.Owner(2001, 2001)));
@@ -263,7 +264,7 @@ class McpToolsTest {
       for (String line :
           List.of(
               "write path build/out content one",
-              "write path .git/index.lock content x",
+              "write path .git/index.lock content one",
               "mkdir path docs",
               "edit path src/a.py old_text one new_text one,two",
               "clone source src target copy",
@@ -310,9 +311,12 @@ class McpToolsTest {
   }
 
   @Test
-  void searchSkipsIgnoredFilesAndDotGitUnlessAsked() throws IOException {
-    create("git/.gitignore", "*.log\nmodules/\n");
-    create("git/src/.gitignore", "!kept.log\n");
+  void searchSkipsIgnoredFilesAndDotGitUnlessAsked(@TempDir Path scratch) throws Exception {
+    GitMirror git = new GitMirror(client, scratch);
+    git.sh(
+        "work/git",
+        "git init -q; commit .gitignore '*.log\nmodules/'; commit src/.gitignore '!kept.log'");
+    git.upload("work/git");
     for (String file : List.of(".git/x.log", "src/a.log", "src/kept.log", "src/modules/m/b.log")) {
       create("git/" + file, "");
     }

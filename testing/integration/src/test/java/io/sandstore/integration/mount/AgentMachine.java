@@ -95,6 +95,8 @@ final class AgentMachine {
   /** Returns the names of the files that workspaces and journals have left. */
   List<String> stateFiles() throws IOException {
     return TestCluster.files(home.resolve(".local/state")).stream()
+        // The cache of git objects outlives a workspace, and expires by age.
+        .filter(file -> !home.relativize(file).toString().contains("/sandstore/git/cache-"))
         .map(file -> file.getFileName().toString())
         .filter(name -> !name.equals(".lock"))
         .toList();

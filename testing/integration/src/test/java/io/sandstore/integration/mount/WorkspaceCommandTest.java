@@ -65,9 +65,9 @@ class WorkspaceCommandTest {
     succeed("get", "/repo", machine.home + "/merged");
     assertThat(
             machine.run(
-                "cd merged; git fsck --strict; git log -1 --format=%s workspace/fix; cat app late;"
-                    + " ls deps"))
-        .isEqualTo("fix\n1\na");
+                "cd merged; git fsck --strict; git status --short; git diff workspace/fix;"
+                    + " git log --format=%s; cat app late; ls deps"))
+        .isEqualTo("Uncommitted work of workspace fix\nfix\nstart\n1\na");
     assertThat(machine.stateFiles()).isEmpty();
     try (SandstoreClient client = cluster.client()) {
       assertThat(new AccountBook(client).find(KindCase.USER, "workspace.fix")).isEmpty();

@@ -155,8 +155,10 @@ class WorkspaceRunTest {
     machine.run(
         """
         sandstore clone /repo /shared
-        sandstore workspace run /shared --name both -- sh -c 'echo ours | tee a b c deps'
-        for file in a b c; do echo theirs | sandstore put - /shared/$file; done
+        sandstore workspace run /shared --name both -- sh -c 'echo agent | tee a b c deps'
+        sandstore workspace run /shared --name other -- sh -c 'echo owner | tee a b c; git commit -qam owner'
+        sandstore workspace review other
+        sandstore workspace merge other
         sandstore workspace review both
         """);
     assertThat(machine.run(1, "sandstore workspace merge both --with-ignored").err())
@@ -171,9 +173,9 @@ class WorkspaceRunTest {
 
     String output = machine.run("echo edited >mine; " + merge + " --edited c mine");
     assertThat(machine.run("sandstore cat /shared/a /shared/b /shared/c /shared/deps"))
-        .isEqualTo("ours\ntheirs\nedited\nours");
+        .isEqualTo("owner\nagent\nedited\nagent");
     machine.run(output.substring(output.indexOf("sandstore snapshot restore")));
-    assertThat(cluster.run("cat", "/shared/a").out()).isEqualTo("theirs\n");
+    assertThat(cluster.run("cat", "/shared/b").out()).isEqualTo("owner\n");
   }
 
   @Test

@@ -16,9 +16,9 @@ import io.sandstore.client.Resolution;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeDiff;
+import io.sandstore.client.Undo;
 import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.merge.Landed;
-import io.sandstore.client.internal.merge.Promoter;
 import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.host.Host;
 import io.sandstore.namespace.FeatureLevel;
@@ -28,9 +28,8 @@ import io.sandstore.sim.CalmCluster;
 import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.trees.check.Diagnostics;
 import io.sandstore.wire.Errno;
-import io.sandstore.workspaces.git.GitMerge;
+import io.sandstore.workspaces.WorkspaceService;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -39,19 +38,17 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A merge plan on a cluster: what it lists, what its version covers, and what lands. */
 class ReviewedMergeTest {
   private static final String LINES = "1\n2\n3\n4\n5\n6\n7\n8\n9\n";
-  private static final MergeOptions LAND = MergeOptions.DEFAULT.withLandIgnored(true);
 
-  @TempDir Path scratch;
   private Host host;
   private SandstoreClient client;
   private Workspaces workspaces;
+  private WorkspaceService service;
 
   private interface Action {
     void run() throws Exception;
@@ -68,6 +65,7 @@ class ReviewedMergeTest {
           cluster.awaitAll(host);
           client = CalmCluster.client(host);
           workspaces = new Workspaces(client);
+          service = new WorkspaceService(client);
           write("/src/d/f", LINES);
           action.run();
         });
@@ -97,7 +95,15 @@ class ReviewedMergeTest {
   }
 
   private MergePlan plan(String workspace) throws IOException {
-    return workspaces.plan(workspace, MergeOptions.DEFAULT);
+    return service.plan(workspace, MergeOptions.DEFAULT);
+  }
+
+  private Landed merge(MergePlan plan) throws IOException {
+    return service.merge(plan, 0, Undo.Mode.SNAPSHOT);
+  }
+
+  private Landed mergeUnreviewed(String workspace) throws IOException {
+    return service.merge(workspace, "/src", Optional.empty(), Undo.Mode.SNAPSHOT);
   }
 
   private static List<String> paths(MergePlan plan) {
@@ -107,12 +113,6 @@ class ReviewedMergeTest {
   private static void assertFails(Errno errno, Action action) {
     assertThatThrownBy(action::run)
         .isInstanceOfSatisfying(PosixException.class, e -> assertThat(e.errno()).isEqualTo(errno));
-  }
-
-  private void checkOut() throws Exception {
-    GitMirror git = new GitMirror(client, scratch);
-    git.sh("src", "git init -q; commit .gitignore '*.o\nbuild/'; commit d/f; commit d/tracked");
-    git.upload("src");
   }
 
   @Test
@@ -133,7 +133,7 @@ class ReviewedMergeTest {
           }
           edit("/w/d/f", "1", "one");
           edit("/src/d/f", "9", "nine");
-          workspaces.merge(plan("/w"));
+          merge(plan("/w"));
           assertThat(List.of("/src/both", "/src/ours", "/src/theirs"))
               .map(path -> client.stat(path).mtime())
               .containsExactly(theirs, ours, theirs);
@@ -169,7 +169,7 @@ class ReviewedMergeTest {
           assertThat(plan.read(plan.changes().getFirst(), Side.BASE, 1 << 20))
               .hasValue((LINES + padding).getBytes(UTF_8));
           assertFails(Errno.EFBIG, () -> plan.read(plan.changes().getFirst(), Side.RESULT, 10));
-          workspaces.merge(plan);
+          merge(plan);
           assertThat(read("/src/d/7"))
               .isEqualTo(LINES.replace("1", "/src").replace("9", "/w") + padding);
           assertThat(client.stat("/src/d/7"))
@@ -190,13 +190,7 @@ class ReviewedMergeTest {
           }
           for (int i = 1; i <= 8; i++) {
             String workspace = "/w" + i;
-            merges.add(
-                Uninterrupted.start(
-                    host,
-                    workspace,
-                    () ->
-                        new Promoter(client, new GitMerge())
-                            .merge(workspace, "/src", Optional.empty())));
+            merges.add(Uninterrupted.start(host, workspace, () -> mergeUnreviewed(workspace)));
           }
           List<Long> landedBefore = new ArrayList<>();
           merges.forEach(CompletableFuture::join);
@@ -219,18 +213,18 @@ class ReviewedMergeTest {
           write("/two/new/two", "");
           write("/three/same", "x");
           MergePlan second = plan("/two");
-          workspaces.merge(plan("/one"));
+          merge(plan("/one"));
           assertThat(plan("/two").version()).isEqualTo(second.version());
-          workspaces.merge(second);
+          merge(second);
           assertThat(names("/src/new")).containsExactly("one", "two");
 
           MergePlan third = plan("/three");
           assertThat(third.changes()).isEmpty();
           client.unlink("/src/same");
-          assertFails(Errno.ESTALE, () -> workspaces.merge(third));
+          assertFails(Errno.ESTALE, () -> merge(third));
           MergePlan again = plan("/three");
           write("/three/late", "");
-          assertFails(Errno.ESTALE, () -> workspaces.merge(again));
+          assertFails(Errno.ESTALE, () -> merge(again));
           assertThat(names("/src")).containsExactly("d", "new");
         });
   }
@@ -246,135 +240,20 @@ class ReviewedMergeTest {
           client.rmdir("/src/d");
           MergePlan conflict = plan("/w");
           assertThat(conflict.conflicts()).map(Change::path).containsExactly("d/f");
-          assertFails(Errno.ESTALE, () -> workspaces.merge(conflict));
+          assertFails(Errno.ESTALE, () -> merge(conflict));
           MergeOptions edited =
               MergeOptions.DEFAULT.withResolutions(
                   Map.of("d/f", Resolution.edited("edited".getBytes(UTF_8))));
-          MergePlan resolved = workspaces.plan("/w", edited);
+          MergePlan resolved = service.plan("/w", edited);
           assertThat(resolved.version()).isEqualTo(conflict.version());
 
           write("/w/late", "");
-          assertFails(Errno.ESTALE, () -> workspaces.merge(resolved));
+          assertFails(Errno.ESTALE, () -> merge(resolved));
           host.clock().sleep(Duration.ofSeconds(90));
           assertThat(new Quotas(client).at("/src").getFirst().files()).isOne();
           client.unlink("/w/late");
-          workspaces.merge(resolved);
+          merge(resolved);
           assertThat(read("/src/d/f")).isEqualTo("edited");
-        });
-  }
-
-  @Test
-  void ignoredFilesNeverConflictAndLandOnlyIfAsked() throws Exception {
-    run(
-        () -> {
-          checkOut();
-          create("/kept", "/first", "/second");
-          for (String workspace : List.of("/kept", "/first", "/second")) {
-            write(workspace + "/build/out", workspace);
-            write(workspace + workspace + "/a.c", "");
-            write(workspace + workspace + "/a.o", "");
-            write(workspace + "/objects/a.o", workspace);
-          }
-          MergePlan plan = plan("/kept");
-          assertThat(paths(plan)).containsExactly("kept", "kept/a.c");
-          assertThat(plan.ignored())
-              .map(each -> each.path() + " " + each.files() + " " + each.lands())
-              .containsExactly("build 1 false", "kept 1 false", "objects 1 false");
-          write("/kept/build/late", "");
-          var back = workspaces.merge(plan).workspace().orElseThrow();
-          assertThat(back.command()).startsWith("sandstore undelete /kept --at ");
-          assertThat(read(Snapshots.path(back.directory(), back.snapshot()) + "/build/out"))
-              .isEqualTo("/kept");
-          assertThat(names("/src")).containsExactly(".git", ".gitignore", "d", "kept");
-          assertThat(names("/src/kept")).containsExactly("a.c");
-
-          write("/second/build/second", "");
-          workspaces.merge("/first", "/src", Optional.empty());
-          MergePlan second = workspaces.plan("/second", LAND);
-          assertThat(second.ignored().getFirst().reason()).startsWith("1 replace");
-          String saved = workspaces.merge(second).snapshot().orElseThrow();
-          assertThat(names("/src/build")).containsExactly("out", "second");
-          assertThat(read("/src/build/out") + read("/src/objects/a.o")).isEqualTo("/second/second");
-          assertThat(read(Snapshots.path("/src", saved) + "/build/out")).isEqualTo("/first");
-          assertThat(names("/src/second")).containsExactly("a.c", "a.o");
-        });
-  }
-
-  @Test
-  void ignoredFilesLandInARemovedDirectoryButReplaceNothingWithoutASnapshot() throws Exception {
-    run(
-        () -> {
-          checkOut();
-          write("/src/build/deep/old", "");
-          write("/src/tracked/file", "");
-          create("/w");
-          write("/w/build/deep/new", "");
-          write("/w/tracked/a.o", "");
-          write("/w/same.o", "ours");
-          write("/w/.snapshots", "");
-          write("/src/same.o", "theirs");
-          for (String path : List.of("/src/build/deep/old", "/src/tracked/file")) {
-            client.unlink(path);
-            client.rmdir(path.substring(0, path.lastIndexOf('/')));
-          }
-          assertThatThrownBy(() -> workspaces.merge("/w", "/src", Optional.empty()))
-              .hasMessageContaining("--no-snapshot");
-          assertThat(read("/src/same.o")).isEqualTo("theirs");
-          client.unlink("/w/.snapshots");
-          workspaces.merge("/w", "/src", Optional.empty());
-          assertThat(read("/src/same.o")).isEqualTo("ours");
-          assertThat(names("/src/build/deep")).containsExactly("new");
-          assertThat(names("/src/tracked")).containsExactly("a.o");
-        });
-  }
-
-  @Test
-  void commitAfterThePlanFailsTheMergeButANewIndexDoesNot() throws Exception {
-    run(
-        () -> {
-          checkOut();
-          create("/w");
-          GitMirror git = new GitMirror(client, scratch);
-          git.sh(".", "cp -a src w; cd w; echo new >d/f; git add d/f");
-          git.upload("w");
-          MergePlan uncommitted = plan("/w");
-          git.sh("w", "git commit -qm work");
-          git.upload("w");
-          assertFails(Errno.ESTALE, () -> workspaces.merge(uncommitted));
-
-          MergePlan committed = plan("/w");
-          git.sh("w", "touch d/tracked; git status");
-          git.upload("w");
-          assertThat(workspaces.merge(committed).branches()).hasSize(1);
-          git.download("src");
-          assertThat(git.sh("src", "git fsck; git log -1 --format=%s workspace/w"))
-              .isEqualTo("work");
-        });
-  }
-
-  @Test
-  void workspaceCannotHideAChangeOrAHook() throws Exception {
-    run(
-        () -> {
-          checkOut();
-          create("/w");
-          write("/w/.gitignore", "*\n");
-          write("/w/d/tracked", "changed");
-          write("/w/hidden", "");
-          write("/w/.git/hooks/pre-commit", "");
-          write("/w/d/.git/hooks/post-checkout", "");
-          assertThat(paths(plan("/w")))
-              .contains(".gitignore", "d/tracked")
-              .doesNotContain("hidden");
-          MergePlan plan = workspaces.plan("/w", LAND);
-          assertThat(paths(plan)).contains("d/tracked", "hidden", "d/.git/hooks/post-checkout");
-          assertThat(plan.notes()).anyMatch(note -> note.contains("1 hook(s) (post-checkout)"));
-
-          // A plain promotion would land the hook, which this plan has not listed.
-          Optional<String> version = Optional.of(plan.version());
-          assertFails(Errno.ESTALE, () -> workspaces.promote("/w", "/src", false, version));
-          workspaces.merge(plan);
-          assertThat(names("/src/.git")).doesNotContain("hooks");
         });
   }
 
@@ -382,17 +261,16 @@ class ReviewedMergeTest {
   void ownChangesLeaveOutTheSourcesAndTheirVersionGuardsEveryPromotion() throws Exception {
     run(
         () -> {
-          Promoter promoter = new Promoter(client, new GitMerge());
           create("/plain", "/merged", "/released");
           write("/plain/plain", "");
-          Optional<String> early = Optional.of(promoter.ownChanges("/plain", "/src").version());
+          Optional<String> early = Optional.of(service.ownChanges("/plain", "/src").version());
           edit("/plain/d/f", "1", "one");
           assertFails(Errno.ESTALE, () -> workspaces.promote("/plain", "/src", false, early));
-          String version = promoter.ownChanges("/plain", "/src").version();
+          String version = service.ownChanges("/plain", "/src").version();
           workspaces.promote("/plain", "/src", false, Optional.of(version));
 
           edit("/merged/d/f", "9", "x");
-          MergePlan own = promoter.ownChanges("/merged", "/src");
+          MergePlan own = service.ownChanges("/merged", "/src");
           assertThat(paths(own)).containsExactly("d/f");
           assertThat(own.readAll(own.changes(), Side.SOURCE, 100).get("d/f"))
               .isEqualTo(LINES.getBytes(UTF_8));

@@ -1,4 +1,4 @@
-package io.sandstore.sim.workspaces;
+package io.sandstore.integration;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
@@ -17,7 +17,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 
 /** Runs real git in a local directory, and mirrors its subdirectories to and from a cluster. */
@@ -29,13 +28,6 @@ public record GitMirror(SandstoreClient client, Path root) {
 
   /** Runs a script, in which {@code commit FILE [TEXT]} is defined, and returns its output. */
   public String sh(String directory, String script) throws Exception {
-    // A simulated thread may wait for the outside only at a monitor, as join does.
-    FutureTask<String> task = new FutureTask<>(() -> run(directory, script));
-    Thread.ofPlatform().start(task).join();
-    return task.get();
-  }
-
-  private String run(String directory, String script) throws Exception {
     ProcessBuilder shell =
         new ProcessBuilder("sh", "-ec", PRELUDE + script)
             .directory(Files.createDirectories(root.resolve(directory)).toFile())
@@ -131,7 +123,7 @@ public record GitMirror(SandstoreClient client, Path root) {
   }
 
   /** Lists a local directory, itself first. */
-  List<Path> paths(String name) throws IOException {
+  private List<Path> paths(String name) throws IOException {
     try (Stream<Path> all = Files.walk(root.resolve(name))) {
       return all.sorted().toList();
     }
