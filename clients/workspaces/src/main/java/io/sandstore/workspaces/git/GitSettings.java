@@ -18,8 +18,7 @@ import java.util.regex.Pattern;
  * those that name no program, and of a workspace's none.
  *
  * @param format the text of the file {@code config}
- * @param filters is true for a value of the attribute {@code filter} that names a program that is
- *     not run
+ * @param filters is true for the name of a filter whose program is not run
  */
 record GitSettings(String format, Map<String, String> values, Predicate<String> filters) {
 

@@ -14,7 +14,6 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.HexFormat;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -173,19 +172,17 @@ final class Mirror {
   /** A disk that ignores case may spell a directory differently from the cluster. */
   private Map<String, byte[]> readLocal() throws IOException {
     Map<String, byte[]> contents = new HashMap<>();
-    for (Path top : listed(Files.list(local))) {
-      if (COPIED.matcher("" + top.getFileName()).matches()) {
-        for (Path file : listed(Files.walk(top).filter(Files::isRegularFile))) {
-          contents.put(local.relativize(file).toString(), Files.readAllBytes(file));
+    try (Stream<Path> paths =
+        Files.find(local, 1, (top, _) -> COPIED.matcher("" + top.getFileName()).matches())) {
+      for (Path top : paths.toList()) {
+        try (Stream<Path> found =
+            Files.find(top, Integer.MAX_VALUE, (_, file) -> file.isRegularFile())) {
+          for (Path file : found.toList()) {
+            contents.put(local.relativize(file).toString(), Files.readAllBytes(file));
+          }
         }
       }
     }
     return contents;
-  }
-
-  private static List<Path> listed(Stream<Path> paths) {
-    try (paths) {
-      return paths.toList();
-    }
   }
 }

@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -40,7 +41,7 @@ final class TreeSwitch {
   final SortedMap<String, Change> changes = new TreeMap<>();
 
   /** By path, why it must not be changed. */
-  final SortedMap<String, String> obstacles = new TreeMap<>();
+  final NavigableMap<String, String> obstacles = new TreeMap<>();
 
   /** The changed paths whose working file is as the new tree has it, or is not checked out. */
   final Set<String> done = new TreeSet<>();

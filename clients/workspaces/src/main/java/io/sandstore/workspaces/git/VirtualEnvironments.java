@@ -128,7 +128,7 @@ public final class VirtualEnvironments {
   private static Pattern pattern(List<String> roots) {
     return Pattern.compile(
         roots.stream()
-            .sorted(Comparator.comparing(String::length).reversed())
+            .sorted(Comparator.comparingInt(String::length).reversed())
             .map(Pattern::quote)
             .collect(Collectors.joining("|", "(?<![\\w.-])(?:", ")(?![\\w.-])")));
   }

@@ -86,8 +86,10 @@ final class MergeResult {
         set(change, new KeepTheirs());
       } else if (action instanceof Write
           || (action instanceof TakeOurs && !isDirectory(change.getOurs()))) {
-        String reason = "a file would replace the source's %s: move or remove that first";
-        set(change, FileMerge.conflict(reason.formatted(top)));
+        set(
+            change,
+            FileMerge.conflict(
+                "a file would replace the source's %s: move or remove that first".formatted(top)));
       }
     }
   }

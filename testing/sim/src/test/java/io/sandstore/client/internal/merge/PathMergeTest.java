@@ -124,7 +124,7 @@ class PathMergeTest {
       String path = top + "/" + name;
       String value = step.substring(name.length() + 1);
       switch (step.charAt(name.length())) {
-        case '=' -> write(path, value.replaceAll(".", "$0\n").replace('0', '\0'));
+        case '=' -> write(path, value.replaceAll("[^\n]", "$0\n").replace('0', '\0'));
         case '/' -> client.mkdir(path, 0755);
         case '>' -> client.symlink(value, path);
         case '^' -> client.makeNode(path, FileStat.Type.FIFO, 0644, 0);
