@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.sandstore.client.Workspaces;
 import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.mount.AgentMachine.Started;
 import java.nio.file.Files;
@@ -117,7 +118,9 @@ class WorkspaceRunTest {
     machine.run("sandstore touch /workspaces/again/new --certs " + old);
     machine.run(77, "sandstore ls /repo --certs " + old);
 
-    machine.run("sandstore discard /workspaces/again"); // Leaves the user and its token.
+    try (var client = cluster.client()) {
+      new Workspaces(client).discard("/workspaces/again"); // Leaves the user and its token.
+    }
     assertThat(machine.run(0, "sandstore workspace list").err()).contains("discard again");
     String fresh = certificates(machine.run(create));
     machine.run(77, "sandstore ls /workspaces/again --certs " + old);
@@ -134,7 +137,10 @@ class WorkspaceRunTest {
 
   @Test
   void repeatedMergeCompletesTheCleanUp() throws Exception {
-    machine.run("sandstore workspace create /repo --name half; sandstore promote /workspaces/half");
+    machine.run("sandstore workspace create /repo --name half");
+    try (var client = cluster.client()) {
+      new Workspaces(client).promote("/workspaces/half"); // Leaves the user and its token.
+    }
     assertThat(machine.run("sandstore workspace merge half")).contains("already merged");
     assertThat(cluster.run("user", "list").out()).doesNotContain("workspace.half");
     assertThat(machine.stateFiles()).isEmpty();
@@ -174,7 +180,8 @@ class WorkspaceRunTest {
     String output = machine.run("echo edited >mine; " + merge + " --edited c mine");
     assertThat(machine.run("sandstore cat /shared/a /shared/b /shared/c /shared/deps"))
         .isEqualTo("owner\nagent\nedited\nagent");
-    machine.run(output.substring(output.indexOf("sandstore snapshot restore")));
+    assertThat(output).contains("sandstore undelete /workspaces/both --at ");
+    machine.run(output.replaceFirst("(?s).*(sandstore snapshot restore[^\n]*).*", "$1"));
     assertThat(cluster.run("cat", "/shared/b").out()).isEqualTo("owner\n");
   }
 
