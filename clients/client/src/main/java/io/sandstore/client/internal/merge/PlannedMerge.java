@@ -43,7 +43,7 @@ final class PlannedMerge implements Closeable {
   /** Plans without the resolutions of the merge by path, which may be for another version. */
   static PlannedMerge of(MergeRequest request, Repositories repositories) throws IOException {
     for (int attempt = 1; ; attempt++) {
-      MergeScope scope = new MergeScope(request.list(true));
+      MergeScope scope = new MergeScope(request.list(repositories.equals(Repositories.UNMERGED)));
       try {
         repositories.decide(request, scope);
         scope.requireNoneHidden();

@@ -27,13 +27,6 @@ public final class Promoter {
   /** What git ignores lands too, unless a caller asks for a plan. */
   private static final MergeOptions LAND_ALL = MergeOptions.DEFAULT.withLandIgnored(true);
 
-  /** For a plan that only lists the clone's changes. */
-  private static final Repositories UNMERGED =
-      (_, scope) ->
-          scope.listing().landing().stream()
-              .flatMap(change -> Repositories.gitDirectory(change.getPath()).stream())
-              .forEach(scope::skip);
-
   private final SandstoreClient client;
   private final Repositories repositories;
   private final ChangeListing.Limits limits;
@@ -85,7 +78,7 @@ public final class Promoter {
    *     level 11
    */
   public MergePlan ownChanges(String workspace, String source) throws IOException {
-    PlannedMerge planned = planned(workspace, source, LAND_ALL, UNMERGED);
+    PlannedMerge planned = planned(workspace, source, LAND_ALL, Repositories.UNMERGED);
     if (planned.listing.all().stream().filter(each -> each.getLanding() && !each.hasOurs()).count()
         > REMOVED_MAX) {
       throw new PosixException(
@@ -202,7 +195,7 @@ public final class Promoter {
     Optional<PlannedMerge> planned =
         version.isEmpty() || treeVersion(workspace, version).isPresent()
             ? Optional.empty()
-            : plannedIfSupported(workspace, source, UNMERGED);
+            : plannedIfSupported(workspace, source, Repositories.UNMERGED);
     if (planned.isEmpty()) {
       return sender.ifTreeVersion(version).send();
     }

@@ -28,6 +28,13 @@ public interface Repositories {
         }
       };
 
+  /** For a plan that only lists the changes of the clone, and counts those of its source. */
+  Repositories UNMERGED =
+      (_, scope) ->
+          scope.listing().landing().stream()
+              .flatMap(change -> gitDirectory(change.getPath()).stream())
+              .forEach(scope::skip);
+
   /**
    * Fills in the scope. Changes nothing in the cluster.
    *
