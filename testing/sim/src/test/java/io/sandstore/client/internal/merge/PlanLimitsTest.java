@@ -49,7 +49,8 @@ class PlanLimitsTest {
   }
 
   private List<String> listedPaths() throws IOException {
-    return ((PlanView) plan()).planned.listing.all().stream().map(CloneChange::getPath).toList();
+    return ((PlanView) promoter.ownChanges("/w", "/src"))
+        .planned.listing.all().stream().map(CloneChange::getPath).toList();
   }
 
   @Test
