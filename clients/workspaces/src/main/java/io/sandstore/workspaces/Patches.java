@@ -16,7 +16,6 @@ import io.sandstore.text.internal.VisibleText;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Errno;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;
@@ -37,20 +36,6 @@ public final class Patches {
   public Patches(PrintStream out, boolean escapes) {
     this.out = out;
     this.escapes = escapes;
-  }
-
-  /**
-   * Returns the patch of one entry, or a line that explains why it has none. It is escaped only if
-   * it is not UTF-8.
-   */
-  public static String text(SandstoreClient client, String before, String now, TreeDiff.Entry entry)
-      throws IOException {
-    ByteArrayOutputStream patch = new ByteArrayOutputStream();
-    new Patches(new PrintStream(patch, true, UTF_8), false)
-        .print(entry.path(), read(client, before, now, entry));
-    String text = patch.toString(UTF_8);
-    byte[] bytes = patch.toByteArray();
-    return Arrays.equals(text.getBytes(UTF_8), bytes) ? text : VisibleText.text(bytes);
   }
 
   /**

@@ -51,17 +51,12 @@ final class ConsoleSamples {
       POST /api/workspaces/create?path=/console/d&to=/console/w
       POST /api/files/upload?path=/console/w/new
       GET /api/workspaces/list?path=/console
-      GET /api/workspaces/review?path=/console/w
-      GET /api/workspaces/diff?path=/console/w
-      GET /api/workspaces/patch?path=/console/w&entry=new&kind=ADDED
       GET /api/workspaces/plan?path=/console/w&ignored=false
       GET /api/workspaces/changes?plan=1&offset=0
       GET /api/workspaces/ignored?plan=1&index=0
       GET /api/workspaces/contents?plan=1&entry=new
       GET /api/workspaces/editable?plan=1&entry=new
       POST /api/workspaces/resolve?plan=1&entry=new&choice=none
-      POST /api/workspaces/promote?path=/console/w&source=/console/d&merge=true
-      POST /api/workspaces/create?path=/console/d&to=/console/w
       POST /api/workspaces/discard?path=/console/w
       POST /api/workspaces/create?path=/console/d&to=/console/w&bytes=1GiB&files=100
       GET /api/workspaces/plan?path=/console/w

@@ -301,31 +301,6 @@ class ConsoleRoutesTest {
     assertThat(api.get("history/versions?path=/past/edited").size()).isZero();
   }
 
-  @Test
-  void promotionCoversOnlyTheReviewedVersion() throws Exception {
-    store.write("/team/main/code", "one\n");
-    api.post("workspaces/create?path=/team/main&to=/team/agent");
-    store.write("/team/agent/code", "two\ncafé\n".getBytes(ISO_8859_1));
-    assertThat(api.get("workspaces/list?path=/team").findValuesAsText("path"))
-        .containsExactly("/team/agent");
-    assertThat(api.get("workspaces/diff?path=/team/agent").findValuesAsText("kind"))
-        .containsExactly("CHANGED");
-    JsonNode patch = api.get("workspaces/patch?path=/team/agent&entry=code&kind=CHANGED");
-    assertThat(patch.get("text").asText()).contains("-one\n+two\n+caf<0xE9>\n");
-
-    String promote = "workspaces/promote?path=/team/agent&source=/team/main&version=";
-    JsonNode early = api.get("workspaces/review?path=/team/agent");
-    assertThat(early.get("sourceChanged").asBoolean()).isFalse();
-    store.write("/team/agent/unseen", "");
-    assertThat(api.error("POST", promote + early.get("version").asText())).isEqualTo("ESTALE");
-
-    store.write("/team/main/other", "");
-    JsonNode late = api.get("workspaces/review?path=/team/agent");
-    assertThat(late.get("sourceChanged").asBoolean()).isTrue();
-    api.post(promote + late.get("version").asText() + "&merge=true");
-    assertThat(store.names("/team/main")).containsExactly("code", "other", "unseen");
-  }
-
   private static String idOf(JsonNode plan) {
     return "&plan=" + plan.get("id").asText();
   }
@@ -458,9 +433,8 @@ class ConsoleRoutesTest {
     store.client.mkdirs("/draft/empty");
     api.post("workspaces/create?path=/draft/empty&to=/draft/work");
     store.fill("/draft/work", 201);
-    assertThat(api.get("workspaces/diff?path=/draft/work").get("more").asBoolean()).isTrue();
-    assertThat(api.get("workspaces/diff?path=/draft/work&after=f199").findValuesAsText("path"))
-        .containsExactly("f200");
+    assertThat(api.get("workspaces/list?path=/draft").findValuesAsText("path"))
+        .containsExactly("/draft/work");
     JsonNode plan = api.get("workspaces/plan?path=/draft/work");
     assertThat(plan.at("/changes/more").asBoolean()).isTrue();
     assertThat(api.get("workspaces/changes?offset=200" + idOf(plan)).findValuesAsText("path"))

@@ -141,7 +141,13 @@ final class FrontEnds implements AutoCloseable {
     on.put(Operation.SNAPSHOT, s -> post(s, "snapshots/create?name=" + s.other()));
     on.put(Operation.RESTORE, s -> post(s, "snapshots/restore?name=" + s.other()));
     on.put(Operation.CLONE, s -> post(s, "workspaces/create?to=" + s.other()));
-    on.put(Operation.PROMOTE, s -> post(s, "workspaces/promote?source=" + s.other()));
+    on.put(
+        Operation.PROMOTE,
+        s ->
+            console(
+                "POST",
+                "workspaces/merge?plan="
+                    + console("GET", "workspaces/plan?path=" + s.path()).get("id").asText()));
     on.put(Operation.DISCARD, s -> post(s, "workspaces/discard?"));
   }
 
