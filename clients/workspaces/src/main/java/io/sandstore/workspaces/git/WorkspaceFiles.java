@@ -1,7 +1,5 @@
 package io.sandstore.workspaces.git;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sandstore.client.internal.merge.ChangeListing;
 import io.sandstore.client.internal.merge.MergeScope;
 import io.sandstore.client.internal.merge.PathOutcome;
@@ -17,7 +15,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Sorts what a workspace has changed in one repository. Paths are relative to that repository. Not
@@ -151,9 +148,7 @@ final class WorkspaceFiles {
           Optional<String> top = topmostIgnored(path);
           if (top.equals(Optional.of(path))) {
             tops.put(path, directory);
-          } else if (top.isEmpty()
-              && own.containsKey(path)
-              && hasFile(requireNonNull(own.get(path)))) {
+          } else if (top.isEmpty() && own.containsKey(path)) {
             scope.decide(absolute(path), new PathOutcome.KeepTheirs());
           }
         });
@@ -164,11 +159,6 @@ final class WorkspaceFiles {
     } else {
       changes.drop(absolute(tops.keySet()), IGNORED);
     }
-  }
-
-  private static boolean hasFile(CloneChange change) {
-    return Stream.of(change.getBase(), change.getOurs(), change.getTheirs())
-        .anyMatch(file -> file.hasAttributes() && !ChangeListing.isDirectory(file));
   }
 
   private Set<String> absolute(Set<String> paths) {

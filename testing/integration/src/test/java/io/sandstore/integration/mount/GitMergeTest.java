@@ -142,12 +142,12 @@ class GitMergeTest {
   void uncommittedWorkIsALastLabelledCommit() throws Exception {
     project.start(
         "init",
-        "edit a 1 one; echo 1 >kept; echo 1 >gone; commit first; rm gone b; edit a 2 two; echo 1 >new; ln -s a link");
+        "edit a 1 one; echo 1 >kept; echo 1 >gone; commit first; rm gone b; edit a 2 two; echo 1 >new; ln -s a link; mkdir -p empty/too");
     MergePlan plan = project.plan();
     assertThat(plan.branches().getFirst().subjects())
         .containsExactly("Uncommitted work of workspace fix", "first");
     project.mergeCleanly();
-    assertThat(project.sh("git ls-files; git rev-parse HEAD workspace/fix | uniq").lines())
+    assertThat(project.sh("ls; git rev-parse HEAD workspace/fix | uniq").lines())
         .containsExactly("a", "kept", "link", "new", plan.branches().getFirst().commit());
   }
 

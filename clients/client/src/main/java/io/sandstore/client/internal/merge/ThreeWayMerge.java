@@ -209,7 +209,11 @@ final class ThreeWayMerge {
         }
         entry.action = new Remove();
       } else if (entry.action instanceof Remove) {
-        entry.action = DirectoryMerge.mergeExistence(entry.all, occupied.contains(entry.path()));
+        boolean needed = occupied.contains(entry.path());
+        // Git adds a directory only for its files.
+        if (needed || isDirectory(entry.all.theirs()) || !scope.decided.containsKey(entry.path())) {
+          entry.action = DirectoryMerge.mergeExistence(entry.all, needed);
+        }
       }
       if (!(entry.action instanceof Remove)) {
         occupied.addAll(ancestors);
