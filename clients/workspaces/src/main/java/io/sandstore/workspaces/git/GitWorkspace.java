@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -187,13 +188,18 @@ public final class GitWorkspace {
     OwnedWriter writer = new OwnedWriter(workspace, 0755);
     Map<String, TreeSwitch.Change> pending = new TreeMap<>(change.changes);
     pending.keySet().removeAll(change.done);
+    NavigableSet<String> emptied = new TreeSet<>();
     for (Map.Entry<String, TreeSwitch.Change> each : pending.entrySet()) {
       if (each.getValue().before().filter(GitEntry::isSubmodule).isPresent()) {
-        writer.prune(each.getKey());
+        emptied.add(each.getKey());
       } else if (each.getValue().after().filter(entry -> !entry.isSubmodule()).isEmpty()) {
         writer.unlink(each.getKey());
-        writer.prune(ClusterPaths.parent(each.getKey()));
+        emptied.add(ClusterPaths.parent(each.getKey()));
       }
+    }
+    writer.finish();
+    for (String directory : emptied.descendingSet()) {
+      writer.prune(directory);
     }
     for (Map.Entry<String, TreeSwitch.Change> each : pending.entrySet()) {
       String path = each.getKey();

@@ -160,6 +160,7 @@ final class MirrorUpload {
         throw mirror.changed();
       }
     }
+    writer.finish();
   }
 
   /**

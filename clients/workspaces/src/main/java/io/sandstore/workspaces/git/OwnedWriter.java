@@ -34,7 +34,7 @@ final class OwnedWriter {
   private final FileStat top;
   private final int permissions;
   private final Map<String, SandDirectory> directories = new HashMap<>();
-  private final OrderedTasks<Long> running;
+  private final OrderedTasks<Object> running;
 
   OwnedWriter(ClusterTree tree) throws IOException {
     this(tree, 0);
@@ -92,7 +92,7 @@ final class OwnedWriter {
 
   /** Starts to write a file. */
   void start(AtomicFile file, AtomicFile.Content content) throws IOException {
-    running.add(() -> file.write(content).inode());
+    running.add(() -> file.write(content));
   }
 
   /** Waits for the files that were started. */
@@ -119,9 +119,10 @@ final class OwnedWriter {
             NewEntry.symlink(name(path), target).with(owner).with(new Existing.Update(null, 0)));
   }
 
+  /** Starts to remove a file, if it exists. */
   void unlink(String path) throws IOException {
     EntryName at = name(path);
-    Attempts.run(() -> at.directory().unlink(at.path()), Errno.ENOENT);
+    running.add(() -> Attempts.run(() -> at.directory().unlink(at.path()), Errno.ENOENT));
   }
 
   /** Removes a directory, and then those above it, while they are empty. */
