@@ -14,9 +14,9 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -188,7 +188,7 @@ public final class GitWorkspace {
     OwnedWriter writer = new OwnedWriter(workspace, 0755);
     Map<String, TreeSwitch.Change> pending = new TreeMap<>(change.changes);
     pending.keySet().removeAll(change.done);
-    NavigableSet<String> emptied = new TreeSet<>();
+    Set<String> emptied = new HashSet<>();
     for (Map.Entry<String, TreeSwitch.Change> each : pending.entrySet()) {
       if (each.getValue().before().filter(GitEntry::isSubmodule).isPresent()) {
         emptied.add(each.getKey());
@@ -198,9 +198,7 @@ public final class GitWorkspace {
       }
     }
     writer.finish();
-    for (String directory : emptied.descendingSet()) {
-      writer.prune(directory);
-    }
+    writer.prune(emptied);
     for (Map.Entry<String, TreeSwitch.Change> each : pending.entrySet()) {
       String path = each.getKey();
       GitEntry entry = each.getValue().after().orElse(null);

@@ -18,9 +18,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.TreeSet;
 
 /**
  * Writes below one directory of the cluster without following symbolic links. New entries get that
@@ -125,14 +128,17 @@ final class OwnedWriter {
     running.add(() -> Attempts.run(() -> at.directory().unlink(at.path()), Errno.ENOENT));
   }
 
-  /** Removes a directory, and then those above it, while they are empty. */
-  void prune(String directory) throws IOException {
-    for (String path = directory; !path.isEmpty(); path = ClusterPaths.parent(path)) {
+  /** Removes those of some directories, and of the ones above them, that are empty. */
+  void prune(Collection<String> emptied) throws IOException {
+    NavigableSet<String> pending = new TreeSet<>(emptied);
+    for (String path = pending.pollLast();
+        path != null && !path.isEmpty();
+        path = pending.pollLast()) {
       EntryName at = name(path);
-      if (!Attempts.run(() -> at.directory().rmdir(at.path()), Errno.ENOTEMPTY, Errno.ENOENT)) {
-        return;
+      if (Attempts.run(() -> at.directory().rmdir(at.path()), Errno.ENOTEMPTY, Errno.ENOENT)) {
+        directories.remove(path);
+        pending.add(ClusterPaths.parent(path));
       }
-      directories.remove(path);
     }
   }
 }
