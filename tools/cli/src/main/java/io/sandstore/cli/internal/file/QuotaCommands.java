@@ -48,7 +48,7 @@ public final class QuotaCommands {
         description = "limit on the number of files and directories, or 'none'")
     @Nullable String files;
 
-    boolean isGiven() {
+    public boolean isGiven() {
       return bytes != null || files != null;
     }
 

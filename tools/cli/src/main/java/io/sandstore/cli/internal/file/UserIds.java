@@ -11,8 +11,8 @@ import java.util.Locale;
 import java.util.Optional;
 
 /** The uid and gid of a user that is given by name, or as {@code UID[:GID]}. */
-record UserIds(int uid, int gid) {
-  static UserIds parse(SandstoreClient client, String text) throws IOException {
+public record UserIds(int uid, int gid) {
+  public static UserIds parse(SandstoreClient client, String text) throws IOException {
     if (text.matches("\\d+(:\\d+)?")) {
       String[] ids = text.split(":", -1);
       return new UserIds(id(ids[0]), id(ids[ids.length - 1]));

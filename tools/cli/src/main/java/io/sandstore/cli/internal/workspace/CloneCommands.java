@@ -1,11 +1,12 @@
-package io.sandstore.cli.internal.file;
+package io.sandstore.cli.internal.workspace;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.file.QuotaCommands;
+import io.sandstore.cli.internal.file.UserIds;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.StandardOutput;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
-import io.sandstore.cli.internal.workspace.LocalWorkspace;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
@@ -33,8 +34,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The commands that create, compare, promote and discard clones. */
-public final class WorkspaceCommands {
-  private WorkspaceCommands() {}
+public final class CloneCommands {
+  private CloneCommands() {}
 
   @Command(
       description = {
