@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -18,6 +19,17 @@ class JavaApiTest {
 
   private static final Path DOCUMENTED =
       Path.of("src/test/resources/compatibility/documented-types.txt");
+
+  /** The breaks that have an upgrade step in the changelog. A release empties this list. */
+  private static final List<String> ANNOUNCED =
+      Stream.of(
+              " PERMITTED_SUBTYPES_CHANGED",
+              "#ours() METHOD_REMOVED",
+              "#theirs() METHOD_REMOVED",
+              "$Ours CLASS_REMOVED",
+              "$Theirs CLASS_REMOVED")
+          .map("io.sandstore.client.Resolution"::concat)
+          .toList();
 
   private static final Set<String> NAMED_IN_SAMPLE =
       Set.of(
@@ -56,7 +68,7 @@ class JavaApiTest {
             .collect(toSet());
     assertThat(ApiDiff.breaks(named, Release.PREVIOUS.jar(named), today))
         .as("changes that break programs which follow the docs of %s", Release.PREVIOUS)
-        .isEmpty();
+        .containsExactlyInAnyOrderElementsOf(ANNOUNCED);
   }
 
   @Test
