@@ -111,7 +111,7 @@ final class Checkout {
     Set<String> candidates = new TreeSet<>(Set.of(name));
     paths.forEach(
         path -> ClusterPaths.ancestors(path).forEach(above -> candidates.add(above + "/" + name)));
-    Map<String, FileStat> found = files.findAll(candidates);
+    Map<String, FileStat> found = files.findRare(candidates);
     found.values().removeIf(file -> !file.isFile() || file.size() > RULES_BYTES_MAX);
     return found;
   }

@@ -1,5 +1,7 @@
 package io.sandstore.workspaces.git;
 
+import io.sandstore.client.BatchItem;
+import io.sandstore.client.BatchReader;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -19,8 +21,10 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -57,6 +61,21 @@ record ClusterTree(SandstoreClient client, String top) {
     }
     lookups.finish();
     return found;
+  }
+
+  /** Like {@link #findAll}, with few requests if few paths exist. Leaves out dangling links. */
+  Map<String, FileStat> findRare(Collection<String> paths) throws IOException {
+    List<String> present = new ArrayList<>();
+    List<BatchItem> items = paths.stream().map(this::absolute).map(BatchItem::of).toList();
+    try (BatchReader reader = new BatchReader(client, items)) {
+      for (String path : paths) {
+        Errno error = reader.next().error().map(PosixException::errno).orElse(Errno.OK);
+        if (error != Errno.ENOENT && error != Errno.ENOTDIR) {
+          present.add(path);
+        }
+      }
+    }
+    return findAll(present);
   }
 
   /** Returns the regular files at or below an entry, without following a symbolic link. */

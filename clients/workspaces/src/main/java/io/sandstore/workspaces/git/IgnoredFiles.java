@@ -80,7 +80,7 @@ public final class IgnoredFiles implements Closeable {
         probes.add(ClusterPaths.join(directory, Repositories.DOT_GIT));
       }
     }
-    for (String git : tree.findAll(probes).keySet()) {
+    for (String git : tree.findRare(probes).keySet()) {
       String root = ClusterPaths.parent(git);
       // Nothing is ignored in a repository that git or the caller cannot read.
       Attempts.get(() -> open(root), Errno.EINVAL, Errno.EACCES)

@@ -56,7 +56,7 @@ public final class VirtualEnvironments {
       }
     }
     this.workspace
-        .findAll(candidates)
+        .findRare(candidates)
         .keySet()
         .forEach(file -> directories.add(ClusterPaths.parent(file)));
   }
