@@ -126,7 +126,9 @@ final class RepositoryMerge {
     }
     WorkspaceFiles files = new WorkspaceFiles(scope, root, workspace, context.roots);
     Map<String, CloneChange> uncommitted = files.toCommit();
-    addCommittedAndDeleted(uncommitted);
+    if (hasChangedGit) {
+      addCommittedAndDeleted(uncommitted);
+    }
     LastCommit last = LastCommit.of(workspace, name, uncommitted, planNested(files.nested));
     Optional<String> received = branches.receive(last.id());
     branches.describe(root).forEach(scope::add);
@@ -161,26 +163,23 @@ final class RepositoryMerge {
     }
   }
 
-  /** Such a file is neither in the workspace nor in its start, so the listing lacks it. */
+  /**
+   * Finds the files that the agent has committed or pulled, and then deleted. They are neither in
+   * the workspace nor in its start, so the listing lacks them. A deletion that only the source has
+   * not committed is none of them.
+   */
   private void addCommittedAndDeleted(Map<String, CloneChange> uncommitted) throws IOException {
-    Map<String, String> added = new HashMap<>();
+    Map<String, String> tracked = new HashMap<>();
     for (String path :
-        workspace.git.fields(
-            "diff-tree",
-            "-r",
-            "-z",
-            "--name-only",
-            "--diff-filter=A",
-            source.headOrEmpty(),
-            workspace.headOrEmpty())) {
-      CloneChange listed = listing.find(absolute(path));
-      if (listed == null || !listed.getOursChanged()) {
-        added.put(absolute(path), path);
-      }
+        workspace.git.fields("ls-tree", "-r", "-z", "--name-only", workspace.headOrEmpty())) {
+      tracked.put(absolute(path), path);
     }
-    for (CloneChange found : listing.lookUp(added.keySet()).values()) {
-      if (!found.hasOurs() && !found.hasBase()) {
-        uncommitted.put(requireNonNull(added.get(found.getPath())), found);
+    for (CloneChange found : listing.lookUp(tracked.keySet()).values()) {
+      String path = requireNonNull(tracked.get(found.getPath()));
+      if (!found.hasOurs()
+          && !found.hasBase()
+          && (found.hasTheirs() || source.index.at(path).isEmpty())) {
+        uncommitted.put(path, found);
       }
     }
   }

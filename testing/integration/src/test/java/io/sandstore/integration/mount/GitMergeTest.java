@@ -152,6 +152,16 @@ class GitMergeTest {
   }
 
   @Test
+  void deletionOfAPulledFileLandsAndTheOwnersOwnDoesNot() throws Exception {
+    project.start("init; rm b", "");
+    project.sh("echo 1 >pulled; git add pulled; git commit -qm add");
+    project.agent("git pull -q \"$SRC\" main; rm pulled");
+    project.merge(project.plan());
+    assertThat(project.sh("git status --porcelain; git ls-files").lines())
+        .containsExactly(" D b", "a", "b");
+  }
+
+  @Test
   void ownersUncommittedEditsStayOrStopTheMerge() throws Exception {
     project.start(
         "init; echo c >c; commit; edit b 1 mine; echo draft >inherited",
