@@ -114,6 +114,10 @@ class GitMergeTest {
 
     MergePlan plan = project.plan();
     List<String> paths = conflicts.lines().skip(1).toList();
+    if (conflicts.equals("/")) {
+      assertThat(plan.conflicts()).as("git has given up without a result").isNotEmpty();
+      return;
+    }
     assertThat(GitProject.conflicts(plan).keySet()).containsExactlyInAnyOrderElementsOf(paths);
     Map<String, Resolution> resolutions = new HashMap<>();
     paths.forEach(
