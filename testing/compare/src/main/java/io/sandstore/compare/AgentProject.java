@@ -68,7 +68,7 @@ final class AgentProject {
     write(top.resolve("src"), sources);
     write(top.resolve("deps"), dependencies);
     Files.writeString(top.resolve(".gitignore"), "/deps/\n");
-    String git = "git -c user.name=agent -c user.email=agent@example.invalid ";
+    String git = "git -c gc.auto=0 -c user.name=agent -c user.email=agent@example.invalid ";
     for (String arguments : List.of("init -q", "add .", "commit -qm start", "gc -q")) {
       commands.run(top, (Object[]) (git + arguments).split(" "));
     }
