@@ -43,11 +43,18 @@ record FileOpener(LeasePolicy policy, Semaphore readAheadPermits, OpenFileTable 
       boolean lease = !flags.contains(OpenFlag.O_AS_OPENED);
       return openWithContents(metadata, location, flags, lease, List.of(), _ -> {});
     }
-    return openFiles.open(
-        metadata,
-        name,
-        flags,
-        () -> checkType(name, flags, lookupOrCreate(metadata, location, flags, mode)));
+    WriteBackCache writeBack = flags.contains(OpenFlag.O_CREAT) ? metadata.writeBack() : null;
+    long losses = writeBack == null ? 0 : writeBack.journal().losses();
+    SandFile file =
+        openFiles.open(
+            metadata,
+            name,
+            flags,
+            () -> checkType(name, flags, lookupOrCreate(metadata, location, flags, mode)));
+    if (writeBack != null && !writeBack.defersAll()) {
+      file.writer.watchLossesAfter(losses);
+    }
+    return file;
   }
 
   SandFile open(MetadataClient metadata, long inode, Set<OpenFlag> flags) throws IOException {
@@ -72,7 +79,7 @@ record FileOpener(LeasePolicy policy, Semaphore readAheadPermits, OpenFileTable 
               return checkType(name, flags, stat);
             });
     if (writeBack != null) {
-      file.writer.truncatedAfter(losses);
+      file.writer.watchLossesAfter(losses);
     }
     return file;
   }

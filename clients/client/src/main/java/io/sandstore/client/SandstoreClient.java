@@ -27,6 +27,7 @@ import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.transport.ClusterRecord;
 import io.sandstore.client.internal.transport.ClusterWatch;
 import io.sandstore.client.internal.transport.DoorSign;
+import io.sandstore.client.internal.writeback.Deferral;
 import io.sandstore.client.internal.writeback.Journal;
 import io.sandstore.client.internal.writeback.JournalSender;
 import io.sandstore.client.internal.writeback.JournalStore;
@@ -780,8 +781,8 @@ public final class SandstoreClient implements Closeable {
     return metadata;
   }
 
-  WriteBackCache enableWriteBack(WriteBack.Storage storage, Consumer<String> warnings)
-      throws IOException {
+  WriteBackCache enableWriteBack(
+      Deferral deferral, WriteBack.Storage storage, Consumer<String> warnings) throws IOException {
     if (!cache.isEnabled() || writeBack.get() != null) {
       throw new IllegalStateException(
           "write-back needs an inode cache, and can be enabled only once");
@@ -789,12 +790,14 @@ public final class SandstoreClient implements Closeable {
     Journal journal =
         new Journal(
             host,
-            new JournalSender(host, cluster, config.inlineBytes()),
+            deferral,
+            new JournalSender(host, cluster, config.inlineBytes(), deferral),
             new JournalStore(storage.disk(), host.random(), warnings),
             storage.memory(),
             caller -> metadata.as(caller, 0),
-            lockKeeper::breakLocks);
-    journal.load(session.numbers());
+            lockKeeper::breakLocks,
+            fences::fail);
+    journal.load(session.numbers(), metadata);
     WriteBackCache changes = new WriteBackCache(host, cluster, session, cache, metadata, journal);
     cache.setOwner(changes);
     writeBack.set(changes);

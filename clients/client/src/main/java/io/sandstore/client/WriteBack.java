@@ -1,5 +1,6 @@
 package io.sandstore.client;
 
+import io.sandstore.client.internal.writeback.Deferral;
 import io.sandstore.client.internal.writeback.LossRecord;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Disk;
@@ -98,7 +99,7 @@ public final class WriteBack {
    */
   public static WriteBack enable(SandstoreClient client, Storage storage, Consumer<String> warnings)
       throws IOException {
-    return new WriteBack(client.enableWriteBack(storage, warnings));
+    return new WriteBack(client.enableWriteBack(Deferral.ALL, storage, warnings));
   }
 
   /**

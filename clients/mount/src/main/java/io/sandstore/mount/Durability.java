@@ -1,33 +1,69 @@
 package io.sandstore.mount;
 
+import io.sandstore.client.DeferredCreates;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Failures;
 import io.sandstore.mount.internal.files.OpenFile;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Makes completed operations durable. Without write-back they already are. */
+/** Makes the operations durable that have completed before their commit. */
 final class Durability {
+
+  /** Selects the operations that may complete before their commit. */
+  sealed interface Mode {}
+
+  /** None. */
+  record Synchronous() implements Mode {}
+
+  /** Those of a new file, until it is closed. See {@link DeferredCreates#enable}. */
+  record NewFiles(ByteBuffer memory) implements Mode {}
+
+  /** Most. */
+  record WrittenBack(WriteBack.Storage storage) implements Mode {}
 
   private static final Logger LOG = LoggerFactory.getLogger(Durability.class);
 
   private final @Nullable WriteBack writeBack;
+  private final @Nullable DeferredCreates creates;
   private final Map<Long, WriteBack.Descriptor> directories = new ConcurrentHashMap<>();
 
-  /**
-   * @param storage null for a mount without write-back
-   */
-  Durability(SandstoreClient client, WriteBack.@Nullable Storage storage) throws IOException {
-    writeBack = storage == null ? null : WriteBack.enable(client, storage, LOG::warn);
+  Durability(SandstoreClient client, Mode mode) throws IOException {
+    writeBack =
+        mode instanceof WrittenBack(WriteBack.Storage storage)
+            ? WriteBack.enable(client, storage, LOG::warn)
+            : null;
+    creates =
+        mode instanceof NewFiles(ByteBuffer memory)
+            ? DeferredCreates.enable(client, memory, LOG::warn)
+            : null;
   }
 
   boolean writesBack() {
     return writeBack != null;
+  }
+
+  Optional<DeferredCreates> creates() {
+    return Optional.ofNullable(creates);
+  }
+
+  /** See {@link DeferredCreates#isUnfinished}. */
+  boolean isUnfinished(long inode) {
+    return creates != null && creates.isUnfinished(inode);
+  }
+
+  /** Commits the new files that are still open. */
+  void commitNewFiles() throws IOException {
+    if (creates != null) {
+      creates.commit();
+    }
   }
 
   /** Commits the pending operations, and reports the losses that concern a flushed file. */
@@ -35,6 +71,7 @@ final class Durability {
     if (writeBack != null) {
       file.file().fsync();
     }
+    commitNewFiles();
   }
 
   void openDirectory(SandstoreClient caller, long inode, long handle) {
@@ -48,6 +85,7 @@ final class Durability {
     if (writeBack != null) {
       directories.getOrDefault(handle, writeBack.openDirectory(caller, inode)).sync();
     }
+    commitNewFiles();
   }
 
   void closeDirectory(long handle) {
@@ -59,8 +97,11 @@ final class Durability {
       if (writeBack != null) {
         writeBack.close();
       }
+      if (creates != null) {
+        creates.close();
+      }
     } catch (IOException e) {
-      LOG.warn("cannot complete write-back: {}", Failures.describe(e));
+      LOG.warn("cannot commit the pending operations: {}", Failures.describe(e));
     }
   }
 }

@@ -42,6 +42,9 @@ final class FileOperations {
   /** With write-back, the copy of a file up to this size shares no blocks. */
   private static final int LOCAL_COPY_BYTES_MAX = 128 << 10;
 
+  /** Nor does a new file's copy up to this size, whose bytes fit into the commit of its create. */
+  private static final int INLINE_COPY_BYTES_MAX = 32 << 10;
+
   /** Requests that start with a handle. */
   private static final Set<Integer> ON_DESCRIPTOR =
       Set.of(
@@ -73,10 +76,11 @@ final class FileOperations {
     this.durability = durability;
     this.cachesWriters = cachesWriters;
     this.files = new OpenFiles(new PageUsers());
-    this.fences = new ProcessFences(client);
+    this.fences = new ProcessFences(client, durability.creates());
     this.memory = new SharedMemory(callers, kernel.inodes(), files);
-
-    this.unflushed = new UnflushedWrites(files, kernel.inodes(), durability.writesBack());
+    this.unflushed =
+        new UnflushedWrites(
+            files, kernel.inodes(), durability.writesBack(), durability::isUnfinished);
     this.locks = new LockOperations(client, files, fences, memory, kernel.pages(), unflushed);
     client.failHandlesTogether();
   }
@@ -144,6 +148,10 @@ final class FileOperations {
     files.get(handle).file().checkLocks();
   }
 
+  OpenFile get(long handle) throws IOException {
+    return files.get(handle);
+  }
+
   boolean hasFailedDescriptors(long inode) {
     return files.of(inode).stream().anyMatch(OpenFile::hasFailed);
   }
@@ -182,6 +190,7 @@ final class FileOperations {
         memory.checkWrite(file.inode());
         files.sync(file);
         durability.sync(file);
+        fences.creators().check(request);
         yield Replies.NOTHING;
       }
       case Fuse.RELEASE -> {
@@ -238,7 +247,7 @@ final class FileOperations {
         client.inode(request.node()).setattr(AttributeChange.NONE, 0);
       }
     }
-    long handle = opened(file, request);
+    long handle = files.add(opened(file, request));
     if (truncates) {
       kernel.pages().truncated(file.inode(), 0);
     }
@@ -255,7 +264,7 @@ final class FileOperations {
     return Replies.opened(handle, Fuse.FOPEN_KEEP_CACHE);
   }
 
-  private long opened(SandFile file, FuseRequest request) throws IOException {
+  private OpenFile opened(SandFile file, FuseRequest request) throws IOException {
     if (request.isResent()) {
       files.closeOpenedBy(request.name());
     }
@@ -263,7 +272,7 @@ final class FileOperations {
     kernel.inodes().cacheSmallReads(file);
     OpenFile open = new OpenFile(file, callers.of(request), this::openAgain);
     open.setProcess(fences.processOf(request));
-    return files.add(open);
+    return open;
   }
 
   private SandFile openAgain(SandFile file, boolean append) throws IOException {
@@ -299,7 +308,11 @@ final class FileOperations {
     }
     SandDirectory directory = callers.of(request).directory(request.node());
     try {
-      SandFile file = directory.open(name, how, mode & 07777);
+      OpenFile file =
+          fences
+              .creators()
+              .create(
+                  request, name, () -> opened(directory.open(name, how, mode & 07777), request));
       memory.named(request.node(), name, file.inode());
       return created(file, request);
     } catch (PosixException e) {
@@ -310,11 +323,12 @@ final class FileOperations {
   private ByteBuffer createUnnamed(FuseRequest request) throws IOException {
     int mode = request.skip(4).nextInt();
     SandDirectory directory = callers.of(request).directory(request.node());
-    return created(directory.createUnnamed(mode & 07777), request);
+    return created(opened(directory.createUnnamed(mode & 07777), request), request);
   }
 
-  private ByteBuffer created(SandFile file, FuseRequest request) throws IOException {
-    long handle = opened(file, request);
+  private ByteBuffer created(OpenFile open, FuseRequest request) {
+    long handle = files.add(open);
+    SandFile file = open.file();
     Replies.Attributes attributes = kernel.attributes(file.statWhenOpened(), 0);
     if (attributes.stat().uid() == request.uid()) {
       unflushed.created(callers.of(request), file.statWhenOpened());
@@ -454,11 +468,15 @@ final class FileOperations {
     OpenFile file = files.get(request.nextLong());
     long process = request.skip(8).nextLong();
     try {
-      if (file.needsFlush()) {
+      if (file.needsFlush() || durability.isUnfinished(file.inode())) {
         file.flush();
+      }
+      if (file.file().isWritable()) { // A reader need not wait for the files of others.
+        durability.commitNewFiles();
       }
       file.tellLoss(false);
     } finally {
+      fences.creators().closedBy(fences.processOf(request), file);
       locks.descriptorClosed(file, process);
     }
     return Replies.NOTHING;
@@ -507,8 +525,9 @@ final class FileOperations {
     long toOffset = request.nextOffset();
     long length = request.nextOffset();
     files.settle(from.inode(), null);
-    if (durability.writesBack()
-        && kernel.inodes().stat(from.inode()).stat().size() <= LOCAL_COPY_BYTES_MAX) {
+    int localMax = durability.writesBack() ? LOCAL_COPY_BYTES_MAX : INLINE_COPY_BYTES_MAX;
+    if ((durability.writesBack() || durability.isUnfinished(to.inode()))
+        && kernel.inodes().stat(from.inode()).stat().size() <= localMax) {
       // The kernel then reads and writes the bytes, which waits for no commit.
       throw new KernelException(KernelException.EOPNOTSUPP, "small files are copied locally");
     }

@@ -26,6 +26,7 @@ final class FuseKernel {
   static final long MS_RDONLY = 1;
   static final long MS_NOSUID = 2;
   static final long MS_NODEV = 4;
+  static final long MS_DIRSYNC = 128;
   static final int MNT_FORCE = 1;
   static final int MNT_DETACH = 2;
   static final int UMOUNT_NOFOLLOW = 8;

@@ -17,7 +17,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntConsumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,8 +31,10 @@ public final class FuseMount implements Closeable {
    * @param allowOther others than the user who mounts may use it
    * @param readOnly nothing may be changed
    * @param cache files that are open for writing use the page cache too
+   * @param dirSync a create waits for its commit, like every other change of a directory
    */
-  public record Options(String source, boolean allowOther, boolean readOnly, boolean cache) {}
+  public record Options(
+      String source, boolean allowOther, boolean readOnly, boolean cache, boolean dirSync) {}
 
   private static final Logger LOG = LoggerFactory.getLogger(FuseMount.class);
 
@@ -129,55 +130,15 @@ public final class FuseMount implements Closeable {
   }
 
   /**
-   * Mounts a cluster from this process alone: with it the mount ends. Returns when the cluster
+   * Mounts a cluster, or continues a mount whose process has ended. Returns when the cluster
    * answers; requests are served until it is unmounted.
    *
    * @param client is the caller's to close, after {@link #awaitEnd}
+   * @param journal present if the mount writes back; see {@link WriteBack.Storage#disk}
+   * @param hidePrivileges the kernel sees no setuid and setgid bits, capabilities or device numbers
+   * @param kept the state of a supervised mount, whose {@link Kept#handover} the client must use
    * @throws UnsupportedOperationException on a system without FUSE's protocol of Linux
    * @throws IOException if the kernel refuses it, or the cluster does not answer
-   */
-  public static FuseMount mount(SandstoreClient client, MountPoint point, Options options)
-      throws IOException {
-    return mount(client, point, options, false);
-  }
-
-  /**
-   * As above.
-   *
-   * @param writeBack operations may complete before they are durable; see {@link WriteBack}
-   */
-  public static FuseMount mount(
-      SandstoreClient client, MountPoint point, Options options, boolean writeBack)
-      throws IOException {
-    return mount(client, point, options, writeBack, false);
-  }
-
-  /**
-   * As above.
-   *
-   * @param hidePrivileges the kernel sees no setuid and setgid bits, capabilities or device numbers
-   */
-  public static FuseMount mount(
-      SandstoreClient client,
-      MountPoint point,
-      Options options,
-      boolean writeBack,
-      boolean hidePrivileges)
-      throws IOException {
-    return mountAlone(
-        client,
-        point,
-        options,
-        writeBack ? WriteBack.Storage.of(Optional.empty()) : null,
-        hidePrivileges,
-        Owners.UNMAPPED,
-        NodeIds.ROOT);
-  }
-
-  /**
-   * As the other methods, with write-back if there is a directory for its journal.
-   *
-   * @param journal see {@link WriteBack.Storage#disk}
    */
   public static FuseMount mount(
       SandstoreClient client,
@@ -187,15 +148,22 @@ public final class FuseMount implements Closeable {
       boolean hidePrivileges,
       Optional<Kept> kept)
       throws IOException {
-    WriteBack.Storage writeBack =
-        journal.isEmpty()
-            ? null
-            : kept.map(state -> state.writeBack(journal))
-                .orElseGet(() -> WriteBack.Storage.of(journal));
+    Durability.Mode mode = mode(options, journal, kept);
     return kept.isPresent()
-        ? mountSupervised(client, point, options, writeBack, hidePrivileges, kept.get())
-        : mountAlone(
-            client, point, options, writeBack, hidePrivileges, Owners.UNMAPPED, NodeIds.ROOT);
+        ? mountSupervised(client, point, options, mode, hidePrivileges, kept.get())
+        : mountAlone(client, point, options, mode, hidePrivileges, Owners.UNMAPPED, NodeIds.ROOT);
+  }
+
+  private static Durability.Mode mode(
+      Options options, Optional<Disk> journal, Optional<Kept> kept) {
+    if (journal.isEmpty() && (options.dirSync || options.readOnly)) {
+      return new Durability.Synchronous();
+    }
+    WriteBack.Storage storage =
+        kept.map(state -> state.writeBack(journal)).orElseGet(() -> WriteBack.Storage.of(journal));
+    return journal.isEmpty()
+        ? new Durability.NewFiles(storage.memory())
+        : new Durability.WrittenBack(storage);
   }
 
   /**
@@ -222,16 +190,15 @@ public final class FuseMount implements Closeable {
             client.effectiveIdentity(),
             (Integer) Files.getAttribute(self, "unix:uid"),
             (Integer) Files.getAttribute(self, "unix:gid"));
-    WriteBack.Storage writeBack = journal.isEmpty() ? null : WriteBack.Storage.of(journal);
-    return mountAlone(
-        client, point, options, writeBack, false, owners, client.stat(directory).inode());
+    Durability.Mode mode = mode(options, journal, Optional.empty());
+    return mountAlone(client, point, options, mode, false, owners, client.stat(directory).inode());
   }
 
   private static FuseMount mountAlone(
       SandstoreClient client,
       MountPoint point,
       Options options,
-      WriteBack.@Nullable Storage writeBack,
+      Durability.Mode mode,
       boolean hidePrivileges,
       Owners owners,
       long root)
@@ -253,68 +220,24 @@ public final class FuseMount implements Closeable {
             hidePrivileges,
             owners,
             new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
-            writeBack);
+            mode);
     Requests operations =
         Requests.start(
             client,
             0,
             _ -> {},
             (connected, ids) -> factory.create(connected, new NodeIds(ids.generation(), root)));
-    FuseSession session = new FuseSession(kernel, fd, initFlags(writeBack != null), operations);
+    FuseSession session = new FuseSession(kernel, fd, initFlags(mode), operations);
     session.start();
     point.raiseReadAhead();
     return new FuseMount(point, operations, session);
-  }
-
-  /**
-   * Mounts a cluster, or goes on with a mount whose process was ended by force.
-   *
-   * @param client of what is kept ({@link Kept#handover}); otherwise as above
-   * @throws IOException as above; if the kernel cannot change the process of a mount
-   */
-  public static FuseMount mount(
-      SandstoreClient client, MountPoint point, Options options, Kept kept) throws IOException {
-    return mount(client, point, options, false, kept);
-  }
-
-  /**
-   * As above.
-   *
-   * @param writeBack operations may complete before they are durable; see {@link WriteBack}
-   */
-  public static FuseMount mount(
-      SandstoreClient client, MountPoint point, Options options, boolean writeBack, Kept kept)
-      throws IOException {
-    return mount(client, point, options, writeBack, false, kept);
-  }
-
-  /**
-   * As above.
-   *
-   * @param hidePrivileges the kernel sees no setuid and setgid bits, capabilities or device numbers
-   */
-  public static FuseMount mount(
-      SandstoreClient client,
-      MountPoint point,
-      Options options,
-      boolean writeBack,
-      boolean hidePrivileges,
-      Kept kept)
-      throws IOException {
-    return mountSupervised(
-        client,
-        point,
-        options,
-        writeBack ? kept.writeBack(Optional.empty()) : null,
-        hidePrivileges,
-        kept);
   }
 
   private static FuseMount mountSupervised(
       SandstoreClient client,
       MountPoint point,
       Options options,
-      WriteBack.@Nullable Storage writeBack,
+      Durability.Mode mode,
       boolean hidePrivileges,
       Kept kept)
       throws IOException {
@@ -337,9 +260,8 @@ public final class FuseMount implements Closeable {
                 hidePrivileges,
                 Owners.UNMAPPED,
                 kept.places(),
-                writeBack));
-    FuseSession session =
-        new FuseSession(kernel, Kept.DEVICE, initFlags(writeBack != null), operations);
+                mode));
+    FuseSession session = new FuseSession(kernel, Kept.DEVICE, initFlags(mode), operations);
     Optional<List<byte[]>> unanswered = kept.unanswered();
     if (unanswered.isPresent()) {
       session.takeOver(unanswered.get(), kept::forgetUnanswered);
@@ -354,8 +276,8 @@ public final class FuseMount implements Closeable {
   }
 
   /** With HAS_SYNCFS, every sync(1) on the machine waits for the cluster. */
-  private static long initFlags(boolean writeBack) {
-    return writeBack ? INIT_FLAGS | Fuse.HAS_SYNCFS : INIT_FLAGS;
+  private static long initFlags(Durability.Mode mode) {
+    return mode instanceof Durability.WrittenBack ? INIT_FLAGS | Fuse.HAS_SYNCFS : INIT_FLAGS;
   }
 
   static OperationsFactory factory(
@@ -365,11 +287,11 @@ public final class FuseMount implements Closeable {
       boolean hidePrivileges,
       Owners owners,
       ShownPlaces places,
-      WriteBack.@Nullable Storage writeBack) {
+      Durability.Mode mode) {
     KernelNotifier notifier = new DeviceNotifier(kernel, fd);
     Privileges privileges = hidePrivileges ? Privileges.HIDDEN : Privileges.SHOWN;
     return (client, ids) ->
-        new Operations(client, options.cache, privileges, owners, writeBack, ids, notifier, places);
+        new Operations(client, options.cache, privileges, owners, mode, ids, notifier, places);
   }
 
   /** No mount of nothing, nor on nothing. */
@@ -399,14 +321,15 @@ public final class FuseMount implements Closeable {
     // What lies in a cluster is not trusted to give anybody rights on this machine.
     long flags = FuseKernel.MS_NOSUID | FuseKernel.MS_NODEV;
     flags |= options.readOnly ? FuseKernel.MS_RDONLY : 0;
+    flags |= options.dirSync ? FuseKernel.MS_DIRSYNC : 0;
     String data = "fd=%d,rootmode=40000,user_id=0,group_id=0,%s".formatted(fd, common);
     String directory = point.directory().toString();
     int result = kernel.mount(options.source, directory, MountPoint.TYPE, flags, data);
     if (result == -KernelException.EPERM) {
       String source = options.source.replace("\\", "\\\\").replace(",", "\\,");
       String more =
-          ",nosuid,nodev%s,subtype=sandstore,fsname=%s"
-              .formatted(options.readOnly ? ",ro" : "", source);
+          ",nosuid,nodev%s%s,subtype=sandstore,fsname=%s"
+              .formatted(options.readOnly ? ",ro" : "", options.dirSync ? ",dirsync" : "", source);
       int mounted = Fusermount.mount(point.directory(), common + more);
       result = kernel.join(fd, mounted);
       kernel.close(mounted);

@@ -10,7 +10,6 @@ import io.sandstore.client.Quotas;
 import io.sandstore.client.SandDirectory;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
-import io.sandstore.client.WriteBack;
 import io.sandstore.mount.DirectoryEntries.Entry;
 import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.files.UnflushedWrites;
@@ -26,7 +25,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What the kernel asks of a file system, as calls of a cluster. All is asked on behalf of the
@@ -79,7 +77,6 @@ final class Operations implements FuseSession.Handler {
 
   /**
    * @param cachesWriters whether files that are open for writing use the page cache too
-   * @param writeBack null for a mount without write-back
    * @param places where readers of directories are
    */
   Operations(
@@ -87,7 +84,7 @@ final class Operations implements FuseSession.Handler {
       boolean cachesWriters,
       Privileges privileges,
       Owners owners,
-      WriteBack.@Nullable Storage writeBack,
+      Durability.Mode mode,
       NodeIds ids,
       KernelNotifier notifier,
       ShownPlaces places)
@@ -101,7 +98,7 @@ final class Operations implements FuseSession.Handler {
     this.kernel = new KernelCache(client, ids, notifier, privileges, owners);
     this.inodes = kernel.inodes();
     this.entries = new DirectoryEntries(ids, notifier, inodes.clock(), client.parts().handover());
-    this.durability = new Durability(client, writeBack);
+    this.durability = new Durability(client, mode);
     this.files = new FileOperations(client, callers, ids, kernel, durability, cachesWriters);
     this.unflushed = files.unflushed();
   }
@@ -112,6 +109,11 @@ final class Operations implements FuseSession.Handler {
 
   void flushForSuccessor() throws InterruptedException {
     files.flushForSuccessor();
+    try {
+      durability.commitNewFiles();
+    } catch (IOException e) {
+      // The successor reports those that the cluster lacks.
+    }
   }
 
   void closeAll() {
@@ -294,6 +296,7 @@ final class Operations implements FuseSession.Handler {
   private ByteBuffer remove(FuseRequest request, boolean isDirectory) throws IOException {
     SandDirectory directory = callers.of(request).directory(request.node());
     String name = request.nextName();
+    files.fences().creators().checkRemoval(request, name);
     files.locks().flushLocked(request);
     try {
       if (isDirectory) {
@@ -320,6 +323,7 @@ final class Operations implements FuseSession.Handler {
     SandDirectory to = caller.directory(toDirectory);
     String name = request.nextName();
     String newName = request.nextName();
+    files.fences().creators().checkRemoval(request, name);
     files.locks().flushLocked(request);
     try {
       unflushed.flushEntry(caller, request.node(), name);
@@ -432,13 +436,17 @@ final class Operations implements FuseSession.Handler {
     if (size < 0) {
       throw new KernelException(KernelException.EINVAL, "invalid file size " + size);
     }
-    if ((valid & Fuse.FATTR_FH) != 0) {
+    boolean hasHandle = (valid & Fuse.FATTR_FH) != 0;
+    if (hasHandle) {
       files.check(handle);
     } else {
       caller.inode(request.node()).access(SandstoreClient.WRITE);
     }
     files.locks().flushLocked(request);
-    FileStat stat = unflushed.resize(caller, request.node(), change, size);
+    FileStat stat =
+        hasHandle && change.equals(AttributeChange.NONE)
+            ? unflushed.resize(caller, files.get(handle), size)
+            : unflushed.resize(caller, request.node(), change, size);
     kernel.pages().truncated(stat.inode(), stat.size());
     return Replies.attributes(attributes(stat, 0));
   }
@@ -502,6 +510,7 @@ final class Operations implements FuseSession.Handler {
     } finally {
       durability.syncDirectory(callers.of(request), inode, handle);
     }
+    files.fences().creators().check(request);
     return Replies.NOTHING;
   }
 

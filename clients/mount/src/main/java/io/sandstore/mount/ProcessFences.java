@@ -1,5 +1,6 @@
 package io.sandstore.mount;
 
+import io.sandstore.client.DeferredCreates;
 import io.sandstore.client.LockFence;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -80,11 +82,17 @@ final class ProcessFences {
 
   private final SandstoreClient client;
   private final Processes processes = new Processes();
+  private final CreatorFences creators;
   private final Map<Integer, Locker> lockers = new ConcurrentHashMap<>();
   private final Map<SandFile, Holder> holders = new ConcurrentHashMap<>();
 
-  ProcessFences(SandstoreClient client) {
+  ProcessFences(SandstoreClient client, Optional<DeferredCreates> creates) {
     this.client = client;
+    this.creators = new CreatorFences(creates, processes);
+  }
+
+  CreatorFences creators() {
+    return creators;
   }
 
   int processOf(FuseRequest request) {
@@ -219,6 +227,7 @@ final class ProcessFences {
 
   void closed(OpenFile file) {
     lockers.values().forEach(locker -> locker.written.remove(file));
+    creators.closedBy(file.process(), file);
   }
 
   /** Returns the handles with the fcntl locks of a request's process. */
@@ -286,6 +295,7 @@ final class ProcessFences {
    * it.
    */
   void failed(FuseRequest request, boolean throughFailedDescriptor) {
+    creators.failed(request);
     Locker locker = lockers.isEmpty() ? null : lockers.get(processOf(request));
     if (locker == null || !locker.fence.isLost()) {
       return;
@@ -303,7 +313,7 @@ final class ProcessFences {
   }
 
   /**
-   * Runs a change under the locks of the requesting process.
+   * Runs a change under the locks and pending creates of the requesting process.
    *
    * @param target the file that buffers the change, if any
    */
@@ -316,7 +326,7 @@ final class ProcessFences {
         fenced = under(locker, target, fenced);
       }
     }
-    return fenced.run();
+    return creators.change(request, fenced);
   }
 
   /** Writes mapped pages under the locks of the file's opener, or of all if that is unknown. */

@@ -368,6 +368,11 @@ public final class Semantics {
     return level.includes(FeatureLevel.RELEASE_0_6);
   }
 
+  /** A written-back step that sets a larger size draws on its quota reservation, like a write. */
+  public boolean prepaysResizes() {
+    return level.includes(FeatureLevel.RELEASE_0_6);
+  }
+
   /** A new prefix gives a user no control that a directory withholds. */
   public boolean guardsClosedPrefixes() {
     return level.includes(FeatureLevel.RELEASE_0_6);

@@ -11,9 +11,11 @@ public final class MountGenerations {
 
   /** Creates and closes the mount's operations for each client in turn. */
   public static void run(WriteBack.Storage writeBack, SandstoreClient... clients) throws Exception {
-    var options = new FuseMount.Options("test", false, false, false);
+    var options = new FuseMount.Options("test", false, false, false, false);
     var places = new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES));
-    var factory = FuseMount.factory(null, -1, options, false, Owners.UNMAPPED, places, writeBack);
+    var mode =
+        writeBack == null ? new Durability.Synchronous() : new Durability.WrittenBack(writeBack);
+    var factory = FuseMount.factory(null, -1, options, false, Owners.UNMAPPED, places, mode);
     for (int i = 0; i < clients.length; i++) {
       factory.create(clients[i], new NodeIds(i)).closeAll();
     }

@@ -37,14 +37,21 @@ public final class RequestServer {
 
   private final Operations operations;
 
-  public RequestServer(SandstoreClient client, WriteBack.Storage writeBack) throws IOException {
+  /**
+   * @param writeBack null for a mount that defers only new files
+   * @param memory for such a mount's pending changes
+   */
+  public RequestServer(SandstoreClient client, WriteBack.Storage writeBack, ByteBuffer memory)
+      throws IOException {
     this.operations =
         new Operations(
             client,
             false,
             Privileges.SHOWN,
             Owners.UNMAPPED,
-            writeBack,
+            writeBack == null
+                ? new Durability.NewFiles(memory)
+                : new Durability.WrittenBack(writeBack),
             new NodeIds(0),
             new NoKernelCache(),
             new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)));

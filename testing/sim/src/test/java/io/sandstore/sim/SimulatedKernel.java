@@ -72,6 +72,7 @@ public final class SimulatedKernel {
   private final Host host;
   private final Random random;
   private final ByteBuffer memory = ByteBuffer.allocateDirect(Handover.BYTES);
+  private final ByteBuffer pending = ByteBuffer.allocateDirect(WriteBack.memoryBytes());
   private final Map<Long, Request> unanswered = new TreeMap<>();
 
   /** Null for a mount without write-back. */
@@ -118,7 +119,7 @@ public final class SimulatedKernel {
     try {
       next =
           new RequestServer(
-              SandstoreClient.continued(begun, config, new Handover(memory)), writeBack);
+              SandstoreClient.continued(begun, config, new Handover(memory)), writeBack, pending);
       if (takesOver) {
         next.takeOver(again);
       }

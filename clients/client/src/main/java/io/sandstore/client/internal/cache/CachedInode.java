@@ -4,6 +4,7 @@ import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Extent;
+import io.sandstore.wire.FileType;
 import io.sandstore.wire.InodeState;
 import io.sandstore.wire.Xattr;
 import java.time.Duration;
@@ -74,11 +75,24 @@ public final class CachedInode {
   }
 
   public CachedInode with(Attributes.Builder attributes, long newScope) {
+    return with(attributes, newScope, answer.getHoleBytes());
+  }
+
+  /**
+   * Returns this file after a local change of its contents.
+   *
+   * @param holeGrowth in bytes; at most the true value, since programs skip what seems a hole
+   */
+  public CachedInode withHoles(Attributes.Builder attributes, long holeGrowth) {
+    return with(attributes, scope, Math.max(0, answer.getHoleBytes() + holeGrowth));
+  }
+
+  private CachedInode with(Attributes.Builder attributes, long newScope, long holeBytes) {
     Answer.Builder changed =
         Answer.newBuilder()
             .setAttributes(attributes)
             .setTarget(answer.getTarget())
-            .setHoleBytes(answer.getHoleBytes());
+            .setHoleBytes(holeBytes);
     return new CachedInode(changed.build(), newScope, hasXattrs);
   }
 
@@ -131,9 +145,13 @@ public final class CachedInode {
   }
 
   boolean hasLayout(long nowNanos) {
+    if (local) { // Only a file without extents has a known layout.
+      return attributes().getType() == FileType.REGULAR
+          && answer.getHoleBytes() == attributes().getSize();
+    }
     boolean expires =
         answer.getExtentsCount() > 0 && !answer.getExtents(0).getCapability().isEmpty();
-    return version != 0 && !local && !(expires && nowNanos - layoutNanos > CAPABILITIES_NANOS);
+    return version != 0 && !(expires && nowNanos - layoutNanos > CAPABILITIES_NANOS);
   }
 
   void setLayout(Answer layout, long nowNanos) {

@@ -105,7 +105,7 @@ public final class BufferSharing {
     return target.writer.isDirty()
         && !target.writer.hasFailed()
         && !writer.hasFailed()
-        && metadata.writeBack() == null
+        && !metadata.writesBack()
         && metadata.credentials().equals(target.metadata.credentials())
         && locks.session() == Session.ANY
         && target.locks.session() == Session.ANY;

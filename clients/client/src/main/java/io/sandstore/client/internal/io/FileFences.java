@@ -58,6 +58,17 @@ public final class FileFences {
     }
   }
 
+  /** Makes the open handles of a file fail. */
+  public void fail(long inode, PosixException cause) {
+    File file;
+    synchronized (this) {
+      file = current.get(inode);
+    }
+    if (file != null) {
+      file.fail(cause);
+    }
+  }
+
   /** Returns the fence of a new handle, which must {@link File#leave} it. */
   public synchronized File join(long inode, HandoverState.@Nullable Open record) {
     File file = current.get(inode);

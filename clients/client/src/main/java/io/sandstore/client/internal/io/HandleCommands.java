@@ -22,21 +22,27 @@ public record HandleCommands(
 
   public FileStat setAttributes(AttributeChange change) throws IOException {
     SetAttributes.Builder op = SetAttributes.newBuilder().setInode(inode);
-    Optional<FileStat> combined =
-        writer.flushAndSet(metadata.withChange(op.clone(), change).build());
-    if (combined.isPresent()) {
-      return combined.get();
+    if (!writer.defer()) {
+      Optional<FileStat> combined =
+          writer.flushAndSet(metadata.withChange(op.clone(), change).build());
+      if (combined.isPresent()) {
+        return combined.get();
+      }
+      writer.flush();
     }
-    writer.flush();
     return metadata.setattr(op, change, metadata.fences(fence));
   }
 
   public void truncate(long size) throws IOException {
-    writer.flush();
-    metadata.setattr(
-        SetAttributes.newBuilder().setInode(inode).setSize(size),
-        AttributeChange.NONE,
-        metadata.fences(fence));
+    resize(
+        Command.newBuilder()
+            .setSetAttributes(SetAttributes.newBuilder().setInode(inode).setSize(size)));
+  }
+
+  private void resize(Command.Builder command) throws IOException {
+    if (!writer.flushAndResize(command)) {
+      changeLayout(command);
+    }
   }
 
   /** Returns the number of bytes copied. One command copies a limited number of extents. */
@@ -65,9 +71,6 @@ public record HandleCommands(
 
   public void allocate(long offset, long length, Allocate.How how, boolean keepSize)
       throws IOException {
-    if (how != Allocate.How.EXTEND || !mayGrowWithoutFlush()) {
-      writer.flush();
-    }
     Allocate.Builder op =
         Allocate.newBuilder()
             .setInode(inode)
@@ -75,7 +78,12 @@ public record HandleCommands(
             .setLength(length)
             .setHow(how)
             .setKeepSize(keepSize);
-    changeLayout(Command.newBuilder().setAllocate(op));
+    Command.Builder command = Command.newBuilder().setAllocate(op);
+    if (how == Allocate.How.EXTEND && mayGrowWithoutFlush()) {
+      changeLayout(command);
+    } else {
+      resize(command);
+    }
   }
 
   /** Programs that preallocate as they write would otherwise commit twice per step. */

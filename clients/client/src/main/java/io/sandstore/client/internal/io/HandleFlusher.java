@@ -45,6 +45,11 @@ final class HandleFlusher {
   /** See {@link #whenSettled}. At most one for each other handle of the file. */
   private final List<Consumer<@Nullable IOException>> borrowers = new ArrayList<>();
 
+  /** The last small write of a new file, for the small-read cache once it is committed. */
+  private @Nullable Deferred deferred;
+
+  private record Deferred(Write write, Outcome outcome) {}
+
   HandleFlusher(
       Host host,
       int inlineBytes,
@@ -116,7 +121,40 @@ final class HandleFlusher {
   void flush() throws IOException {
     checkCommits("flush");
     flushData();
+    finish();
     settle(null);
+  }
+
+  private void finish() throws IOException {
+    Deferred last = deferred;
+    deferred = null;
+    if (committer.isUnfinished()) {
+      doOrFail(() -> committer.finish(loss));
+    }
+    loss.check("flush");
+    if (last != null) {
+      committer.cache(last.write, last.outcome);
+    }
+  }
+
+  /**
+   * Orders all accepted bytes of a new file before its next change, without a commit.
+   *
+   * @return false if they must be flushed instead
+   */
+  boolean defer() throws IOException {
+    if (!committer.isNew() || !committer.mayWriteBack(0) || hasBorrowers()) {
+      return false;
+    }
+    checkCommits("flush");
+    DirtyRanges rest = buffer.getIfAlone();
+    return rest == null ? buffer.get() == null && pipeline.pendingBlocks() == 0 : writeBack(rest);
+  }
+
+  /** Changes the size of a file without unflushed data locally. Returns false if it cannot. */
+  boolean resize(Command.Builder command) throws IOException {
+    committer.addCallersFences();
+    return committer.mayWriteBack(0) && committer.writeBack(command, 0).isPresent();
   }
 
   private void flushData() throws IOException {
@@ -125,7 +163,7 @@ final class HandleFlusher {
       flushBlocks();
       return;
     }
-    if (fitsInStep(rest) && committer.mayWriteBack(rest.bytes()) && writeBack(rest)) {
+    if (writeBack(rest)) {
       return;
     }
     boolean shareable = fitsInStep(rest) && committer.isShareable(rest.bytes());
@@ -147,6 +185,7 @@ final class HandleFlusher {
   }
 
   private void flushBlocks() throws IOException {
+    committer.hurry();
     buffer.upload(true);
     commitBlocks(pipeline.pendingBlocks());
   }
@@ -170,7 +209,7 @@ final class HandleFlusher {
       if (alone) {
         flushBlocks();
       } else {
-        committer.sendInGroup(inline(rest, false).build(), rest.writtenBytes());
+        committer.sendInGroup(inline(rest, false).build(), rest.writtenBytes(), loss);
         buffer.release();
       }
     } catch (IOException e) {
@@ -183,16 +222,21 @@ final class HandleFlusher {
 
   /** Hands a small buffer over to write-back. Returns false if it must be committed instead. */
   private boolean writeBack(DirtyRanges rest) throws IOException {
+    if (!fitsInStep(rest) || !committer.mayWriteBack(rest.bytes())) {
+      return false;
+    }
     Write write = inline(rest, true).build();
     Optional<Outcome> outcome;
     try {
-      outcome = committer.writeBack(write, rest.writtenBytes());
+      outcome = committer.writeBack(Command.newBuilder().setWrite(write), rest.writtenBytes());
     } catch (IOException e) {
       fail(e);
       throw e;
     }
     if (outcome.isPresent()) {
       pipeline.committed(outcome.get(), rest.writtenBytes());
+      boolean cacheable = !committer.writesBack() && rest.bytes() <= inlineBytes;
+      deferred = cacheable ? new Deferred(write, outcome.get()) : null;
       buffer.release();
     }
     return outcome.isPresent();

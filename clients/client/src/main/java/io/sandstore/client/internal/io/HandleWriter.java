@@ -6,6 +6,7 @@ import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.Numbers;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
@@ -82,13 +83,12 @@ public final class HandleWriter {
   }
 
   /**
-   * Makes the writes fail if a written-back truncation is lost, since they would leave the old
-   * tail.
+   * Makes the writes fail if the local create or truncation that opened the file is lost.
    *
-   * @param losses {@code Journal.losses} before the truncation
+   * @param losses {@code Journal.losses} before that change
    */
-  public void truncatedAfter(long losses) {
-    committer.truncatedAfter(losses);
+  public void watchLossesAfter(long losses) {
+    committer.watchLossesAfter(losses);
   }
 
   /** Assumes that a predecessor process has written back through this handle. */
@@ -227,7 +227,11 @@ public final class HandleWriter {
 
   /** Returns true if a file of this size may grow before the unflushed writes are committed. */
   boolean commutesWithGrowthFrom(long size) {
-    return !append && !committer.writesBack() && !hasFailed() && unflushedEnd() <= size;
+    return !append
+        && !committer.writesBack()
+        && !committer.isNew()
+        && !hasFailed()
+        && unflushedEnd() <= size;
   }
 
   /** Returns the offset after the highest unflushed byte, or 0. Not valid with O_APPEND. */
@@ -241,8 +245,8 @@ public final class HandleWriter {
    * Otherwise flushes and returns null. With write-back, a flush usually sends no request.
    */
   @Nullable DirtyRanges bufferForStat() throws IOException {
-    if (buffer.getIfAlone() == null || committer.writesBack()) {
-      flushIfDirty();
+    if (isDirty() && !defer() && (buffer.getIfAlone() == null || committer.writesBack())) {
+      flush();
     }
     return buffer.get();
   }
@@ -279,6 +283,19 @@ public final class HandleWriter {
     } else {
       flusher.commitAtLeast(uploads.countThrough(0, offset));
     }
+  }
+
+  /** See {@link HandleFlusher#defer}. */
+  boolean defer() throws IOException {
+    return flusher.defer();
+  }
+
+  /** Changes the file's size after all accepted bytes. Returns false unless that was local. */
+  boolean flushAndResize(Command.Builder command) throws IOException {
+    if (!defer()) {
+      flush();
+    }
+    return flusher.resize(command);
   }
 
   /** See {@link HandleFlusher#flushAndSet}. */
@@ -345,7 +362,7 @@ public final class HandleWriter {
   /** Flushes, or reports an earlier failure, and releases the buffer in either case. */
   public void close() throws IOException {
     try {
-      if (hasLostWrites() || isDirty() || flusher.hasBorrowers()) {
+      if (hasLostWrites() || isDirty() || flusher.hasBorrowers() || committer.isUnfinished()) {
         flush();
       }
     } finally {

@@ -7,6 +7,7 @@ import io.sandstore.client.internal.session.Fence;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Host;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Outcome;
@@ -124,7 +125,7 @@ public final class WriteCommitter {
   private Outcome apply(Command.Builder command, List<Fence> fences, long bytes, WriteLoss loss)
       throws IOException {
     awaitWrittenBack();
-    loss.check("write"); // A write must not be committed if an earlier one is lost.
+    checkWrittenBack(loss, "write"); // A write must not be committed if an earlier one is lost.
     Outcome outcome = metadata.mutate(command, fences, handoverRecord, bytes);
     if (outcome.hasAttributes()) {
       nameless = outcome.getAttributes().getLinks() == 0;
@@ -180,7 +181,9 @@ public final class WriteCommitter {
   }
 
   /** Commits inline data together with concurrent flushes. */
-  void sendInGroup(Write write, long bytes) throws IOException {
+  void sendInGroup(Write write, long bytes, WriteLoss loss) throws IOException {
+    awaitWrittenBack();
+    checkWrittenBack(loss, "write");
     layouts.recordLocalChange();
     groupCommit.write(metadata, write);
     recordStored(bytes);
@@ -195,40 +198,78 @@ public final class WriteCommitter {
   // --- Write-back ---
 
   boolean writesBack() {
-    return metadata.writeBack() != null;
+    return metadata.writesBack();
+  }
+
+  /** See {@link WriteBackCache#isNew}. Needs no lock. */
+  boolean isNew() {
+    WriteBackCache writeBack = metadata.writeBack();
+    return writeBack != null && writeBack.isNew(inode);
+  }
+
+  /** See {@link WriteBackCache#isUnfinished}. Needs no lock. */
+  boolean isUnfinished() {
+    WriteBackCache writeBack = metadata.writeBack();
+    return writeBack != null && writeBack.isUnfinished(inode);
+  }
+
+  /** Starts to commit the create of a new file, so that it overlaps with the upload of blocks. */
+  void hurry() {
+    WriteBackCache writeBack = metadata.writeBack();
+    if (writeBack != null && writeBack.isNew(inode)) {
+      writeBack.hurry();
+    }
+  }
+
+  /** Makes a new file durable, and throws if it has lost a change. */
+  void finish(WriteLoss loss) throws IOException {
+    WriteBackCache writeBack = metadata.writeBack();
+    if (writeBack != null && !writeBack.defersAll()) {
+      writeBack.finish(inode);
+      checkWrittenBack(loss, "flush");
+    }
+  }
+
+  private void checkWrittenBack(WriteLoss loss, String operation) throws PosixException {
+    if (writeBackLoss() != null) {
+      file.checkNotFailed(); // It has the more exact error if the name was lost.
+    }
+    loss.check(operation);
   }
 
   /** The writes to a locked file are the ones that others wait for, so they are committed. */
   boolean mayWriteBack(int dataBytes) {
-    return writesBack() && dataBytes <= CompoundPacker.WRITE_BYTES_MAX && !file.isActive();
+    return (writesBack() || isNew())
+        && dataBytes <= CompoundPacker.WRITE_BYTES_MAX
+        && !file.isActive();
   }
 
-  /** Hands inline data over to write-back. Returns empty if it must be committed instead. */
-  Optional<Outcome> writeBack(Write write, long bytes) throws IOException {
+  /**
+   * Hands a write with inline data, or a change of size, over to write-back. Returns empty if it
+   * must be committed instead.
+   */
+  Optional<Outcome> writeBack(Command.Builder command, long bytes) throws IOException {
     WriteBackCache writeBack = metadata.writeBack();
     if (writeBack == null) {
       return Optional.empty();
     }
     long losses = writeBack.journal().losses();
     Optional<Outcome> outcome =
-        writeBack.complete(
-            metadata, Command.newBuilder().setWrite(write).build(), fences, handoverRecord, bytes);
+        writeBack.complete(metadata, command.build(), fences, handoverRecord, bytes);
     if (outcome.isPresent() && lossesBefore < 0) {
-      lossesBefore = losses;
-      file.watchWriteBack(this::writeBackLoss);
+      watchLossesAfter(losses);
     }
     return outcome;
   }
 
-  void truncatedAfter(long losses) {
+  void watchLossesAfter(long losses) {
     lossesBefore = losses;
     file.watchWriteBack(this::writeBackLoss);
   }
 
   /** Assumes that a predecessor process has written back through this handle. */
   void inherit() {
-    lossesBefore = 0;
-    file.watchWriteBack(this::writeBackLoss);
+    watchLossesAfter(0);
   }
 
   /** Waits until everything that was written back is committed or lost. */

@@ -3,6 +3,7 @@ package io.sandstore.client.internal.io;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.FileRange;
 import io.sandstore.wire.Outcome;
@@ -18,11 +19,10 @@ import java.util.Optional;
 record WrittenExtents(MetadataClient metadata, ReadPieces cache) {
 
   void committed(Write write, Outcome outcome) throws PosixException {
-    // Every change of the bytes changes the size or the overwrite count.
     Optional<Answer> layout =
         metadata
             .cached(MetadataClient.wholeLayoutQuery(write.getInode()).build())
-            .filter(found -> found.getAttributes().equals(outcome.getAttributes()));
+            .filter(found -> hasSameBytes(found.getAttributes(), outcome.getAttributes()));
     if (layout.isEmpty() || !metadata.combinesCommands()) {
       return;
     }
@@ -37,6 +37,13 @@ record WrittenExtents(MetadataClient metadata, ReadPieces cache) {
       }
       position += range.getLength();
     }
+  }
+
+  /** Every change of the bytes changes the size or the overwrite count. */
+  private static boolean hasSameBytes(Attributes now, Attributes written) {
+    return now.getSize() == written.getSize()
+        && now.getOverwrites() == written.getOverwrites()
+        && now.getRevivals() == written.getRevivals();
   }
 
   private static List<FileRange> ranges(Write write, Outcome outcome) {

@@ -122,6 +122,12 @@ public final class MetadataClient implements Requester, ListingPrefetcher.Source
     return enabledWriteBack.get();
   }
 
+  /** Returns true if a flush may return before its data is committed. */
+  public boolean writesBack() {
+    WriteBackCache writeBack = enabledWriteBack.get();
+    return writeBack != null && writeBack.defersAll();
+  }
+
   public int applyUmask(int mode) {
     return mode & ~umask;
   }
@@ -379,7 +385,7 @@ public final class MetadataClient implements Requester, ListingPrefetcher.Source
 
   /** Returns true if durable commands may be combined. With write-back, the journal does that. */
   public boolean combinesCommands() {
-    return cache.acceptsCompounds() && enabledWriteBack.get() == null;
+    return cache.acceptsCompounds() && !writesBack();
   }
 
   /** Returns the fences of the calling thread. */
@@ -468,8 +474,9 @@ public final class MetadataClient implements Requester, ListingPrefetcher.Source
       throws IOException {
     WriteBackCache writeBack = enabledWriteBack.get();
     if (writeBack != null) {
-      // Writes have had their chance. The loss of a truncation would not fail the open handles.
-      boolean mustCommit = command.hasWrite() || command.getSetAttributes().hasSize();
+      // A change of contents is local only through a handle, which fails if it is lost.
+      boolean mustCommit =
+          command.hasWrite() || command.hasAllocate() || command.getSetAttributes().hasSize();
       Optional<Outcome> local =
           mustCommit ? Optional.empty() : writeBack.complete(this, command.build(), fences);
       if (local.isPresent()) {

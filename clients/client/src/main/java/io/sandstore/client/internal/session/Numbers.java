@@ -295,6 +295,16 @@ public final class Numbers {
     }
   }
 
+  /** Records that the current request's journaled change was lost, so that it is done again. */
+  public void forgetLocal() {
+    if (handover != null && asking.isBound()) {
+      Asked asked = asking.get();
+      asked.forget(handover);
+      asked.noted = false;
+      asked.journaled = 0;
+    }
+  }
+
   /** Returns the inode of the current request if a predecessor has journaled it; otherwise 0. */
   public long completedLocally() {
     return asking.isBound() ? asking.get().journaled : 0;

@@ -208,7 +208,7 @@ public final class StepBatch {
     Step first = pending.getFirst();
     if (first.base.inode == 0) {
       rejectFirst(new PosixException(Errno.ENOENT, "it or its directory could not be created"));
-    } else if ((pending.size() == 1 && first.created != null) || metadata.writeBack() != null) {
+    } else if ((pending.size() == 1 && first.created != null) || metadata.writesBack()) {
       sendFirstAlone();
     } else {
       sendCompound();

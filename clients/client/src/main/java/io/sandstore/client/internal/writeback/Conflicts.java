@@ -99,8 +99,10 @@ final class Conflicts {
    * file that it leaves missing, incomplete or unprotected, changes under the same lock, and the
    * removal of what may be that file's source. The cluster checks the dependencies between names,
    * since each step states the inodes it expects.
+   *
+   * @param fencedOff the numbers of further changes that must not be committed
    */
-  static List<JournalEntry> firstWithDependents(List<JournalEntry> pending) {
+  static List<JournalEntry> firstWithDependents(List<JournalEntry> pending, Set<Long> fencedOff) {
     List<JournalEntry> dependents = new ArrayList<>();
     Set<Long> incomplete = new HashSet<>();
     Set<Long> locks = new HashSet<>();
@@ -108,6 +110,7 @@ final class Conflicts {
     for (JournalEntry entry : pending) {
       Compound.Step step = entry.getStep();
       if (dependents.isEmpty()
+          || fencedOff.contains(step.getNumber())
           || !Collections.disjoint(incomplete, entry.getAffectedList())
           || !Collections.disjoint(locks, step.getFence().getFilesList())
           || (entry.getRemovesSource() && writers.contains(entry.getCaller().getUid()))) {

@@ -5,6 +5,7 @@ import io.sandstore.client.internal.commit.CommitQueue;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.Numbers;
+import io.sandstore.client.internal.session.Session;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
@@ -21,10 +22,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
@@ -37,9 +40,6 @@ import org.jspecify.annotations.Nullable;
  * rescued. Thread-safe; its monitor also guards the {@link #overlay} and the {@link #reports}.
  */
 public final class Journal extends CommitQueue<Journal.Entry> {
-
-  /** How long a batch collects changes, unless it is full or somebody waits for it. */
-  static final Duration DELAY = Duration.ofMillis(200);
 
   static final int BYTES_MAX = 16 << 20;
 
@@ -58,10 +58,15 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   /** The most changes that one warning lists. */
   private static final int LISTED_MAX = 20;
 
-  /** An uncommitted change. */
-  record Entry(JournalEntry change, CompoundPacker.Item item) implements CommitQueue.Step {
+  /**
+   * An uncommitted change.
+   *
+   * @param claims the creates on which it relies, including itself
+   */
+  record Entry(JournalEntry change, CompoundPacker.Item item, List<NameClaims> claims)
+      implements CommitQueue.Step {
     Entry(JournalEntry change, Requester caller) {
-      this(change, new CompoundPacker.Item(caller, change.getStep()));
+      this(change, new CompoundPacker.Item(caller, change.getStep()), List.of());
     }
 
     long number() {
@@ -82,6 +87,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   final Overlay overlay = new Overlay();
   final LossReports reports;
+  final Deferral deferral;
 
   private final JournalSender sender;
   private final JournalStore store;
@@ -89,6 +95,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   /** Makes the locks on a file fail, because their holders rely on a change that was rejected. */
   private final LongConsumer breakLocks;
+
+  /** Makes the handles of a file fail whose create was rejected. */
+  private final BiConsumer<Long, PosixException> failHandles;
 
   @GuardedBy("this")
   private final LossRecord record;
@@ -142,25 +151,33 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   public Journal(
       Host host,
+      Deferral deferral,
       JournalSender sender,
       JournalStore store,
       ByteBuffer memory,
       Function<Credentials, Requester> callers,
-      LongConsumer breakLocks) {
+      LongConsumer breakLocks,
+      BiConsumer<Long, PosixException> failHandles) {
     super(host);
-    this.collectUntil = host.clock().deadline(DELAY);
+    this.deferral = deferral;
+    this.collectUntil = host.clock().deadline(deferral.delay);
     this.sender = sender;
     this.store = store;
     this.callers = callers;
     this.breakLocks = breakLocks;
+    this.failHandles = failHandles;
     this.record = new LossRecord(memory, host.random());
-    this.reports = new LossReports(host.clock(), record);
+    this.reports = new LossReports(host.clock(), record, deferral);
   }
 
   // --- Starting ---
 
   /** Queues the changes that an earlier process has left, and reports those that it has lost. */
-  public synchronized void load(Numbers requests) throws IOException {
+  public synchronized void load(Numbers requests, Requester client) throws IOException {
+    if (deferral == Deferral.NEW_FILES) {
+      probe(client);
+      return;
+    }
     JournalContents left = store.load();
     header = left.header();
     boolean sameMount = header.getMemory() == record.id();
@@ -194,10 +211,29 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     }
   }
 
+  /**
+   * Queues a step that cannot succeed for each change that an earlier process has not seen
+   * committed. The cluster skips it if it has applied that change, so only real losses are
+   * reported.
+   */
+  @GuardedBy("this")
+  private void probe(Requester client) {
+    header = header(sender.clusterId(), record.row());
+    for (long number = record.settled() + 1; number <= record.appended(); number++) {
+      JournalEntry.Builder probe = JournalEntry.newBuilder().addAffected(record.subject(number));
+      Compound.Step.Builder step = probe.getStepBuilder().setNumber(number);
+      step.getSetAttributesBuilder().setInode(record.subject(number));
+      step.getPreconditionBuilder().setSize(-1);
+      queue.add(new Entry(probe.build(), client));
+    }
+    replaying = !queue.isEmpty();
+    recovering = replaying;
+  }
+
   /** Starts to commit the queue, unless that is in progress. */
   public synchronized void resume() {
     if (senders() == 0 && !queue.isEmpty()) {
-      collectUntil = host.clock().deadline(DELAY);
+      collectUntil = host.clock().deadline(deferral.delay);
       startSender(List.of());
     }
     if (!syncing && !queue.isEmpty() && store.hasDisk()) {
@@ -213,14 +249,26 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   /** Binds the empty journal to a row in a cluster. Returns false if the local disk fails. */
   synchronized boolean begin(String cluster, long row) {
     assert queue.isEmpty() : "the pending changes belong to the previous row";
-    header =
-        JournalHeader.newBuilder().setCluster(cluster).setRow(row).setMemory(record.id()).build();
+    header = header(cluster, row);
+    record.setRow(store.hasDisk() ? 0 : row);
     return !stopped && store.begin(header);
   }
 
-  /** Returns true if another process can commit the changes, and the cluster checks fences. */
-  boolean isReplayable() {
-    return header.getRow() != 0 && store.hasDisk();
+  @GuardedBy("this")
+  private JournalHeader header(String cluster, long row) {
+    return JournalHeader.newBuilder()
+        .setCluster(cluster)
+        .setRow(row)
+        .setMemory(record.id())
+        .build();
+  }
+
+  /**
+   * Returns true if changes under a lock may be appended: the cluster checks their fences, and a
+   * kill loses none that a flush has covered.
+   */
+  boolean acceptsFences() {
+    return header.getRow() != 0 && (store.hasDisk() || deferral == Deferral.NEW_FILES);
   }
 
   /** Returns true if {@link #begin} must succeed before the next change. */
@@ -255,14 +303,19 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       Requester caller,
       LocalChange change,
       Compound.Fence fence,
+      List<NameClaims> claims,
       JournalEntry.Builder details,
       Consumer<JournalEntry> stored) {
     assert !isFull() && !recovering : "the journal accepts no change now";
     Compound.Step.Builder step = change.step().toBuilder().setNumber(record.appended() + 1);
     details.setStep(fence.getFilesCount() == 0 ? step : step.setFence(fence));
-    Entry entry = new Entry(details.build(), caller);
+    JournalEntry built = details.build();
+    Entry entry = new Entry(built, new CompoundPacker.Item(caller, built.getStep()), claims);
     if (!store.append(entry.change)) {
       return false;
+    }
+    if (step.hasCreate()) {
+      claims.forEach(claim -> claim.claim(entry.number()));
     }
     stored.accept(entry.change);
     record.append(entry.change.getAffectedList(), entry.change.getCaller().getUid());
@@ -314,6 +367,17 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       }
       through = record.settled() + Math.min(count, record.appended() - record.settled());
     }
+    awaitThrough(through);
+  }
+
+  /** Starts to commit all changes now, because a caller is about to wait for them. */
+  synchronized void hurry() {
+    awaitedThrough = record.appended();
+    due.complete(true);
+  }
+
+  /** As {@link #drain}, up to the change with this number. */
+  void awaitThrough(long through) throws IOException {
     // Counts short waits, so that the time during which this process sleeps is not included.
     for (Duration waited = Duration.ZERO; ; ) {
       CompletableFuture<Boolean> next;
@@ -407,7 +471,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   @Override
   protected Outcome commit(List<Entry> entries) throws IOException {
     List<Entry> behind = peek(0, stepsMax);
-    collectUntil = behind.isEmpty() ? host.clock().deadline(DELAY) : collectUntil;
+    collectUntil = behind.isEmpty() ? host.clock().deadline(deferral.delay) : collectUntil;
     // With a backlog, the next upload overlaps this one.
     boolean overlaps = !behind.isEmpty() && !peek(behind.size(), 1).isEmpty() && !isPaused();
     return sender.commit(header, items(entries), overlaps ? items(behind) : List.of(), isPaused());
@@ -451,7 +515,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   }
 
   /**
-   * Splits a batch. A single change waits for the client's timeout, and then counts as rejected.
+   * Splits a batch. A single change counts as rejected, but one that was acknowledged as complete
+   * first waits for the client's timeout.
    */
   @GuardedBy("this")
   private @Nullable Failure lackSpace(Throwable full, int steps) {
@@ -459,7 +524,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       spaceDeadline = host.clock().deadline(sender.timeout());
     }
     wakeWaiters();
-    return steps > 1 ? null : new Failure(full, spaceDeadline.passed());
+    return steps > 1
+        ? null
+        : new Failure(full, deferral == Deferral.NEW_FILES || spaceDeadline.passed());
   }
 
   @GuardedBy("this")
@@ -509,16 +576,28 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private void resolveConflict(List<JournalEntry> pending, Failure failure, boolean resendable)
       throws IOException {
     try {
-      if (resendable && Conflicts.lostItsName(pending.getFirst(), failure.errno())) {
+      if (resendable
+          && deferral == Deferral.ALL
+          && Conflicts.lostItsName(pending.getFirst(), failure.errno())) {
         store.recordRename(pending.getFirst());
         replace(Conflicts.renameFirst(pending, header));
       } else {
-        rescue(Conflicts.firstWithDependents(pending), failure);
+        rescue(Conflicts.firstWithDependents(pending, fencedOffByFirst()), failure);
       }
     } catch (IOException localDisk) {
       // If a later change were committed, a successor would take the rejected one for committed.
       rescue(pending, new Failure(localDisk, false));
     }
+  }
+
+  /** Returns the numbers of the changes that rely on the oldest, if that is a create. */
+  private synchronized Set<Long> fencedOffByFirst() {
+    Entry first = queue.getFirst();
+    return queue.stream()
+        .filter(_ -> first.change.getStep().hasCreate())
+        .filter(entry -> !Collections.disjoint(entry.claims, first.claims))
+        .map(Entry::number)
+        .collect(Collectors.toSet());
   }
 
   private void delay(Throwable cause) throws IOException {
@@ -542,7 +621,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     for (RescuedFile file : RescuedFile.of(changes)) {
       // Any other file may depend on a rejected change of its directory.
       boolean overtaken =
-          failure.ofFirst
+          deferral == Deferral.ALL
+              && failure.ofFirst
               && failure.errno() == Errno.ESTALE
               && file.last().getAffected(0) == changes.getFirst().getAffected(0);
       Optional<String> copy =
@@ -557,15 +637,20 @@ public final class Journal extends CommitQueue<Journal.Entry> {
             Conflicts.id(header, changes.getFirst()), local, changes, reason.toString(), all));
     Set<Long> numbers =
         changes.stream().map(change -> change.getStep().getNumber()).collect(Collectors.toSet());
+    if (deferral == Deferral.NEW_FILES) {
+      fenceCreators(numbers, failure);
+    }
     synchronized (this) {
       if (!stopped) {
         report(changes, failure.errno(), reason.toString());
       }
     }
-    changes.stream()
-        .flatMap(change -> Conflicts.locksRelyingOn(change).stream())
-        .distinct()
-        .forEach(breakLocks::accept);
+    if (deferral == Deferral.ALL) { // Otherwise the flush fails, as it would without deferral.
+      changes.stream()
+          .flatMap(change -> Conflicts.locksRelyingOn(change).stream())
+          .distinct()
+          .forEach(breakLocks::accept);
+    }
     store.recordRescue(changes, all); // After the report, which a successor would not repeat.
     synchronized (this) {
       if (!stopped) {
@@ -575,6 +660,22 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       if (!retrying && store.hasPostponed()) {
         retrying = true;
         host.threads().start("rescue changes", this::rescueWhenThereIsSpace);
+      }
+    }
+  }
+
+  /** Treats each rejected create as a lost lock on its name. */
+  private void fenceCreators(Set<Long> rejected, Failure failure) {
+    boolean lacksSpace = failure.errno() == Errno.ENOSPC || failure.errno() == Errno.EDQUOT;
+    PosixException cause =
+        lacksSpace
+            ? new PosixException(failure.errno(), Failures.describe(failure.cause))
+            : Session.lost();
+    for (Entry entry : unsent()) {
+      Compound.Step step = entry.change.getStep();
+      if (step.hasCreate() && rejected.contains(entry.number())) {
+        entry.claims.forEach(claim -> claim.lose(step.getCreate().getLocation(), cause));
+        failHandles.accept(step.getInode(), cause);
       }
     }
   }
@@ -612,7 +713,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     return queue.stream().map(Entry::change).toList();
   }
 
-  private synchronized boolean isEmpty() {
+  synchronized boolean isEmpty() {
     return queue.isEmpty();
   }
 

@@ -58,12 +58,16 @@ public final class JournalSender {
   private final CompoundPacker packer;
   private @Nullable Upload ahead;
 
-  public JournalSender(Host host, ClusterClient cluster, int inlineBytes) {
+  public JournalSender(Host host, ClusterClient cluster, int inlineBytes, Deferral deferral) {
     this.host = host;
     this.cluster = cluster;
-    this.packer =
-        new CompoundPacker(
-            cluster, inlineBytes, WriteBlock.newBuilder().setWrittenBack(true).build());
+    // Only data that was acknowledged may use the disks' reserve.
+    WriteBlock options = WriteBlock.newBuilder().setWrittenBack(deferral == Deferral.ALL).build();
+    this.packer = new CompoundPacker(cluster, inlineBytes, options);
+  }
+
+  String clusterId() {
+    return cluster.clusterId();
   }
 
   Duration timeout() {
@@ -89,14 +93,15 @@ public final class JournalSender {
       throws IOException {
     requireCluster(journal.getCluster());
     boolean mayJoin = !mayRepeat && journal.getRow() != 0;
-    Upload current = ahead == null ? upload(batch, mayJoin) : ahead;
-    assert current.items.equals(batch) : "the uploaded data belongs to other changes";
+    Upload begun = ahead;
+    assert begun == null || begun.items.equals(batch) : "the upload belongs to other changes";
     ahead = null;
     Upload following = next.isEmpty() ? null : upload(next, mayJoin);
-    Compound.Builder steps = current.command.join().setReserved(true).setJournal(journal.getRow());
+    JoinedWrites joined = begun == null ? new JoinedWrites(batch, mayJoin) : begun.joined;
+    Compound.Builder steps = begun == null ? packer.upload(joined.steps) : begun.command.join();
+    steps.setReserved(true).setJournal(journal.getRow());
     Outcome outcome =
-        current.joined.inChanges(
-            send(batch.getFirst().caller(), Command.newBuilder().setCompound(steps)));
+        joined.inChanges(send(batch.getFirst().caller(), Command.newBuilder().setCompound(steps)));
     ahead = outcome.getValue() == batch.size() ? following : null;
     return outcome;
   }

@@ -5,6 +5,7 @@ import io.sandstore.client.internal.cache.CachedInode;
 import io.sandstore.client.internal.cache.CachedNames;
 import io.sandstore.client.internal.cache.CachedQueries;
 import io.sandstore.tree.internal.NewModes;
+import io.sandstore.wire.Allocate;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Command;
@@ -18,6 +19,7 @@ import io.sandstore.wire.Rename;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Symlink;
 import io.sandstore.wire.Write;
+import io.sandstore.wire.WriteBackTerms;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -52,6 +54,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
       case RMDIR -> !command.getRmdir().getOnlyImplicit();
       case LINK -> command.getLink().getInode() != 0;
       case WRITE -> command.getWrite().getExtentsCount() == 0;
+      case ALLOCATE -> command.getAllocate().getHow() == Allocate.How.EXTEND;
       default -> false;
     };
   }
@@ -91,6 +94,7 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
       case LINK -> link(step, command.getLink());
       case RENAME -> rename(step, command.getRename());
       case SET_ATTRIBUTES -> setAttributes(step, command.getSetAttributes());
+      case ALLOCATE -> allocate(step, command.getAllocate());
       case WRITE -> write(step, command.getWrite());
       default -> null;
     };
@@ -294,15 +298,37 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
       now.setMtimeMs(op.getMtimeMs()).setMtimeNs(op.getMtimeNs());
     }
     step.setPrecondition(op.hasSize() ? sameContent(file) : sameAttributes(file, op));
-    return change(step.setSetAttributes(op), List.of(file.with(now)), Map.of());
+    CachedInode changed = file.withHoles(now, now.getSize() - was.getSize());
+    return change(step.setSetAttributes(op), List.of(changed), Map.of());
+  }
+
+  /** The cluster reserves no space, so this only sets the size. */
+  private @Nullable LocalChange allocate(Step.Builder step, Allocate op) {
+    CachedInode file = view.inode(op.getInode());
+    if (file == null
+        || op.getOffset() < 0
+        || op.getLength() <= 0
+        || op.getLength() > FILE_BYTES_MAX - op.getOffset()) {
+      return null;
+    }
+    long end = op.getKeepSize() ? 0 : op.getOffset() + op.getLength();
+    long size = Math.max(file.attributes().getSize(), end);
+    return setAttributes(
+        step, SetAttributes.newBuilder().setInode(op.getInode()).setSize(size).build());
   }
 
   private boolean mayTruncate(CachedInode file, SetAttributes op) {
     Attributes was = file.attributes();
     return was.getType() == FileType.REGULAR
-        && op.getSize() == 0
-        && file.answer().getHoleBytes() == 0
-        && writer.may(was, CacheView.WRITE);
+        && op.getSize() >= 0
+        && op.getSize() <= FILE_BYTES_MAX
+        && (op.getSize() <= was.getSize() || mayGrow(file));
+  }
+
+  private boolean mayGrow(CachedInode file) {
+    WriteBackTerms terms = writer.terms(file.scope);
+    return file.attributes().getUid() == writer.uid() // Another owner may have a quota.
+        && (!terms.getLimited() || terms.getCoversResizes());
   }
 
   /** Every change of a file's bytes raises its size or its count of overwrites. */
@@ -346,21 +372,23 @@ record LocalCommands(Overlay.View view, Writer writer, long nowMs, long newInode
 
   private @Nullable LocalChange write(Step.Builder step, Write op) {
     CachedInode file = plain(op.getInode());
-    if (file == null || file.answer().getHoleBytes() > 0) {
+    if (file == null) {
       return null;
     }
     Attributes was = file.attributes();
     long offset = op.getAppend() ? was.getSize() : op.getInlineOffset();
     long end = offset + op.getInlineData().size();
     if (was.getType() != FileType.REGULAR
-        || offset > was.getSize()
         || end > FILE_BYTES_MAX
         || was.getUid() != writer.uid()) { // Another owner may have a quota.
       return null;
     }
     long overwrites = was.getOverwrites() + (offset < was.getSize() ? 1 : 0);
+    long size = Math.max(was.getSize(), end);
     CachedInode written =
-        file.with(modified(was).setSize(Math.max(was.getSize(), end)).setOverwrites(overwrites));
+        file.withHoles(
+            modified(was).setSize(size).setOverwrites(overwrites),
+            size - was.getSize() - op.getInlineData().size());
     step.setPrecondition(sameContent(file));
     return change(step.setWrite(op), List.of(written), Map.of());
   }

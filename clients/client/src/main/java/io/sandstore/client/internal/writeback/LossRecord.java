@@ -27,11 +27,13 @@ public final class LossRecord {
 
   static final int LOST_MAX = CHANGES_MAX * LocalChange.INODES_MAX;
 
-  // The layout, in longs: three counters, an ID, two rings of inodes, and a ring of uids for each.
+  // The layout, in longs: three counters, two IDs, two rings of inodes, and a ring of uids for
+  // each.
   private static final int APPENDED = 0;
   private static final int SETTLED = 1;
   private static final int LOST_COUNT = 2;
   private static final int ID = 3;
+  private static final int ROW = 4;
   private static final int PENDING = 8;
   private static final int LOST = PENDING + CHANGES_MAX * LocalChange.INODES_MAX;
   private static final int PENDING_UIDS = LOST + LOST_MAX;
@@ -79,6 +81,15 @@ public final class LossRecord {
     return load(ID);
   }
 
+  /** Returns the cluster's row of a journal that has no disk, or 0. */
+  long row() {
+    return load(ROW);
+  }
+
+  void setRow(long row) {
+    store(ROW, row);
+  }
+
   /** Returns the number of the last change. */
   long appended() {
     return load(APPENDED);
@@ -102,6 +113,11 @@ public final class LossRecord {
 
   private static long pending(long change, int slot) {
     return PENDING + change % CHANGES_MAX * LocalChange.INODES_MAX + slot;
+  }
+
+  /** Returns the inode that an uncommitted change is about. */
+  long subject(long change) {
+    return load(pending(change, 0));
   }
 
   /** Continues the numbers of a journal that is ahead of this record. */

@@ -33,6 +33,9 @@ final class LossReports {
   private final Clock clock;
   private final LossRecord record;
 
+  /** False if only open handles can have relied on a lost change. */
+  private final boolean tellsUsers;
+
   /** The inodes that lost changes, and the count of losses at that time. */
   private final SequencedMap<Long, Long> lostAt = new LinkedHashMap<>();
 
@@ -42,7 +45,8 @@ final class LossReports {
   private Errno errno = Errno.EIO;
   private String reason = "see the log of the previous process";
 
-  LossReports(Clock clock, LossRecord record) {
+  LossReports(Clock clock, LossRecord record, Deferral deferral) {
+    this.tellsUsers = deferral == Deferral.ALL;
     this.clock = clock;
     this.record = record;
   }
@@ -61,7 +65,9 @@ final class LossReports {
       }
     }
     for (Victim victim : victims) {
-      record.lose(victim);
+      if (tellsUsers) {
+        record.lose(victim);
+      }
       lostAt.putLast(victim.inode(), count());
     }
     while (lostAt.size() > LossRecord.LOST_MAX) {

@@ -36,7 +36,10 @@ record RescuedFile(JournalEntry last, NavigableMap<Long, ByteString> ranges, lon
   private RescuedFile after(JournalEntry change) {
     Write write = change.getStep().getWrite();
     if (change.getStep().getSetAttributes().hasSize()) {
-      return new RescuedFile(change, new TreeMap<>(), 0); // Only O_TRUNC is written back.
+      long end = change.getStep().getSetAttributes().getSize();
+      ranges.tailMap(end, true).clear();
+      ranges.replaceAll((at, data) -> data.substring(0, (int) Math.min(data.size(), end - at)));
+      return new RescuedFile(change, ranges, end);
     }
     if (!change.getStep().hasWrite()) {
       return new RescuedFile(change, ranges, size);

@@ -25,12 +25,14 @@ import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.JournalEntry;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.Lookup;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Query;
+import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.WriteBackTerms;
 import java.io.IOException;
 import java.time.Duration;
@@ -100,6 +102,8 @@ public final class WriteBackCache implements CacheSession.Owner {
   /** Enough for a rename's leases, and for a few turns at a full journal. */
   private static final int ATTEMPTS = 16;
 
+  private static final Duration USE_CHECK = Duration.ofMillis(200);
+
   private final Host host;
   private final ClusterClient cluster;
   private final Session session;
@@ -110,6 +114,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   private final Requester client;
   private final ScopedLock closing = new ScopedLock();
   private final RecentPaths paths = new RecentPaths();
+  private final NewFiles newFiles = new NewFiles();
 
   // Guarded by the journal.
   private final ExclusiveLeases leases;
@@ -151,6 +156,47 @@ public final class WriteBackCache implements CacheSession.Owner {
     journal.drain();
   }
 
+  /** Returns false if only the changes of new files complete before their commit. */
+  public boolean defersAll() {
+    return journal.deferral == Deferral.ALL;
+  }
+
+  /** Returns true if only new files are deferred, and this is one. */
+  public boolean isNew(long inode) {
+    return newFiles.contains(inode);
+  }
+
+  /** Returns true if a file is new, or a change of it may be pending. */
+  public boolean isUnfinished(long inode) {
+    if (defersAll()) {
+      return false;
+    }
+    synchronized (journal) {
+      return isNew(inode) || journal.overlay.has(inode) || journal.isReplaying();
+    }
+  }
+
+  /** Makes a new file durable with all earlier changes. Its later changes are not deferred. */
+  public void finish(long inode) throws IOException {
+    boolean unfinished;
+    synchronized (journal) {
+      unfinished = isUnfinished(inode);
+      newFiles.remove(inode);
+    }
+    if (unfinished) {
+      journal.drain();
+    }
+  }
+
+  /** See {@link Journal#hurry}. */
+  public void hurry() {
+    journal.hurry();
+  }
+
+  public NameClaims newClaims() {
+    return new NameClaims(journal);
+  }
+
   public void sync(long inode, boolean isDirectory) throws IOException {
     new Descriptor(null, inode, isDirectory).sync();
   }
@@ -161,7 +207,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   }
 
   public Descriptor open(Requester caller, FileStat file, boolean readable) {
-    if (readable) {
+    if (readable && defersAll()) {
       synchronized (journal) {
         recentlyRead.addLast(file.inode());
         if (recentlyRead.size() > LossRecord.CHANGES_MAX) {
@@ -326,9 +372,53 @@ public final class WriteBackCache implements CacheSession.Owner {
   public Optional<Outcome> complete(Requester caller, Command command, List<Fence> fences)
       throws IOException {
     long earlier = LocalCommands.mayHandle(command) ? session.numbers().completedLocally() : 0;
-    return earlier != 0
-        ? Optional.of(repeatOutcome(caller, command, earlier))
-        : complete(caller, command, fences, null, 0);
+    if (earlier != 0) {
+      try {
+        return Optional.of(repeatOutcome(caller, command, earlier));
+      } catch (PosixException e) {
+        if (defersAll() || e.errno() != Errno.ESTALE) {
+          throw e;
+        }
+        session.numbers().forgetLocal(); // It ended with the predecessor.
+      }
+    }
+    return defersAll() || newFiles.defers(command)
+        ? complete(caller, command, fences, null, 0)
+        : commitUnderLease(caller, command, fences);
+  }
+
+  /**
+   * Commits a mkdir, or a new mode or owner of a leased directory, as a step of the journal. The
+   * new directory then inherits the lease, and the changed one keeps it.
+   *
+   * @return empty if the command must be sent by itself, to get its exact error
+   */
+  private Optional<Outcome> commitUnderLease(Requester caller, Command command, List<Fence> fences)
+      throws IOException {
+    long losses = journal.losses();
+    Optional<Outcome> outcome =
+        command.hasMkdir() || changesLeasedDirectory(caller, command)
+            ? append(caller, command, fences, null, 0)
+            : Optional.empty();
+    if (outcome.isEmpty()) {
+      return outcome;
+    }
+    journal.drain();
+    if (journal.lossSince(outcome.get().getAttributes().getInode(), losses) == null) {
+      return outcome;
+    }
+    session.numbers().forgetLocal();
+    return Optional.empty();
+  }
+
+  private boolean changesLeasedDirectory(Requester caller, Command command) {
+    SetAttributes op = command.getSetAttributes();
+    synchronized (journal) {
+      Writer writer = leases.writers.get(caller.credentials());
+      return (op.hasMode() || op.hasUid() || op.hasGid())
+          && writer != null
+          && writer.directories.containsKey(op.getInode());
+    }
   }
 
   /** Returns the outcome of a request that a predecessor process completed but did not answer. */
@@ -360,6 +450,19 @@ public final class WriteBackCache implements CacheSession.Owner {
       HandoverState.@Nullable Open file,
       long bytes)
       throws IOException {
+    return defersAll() || newFiles.defers(command)
+        ? append(caller, command, fences, file, bytes)
+        : Optional.empty();
+  }
+
+  /** Removes the obstacles to a local change, and adds it to the journal. */
+  private Optional<Outcome> append(
+      Requester caller,
+      Command command,
+      List<Fence> fences,
+      HandoverState.@Nullable Open file,
+      long bytes)
+      throws IOException {
     if (caller.credentials().isEmpty()
         || !LocalCommands.mayHandle(command)
         || session.numbers().isRepeating()) {
@@ -375,10 +478,12 @@ public final class WriteBackCache implements CacheSession.Owner {
       synchronized (journal) {
         reportLoss(caller, command);
         tenure = leases.tenure();
-        attempt = attempt(caller, command);
+        List<NameClaims> claims = NameClaims.among(fences);
+        boolean fencedOff = claims.stream().anyMatch(NameClaims::isLost);
+        attempt = fencedOff ? Obstacle.NEEDS_CLUSTER : attempt(caller, command);
         if (attempt instanceof Ready(Writer writer, LocalChange change)) {
-          return fence.getFilesCount() == 0 || journal.isReplayable()
-              ? append(caller, writer, change, fence, file, bytes)
+          return fence.getFilesCount() == 0 || journal.acceptsFences()
+              ? append(caller, writer, change, fence, claims, file, bytes)
               : Optional.empty();
         }
       }
@@ -464,6 +569,7 @@ public final class WriteBackCache implements CacheSession.Owner {
       Writer writer,
       LocalChange change,
       Compound.Fence fence,
+      List<NameClaims> claims,
       HandoverState.@Nullable Open file,
       long bytes) {
     Compound.Step step = change.step();
@@ -480,12 +586,20 @@ public final class WriteBackCache implements CacheSession.Owner {
       entry.setHandle(file.id()).setStored(file.stored() + bytes);
     }
     if (!journal.append(
-        caller, change, fence, entry, stored -> session.numbers().recordLocal(stored, file))) {
+        caller,
+        change,
+        fence,
+        claims,
+        entry,
+        stored -> session.numbers().recordLocal(stored, file))) {
       numbers.backOff();
       return Optional.empty();
     }
     if (step.hasCreate() || step.hasMkdir() || step.hasSymlink()) {
       numbers.advance();
+    }
+    if (step.hasCreate() && !defersAll()) {
+      newFiles.add(change.subject());
     }
     if (step.hasMkdir()) {
       WriteBackTerms inherited = writer.terms(step.getMkdir().getLocation().getBase());
@@ -503,16 +617,17 @@ public final class WriteBackCache implements CacheSession.Owner {
   /** Returns what a change adds to quotas, or null if it adds nothing. */
   private static QuotaCredits.@Nullable Need need(
       Writer writer, Overlay.View view, LocalChange change) {
-    if (!LocalChange.addsContent(change.step())) {
+    boolean resizes = change.step().hasWrite() || change.step().getSetAttributes().hasSize();
+    if (!resizes && !LocalChange.addsContent(change.step())) {
       return null;
     }
     CachedInode subject = change.inodes().getFirst();
-    CachedInode before = change.step().hasWrite() ? view.inode(subject.id()) : null;
+    CachedInode before = resizes ? view.inode(subject.id()) : null;
     long directory = before == null ? change.inodes().getLast().id() : subject.scope;
     long bytes =
         before == null ? 0 : subject.attributes().getSize() - before.attributes().getSize();
     WriteBackTerms terms = writer.terms(directory);
-    if (!terms.getLimited() || (before != null && bytes == 0)) {
+    if (!terms.getLimited() || (before != null && bytes <= 0)) {
       return null;
     }
     QuotaCredits.Account account = new QuotaCredits.Account(terms.getProject(), writer.uid());
@@ -559,7 +674,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   private void holdWhileUsed(long tenure) {
     try {
       while (isUsed(tenure)) {
-        host.clock().sleep(Journal.DELAY);
+        host.clock().sleep(USE_CHECK);
       }
       endQuietly(tenure);
     } catch (InterruptedException e) {
@@ -593,6 +708,7 @@ public final class WriteBackCache implements CacheSession.Owner {
       if (!leases.beginReturn(tenure)) {
         return;
       }
+      newFiles.clear(); // Other clients can open them now.
     }
     credits.release();
     try {

@@ -294,11 +294,15 @@ public final class OpenFile {
     return opener == caller;
   }
 
-  /** Flushes and then changes the attributes, with one commit if possible. */
-  FileStat flushAndSet(AttributeChange change) throws IOException {
+  /**
+   * Flushes and then changes the attributes, with one commit if possible.
+   *
+   * @param isNew whether that commit may be deferred, so that the file stays dirty
+   */
+  FileStat flushAndSet(AttributeChange change, boolean isNew) throws IOException {
     long before = taken.get();
     FileStat stat = file.setattr(change);
-    if (other == null) {
+    if (other == null && !isNew) {
       durable.accumulateAndGet(before, Math::max);
     }
     return stat;

@@ -61,7 +61,7 @@ public final class RedundantChanges {
     }
     FileStat stat = last.result;
     boolean redundant =
-        stat.isFile()
+        (stat.isFile() || stat.isDirectory())
             && !change.timesNow()
             && change.atimeMs().isEmpty()
             && change.mtimeMs().isEmpty()

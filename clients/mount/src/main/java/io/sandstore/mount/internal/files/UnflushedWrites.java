@@ -10,6 +10,7 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +25,12 @@ public final class UnflushedWrites {
   private final RedundantChanges redundant;
   private final boolean writesBack;
 
-  public UnflushedWrites(OpenFiles files, InodeCache inodes, boolean writesBack) {
+  /** Selects the new files, whose changes may complete before their commit. */
+  private final LongPredicate isNew;
+
+  public UnflushedWrites(
+      OpenFiles files, InodeCache inodes, boolean writesBack, LongPredicate isNew) {
+    this.isNew = isNew;
     this.files = files;
     this.inodes = inodes;
     this.redundant = new RedundantChanges(inodes);
@@ -129,7 +135,7 @@ public final class UnflushedWrites {
     FileStat stat = null;
     if (writer != null && writer.isOpenedBy(caller)) {
       try {
-        stat = writer.flushAndSet(change);
+        stat = writer.flushAndSet(change, isNew.test(inode));
       } catch (PosixException e) {
         requireFaultOf(writer, e);
       }
@@ -144,6 +150,17 @@ public final class UnflushedWrites {
     }
     redundant.applied(caller, change, stat);
     return stat;
+  }
+
+  /** Sets the size of an open file, without a commit if it is new or written back. */
+  public FileStat resize(SandstoreClient caller, OpenFile file, long size) throws IOException {
+    long inode = file.inode();
+    if (!(writesBack || isNew.test(inode)) || !file.isOpenedBy(caller)) {
+      return resize(caller, inode, AttributeChange.NONE, size);
+    }
+    files.settle(inode, file);
+    file.afterOther().truncate(size);
+    return over(inode, () -> inodes.stat(inode)).stat();
   }
 
   /**

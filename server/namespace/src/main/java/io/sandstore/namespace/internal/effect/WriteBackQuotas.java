@@ -16,6 +16,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.QuotaRecord;
 import io.sandstore.wire.QuotaReservation;
 import io.sandstore.wire.ReserveQuota;
+import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
 import io.sandstore.wire.WriteBackTerms;
 import java.util.List;
@@ -55,6 +56,7 @@ public record WriteBackQuotas(NamespaceState state) {
         WriteBackTerms.newBuilder()
             .setProject(state.quotas.undissolved(directory.project()))
             .setLimited(limited)
+            .setCoversResizes(limited && state.semantics().prepaysResizes())
             .setHasSnapshots(state.tree.snapshotsOf(directory).isPresent())
             .build());
   }
@@ -120,7 +122,16 @@ public record WriteBackQuotas(NamespaceState state) {
       case MKDIR ->
           step.getMkdir().getQuotaOf() == 0
               && drawFile(session, uid, step.getMkdir().getLocation());
-      case WRITE -> drawBytes(session, step.getWrite(), step.getBlockLength());
+      case WRITE -> {
+        Write write = step.getWrite();
+        long end = write.getInlineOffset() + write.getInlineData().size() + step.getBlockLength();
+        yield drawBytes(session, write.getInode(), end, write.getAppend());
+      }
+      case SET_ATTRIBUTES -> {
+        SetAttributes op = step.getSetAttributes();
+        yield state.semantics().prepaysResizes()
+            && drawBytes(session, op.getInode(), op.getSize(), false);
+      }
       default -> false;
     };
   }
@@ -130,13 +141,12 @@ public record WriteBackQuotas(NamespaceState state) {
     return directory != null && state.quotas.reservations.draw(key(session, directory, uid), 0, 1);
   }
 
-  private boolean drawBytes(long session, Write write, int sharedBytes) {
-    Inode file = state.tree.inodes.get(write.getInode());
+  private boolean drawBytes(long session, long inode, long end, boolean append) {
+    Inode file = state.tree.inodes.get(inode);
     if (file == null || file.links() == 0) {
       return false; // A deleted file that grows counts in full again.
     }
-    long end = write.getInlineOffset() + write.getInlineData().size() + sharedBytes;
-    long growth = write.getAppend() ? end : end - file.size();
+    long growth = append ? end : end - file.size();
     return growth > 0 && state.quotas.reservations.draw(key(session, file, file.uid()), growth, 0);
   }
 

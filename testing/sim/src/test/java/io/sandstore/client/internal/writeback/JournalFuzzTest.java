@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Tag;
@@ -88,7 +89,7 @@ class JournalFuzzTest {
     if (!contents.pending().isEmpty()) {
       canBeContinued(store(records), contents);
       canBeRescued(contents.pending());
-      assertThat(Conflicts.firstWithDependents(contents.pending()))
+      assertThat(Conflicts.firstWithDependents(contents.pending(), Set.of()))
           .startsWith(contents.pending().getFirst());
     }
   }

@@ -70,7 +70,7 @@ public final class EmbeddedMount implements Closeable {
           NfsMount.start(
               client.parts().host(), client, directory, false, nfsTcp, Optional.empty(), storage));
     } else {
-      var options = new FuseMount.Options("sandstore", false, false, false);
+      var options = new FuseMount.Options("sandstore", false, false, false, false);
       parts.push(
           FuseMount.mountAsLocalUser(client, path, MountPoint.of(directory), options, disk)
               ::closeAndFlush);

@@ -116,6 +116,13 @@ public final class MountCommand implements Callable<Integer> {
   boolean writeBack;
 
   @Option(
+      names = "--dirsync",
+      description =
+          "commit a new file before open returns, instead of together with its first writes when "
+              + "it is closed or synced; an NFS mount always does")
+  boolean dirSync;
+
+  @Option(
       names = "--log",
       paramLabel = "FILE",
       description = "log file of the background process (default: a temporary file)")
@@ -164,6 +171,9 @@ public final class MountCommand implements Callable<Integer> {
       throw new IllegalArgumentException(
           "--allow-other and --cache need FUSE on Linux: omit them for an NFS mount");
     }
+    if (writeBack && dirSync) {
+      throw new IllegalArgumentException("--dirsync and --writeback exclude each other");
+    }
     checkHandoverOptions();
     MountPoint point = mountPoint();
     if (!kept) { // A restarted mount does not respond yet, so no path may be resolved.
@@ -173,7 +183,7 @@ public final class MountCommand implements Callable<Integer> {
       diskCache.requireOutside(point.directory());
     }
     openJournal(point.directory());
-    if (!kept && !writeBack && !readOnly && handover.isEmpty()) {
+    if (!kept && !writeBack && !dirSync && !readOnly && handover.isEmpty()) {
       SlowLinkHint.probe(Addresses.split(seeds.text())).ifPresent(Output::warn);
     }
     if (handover.isPresent() && !kept) {
@@ -305,7 +315,8 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   private void serve(MountPoint point) throws IOException, InterruptedException {
-    FuseMount.Options options = new FuseMount.Options(seeds.text(), allowOther, readOnly, cache);
+    FuseMount.Options options =
+        new FuseMount.Options(seeds.text(), allowOther, readOnly, cache, dirSync);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
     try (CacheOptions.Opened disk = diskCache.open(host);
@@ -418,6 +429,9 @@ public final class MountCommand implements Callable<Integer> {
     }
     if (cache) {
       command.add("--cache");
+    }
+    if (dirSync) {
+      command.add("--dirsync");
     }
     journal.ifPresent(own -> command.addAll(List.of("--writeback", "--journal=" + own.path)));
     if (hidePrivileges) {
