@@ -41,7 +41,7 @@ public abstract class CommitQueue<S extends CommitQueue.Step> {
     this.host = host;
   }
 
-  /** Waits until the next batch is due, and {@linkplain #take takes} it. */
+  /** {@linkplain #take Takes} the next batch. */
   protected abstract List<S> collect() throws IOException;
 
   /** Sends a batch. Returns the number of applied steps and any rejection, as a compound does. */
@@ -107,7 +107,6 @@ public abstract class CommitQueue<S extends CommitQueue.Step> {
         settle(batch, (int) outcome.getValue(), failure, outcome.hasStepFault());
         if (!shouldSend(senders - 1)) {
           senders--;
-          assert senders > 0 || !shouldSend(0) : "queued steps have no sender";
           return;
         }
       }

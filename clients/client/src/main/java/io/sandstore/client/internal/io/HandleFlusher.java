@@ -17,6 +17,7 @@ import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.Write;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -129,12 +130,23 @@ final class HandleFlusher {
     Deferred last = deferred;
     deferred = null;
     if (committer.isUnfinished()) {
-      doOrFail(() -> committer.finish(loss));
+      try {
+        committer.finish(loss); // It only waits, so it needs no thread of its own.
+      } catch (IOException e) {
+        doOrFail(() -> finishAfter(e));
+      }
     }
     loss.check("flush");
     if (last != null) {
       committer.cache(last.write, last.outcome);
     }
+  }
+
+  private void finishAfter(IOException first) throws IOException {
+    if (!(first instanceof InterruptedIOException)) {
+      throw first;
+    }
+    committer.finish(loss);
   }
 
   /**

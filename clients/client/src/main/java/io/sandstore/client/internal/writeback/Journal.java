@@ -114,8 +114,12 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   @GuardedBy("this")
   private long awaitedThrough;
 
+  /** When the changes that are not in flight become due. */
   @GuardedBy("this")
-  private CompletableFuture<Boolean> due = new CompletableFuture<>();
+  private Deadline collectUntil;
+
+  @GuardedBy("this")
+  private boolean timing;
 
   /** Completes when the cluster has responded to a batch, or changes have left the queue. */
   @GuardedBy("this")
@@ -139,7 +143,6 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private boolean stopped;
 
   // Used by the only sender, or while there is none.
-  private Deadline collectUntil;
   private @Nullable Failure unresolved;
   private boolean warnedOfDelay;
 
@@ -230,15 +233,37 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     recovering = replaying;
   }
 
-  /** Starts to commit the queue, unless that is in progress. */
+  /** Starts to commit the queue when it is due, unless that is in progress. */
   public synchronized void resume() {
-    if (senders() == 0 && !queue.isEmpty()) {
-      collectUntil = host.clock().deadline(deferral.delay);
+    if (senders() == 0 && shouldSend(0)) {
       startSender(List.of());
+    }
+    if (!timing && !queue.isEmpty()) {
+      timing = true;
+      host.threads().start("time batches", this::resumeWhilePending);
     }
     if (!syncing && !queue.isEmpty() && store.hasDisk()) {
       syncing = true;
       host.threads().start("sync journal", this::syncWhilePending);
+    }
+  }
+
+  private void resumeWhilePending() {
+    try {
+      while (true) {
+        Duration pause;
+        synchronized (this) {
+          timing = !queue.isEmpty() && !stopped;
+          if (!timing) {
+            return;
+          }
+          resume();
+          pause = collectUntil.passed() ? deferral.delay.dividedBy(10) : collectUntil.left();
+        }
+        host.clock().sleep(pause);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
   }
 
@@ -321,18 +346,17 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     record.append(entry.change.getAffectedList(), entry.change.getCaller().getUid());
     overlay.apply(change, entry.number());
     callerChanges += queue.isEmpty() || queue.getLast().item.hasCallerOf(entry.item) ? 0 : 1;
+    collectUntil = queue.isEmpty() ? host.clock().deadline(deferral.delay) : collectUntil;
     queue.addLast(entry);
     bytes += entry.item.step().getSerializedSize();
     resume();
-    if (isDue()) {
-      due.complete(true);
-    }
     return true;
   }
 
   @GuardedBy("this")
   private boolean isDue() {
     return recovering
+        || collectUntil.passed()
         || awaitedThrough > record.settled()
         || queue.size() >= CompoundPacker.STEPS_MAX
         || bytes >= BATCH_BYTES;
@@ -373,7 +397,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   /** Starts to commit all changes now, because a caller is about to wait for them. */
   synchronized void hurry() {
     awaitedThrough = record.appended();
-    due.complete(true);
+    resume();
   }
 
   /** As {@link #drain}, up to the change with this number. */
@@ -394,7 +418,6 @@ public final class Journal extends CommitQueue<Journal.Entry> {
         }
         awaitedThrough = Math.max(awaitedThrough, through);
         resume();
-        due.complete(true);
         next = progress;
       }
       waited = await(next, RETRY) ? Duration.ZERO : waited.plus(RETRY);
@@ -457,21 +480,18 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       resolve(unresolved);
       return List.of();
     }
-    if (sender.stepsAhead().isEmpty()) {
-      var _ = await(whenDue(), collectUntil.left());
+    synchronized (this) {
+      List<Entry> batch = take(sender.stepsAhead().orElse(stepsMax));
+      if (batch.size() == queue.size()) {
+        collectUntil = host.clock().deadline(deferral.delay);
+      }
+      return batch;
     }
-    return take(sender.stepsAhead().orElse(stepsMax));
-  }
-
-  private synchronized CompletableFuture<Boolean> whenDue() {
-    due = isDue() ? CompletableFuture.completedFuture(true) : new CompletableFuture<>();
-    return due;
   }
 
   @Override
   protected Outcome commit(List<Entry> entries) throws IOException {
     List<Entry> behind = peek(0, stepsMax);
-    collectUntil = behind.isEmpty() ? host.clock().deadline(deferral.delay) : collectUntil;
     // With a backlog, the next upload overlaps this one.
     boolean overlaps = !behind.isEmpty() && !peek(behind.size(), 1).isEmpty() && !isPaused();
     return sender.commit(header, items(entries), overlaps ? items(behind) : List.of(), isPaused());
@@ -479,7 +499,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   @Override
   protected synchronized boolean shouldSend(int others) {
-    return !stopped && super.shouldSend(others);
+    return !stopped && super.shouldSend(others) && (isDue() || sender.stepsAhead().isPresent());
   }
 
   @Override

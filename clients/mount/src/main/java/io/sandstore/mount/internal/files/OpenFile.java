@@ -40,6 +40,9 @@ public final class OpenFile {
   private final AtomicLong taken = new AtomicLong();
   private final AtomicLong durable = new AtomicLong();
 
+  /** The bytes that were taken before the last change of attributes. They have left the buffer. */
+  private volatile long ordered;
+
   /** Whether it has ever written into the buffer of another open file. */
   private volatile boolean borrowed;
 
@@ -290,6 +293,11 @@ public final class OpenFile {
     durable.accumulateAndGet(before, Math::max);
   }
 
+  /** Returns true if nothing was written since {@link #flushAndSet}. */
+  boolean isOrdered() {
+    return ordered == taken.get();
+  }
+
   boolean isOpenedBy(SandstoreClient caller) {
     return opener == caller;
   }
@@ -302,6 +310,7 @@ public final class OpenFile {
   FileStat flushAndSet(AttributeChange change, boolean isNew) throws IOException {
     long before = taken.get();
     FileStat stat = file.setattr(change);
+    ordered = before;
     if (other == null && !isNew) {
       durable.accumulateAndGet(before, Math::max);
     }

@@ -134,6 +134,11 @@ public final class UnflushedWrites {
     OpenFile writer = files.onlyWriter(inode);
     FileStat stat = null;
     if (writer != null && writer.isOpenedBy(caller)) {
+      Optional<FileStat> unchanged =
+          writer.isOrdered() ? redundant.unchangedBy(caller, inode, change) : Optional.empty();
+      if (unchanged.isPresent()) {
+        return unchanged.get();
+      }
       try {
         stat = writer.flushAndSet(change, isNew.test(inode));
       } catch (PosixException e) {
