@@ -139,7 +139,7 @@ public final class InodeCache {
     Location location = MetadataClient.location(directory, name);
     Inode found = lookup(caller, location);
     WriteBackCache writeBack = metadata.writeBack();
-    if (writeBack != null) {
+    if (writeBack != null && (writeBack.defersAll() || found.stat().isDirectory())) {
       writeBack.found(found.stat().inode(), location);
     }
     return found;

@@ -5,6 +5,7 @@ import static io.sandstore.client.internal.metadata.MetadataClient.location;
 import io.sandstore.client.internal.cache.CacheSession;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.GroupCommit;
+import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.io.BlockUploads;
 import io.sandstore.client.internal.io.FileFences;
 import io.sandstore.client.internal.io.HandleLocks;
@@ -31,6 +32,9 @@ import io.sandstore.client.internal.writeback.Deferral;
 import io.sandstore.client.internal.writeback.Journal;
 import io.sandstore.client.internal.writeback.JournalSender;
 import io.sandstore.client.internal.writeback.JournalStore;
+import io.sandstore.client.internal.writeback.Recovery;
+import io.sandstore.client.internal.writeback.RejectedCreates;
+import io.sandstore.client.internal.writeback.Rescues;
 import io.sandstore.client.internal.writeback.WriteBackCache;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Host;
@@ -60,6 +64,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -787,16 +792,14 @@ public final class SandstoreClient implements Closeable {
       throw new IllegalStateException(
           "write-back needs an inode cache, and can be enabled only once");
     }
-    Journal journal =
-        new Journal(
-            host,
-            deferral,
-            new JournalSender(host, cluster, config.inlineBytes(), deferral),
-            new JournalStore(storage.disk(), host.random(), warnings),
-            storage.memory(),
-            caller -> metadata.as(caller, 0),
-            lockKeeper::breakLocks,
-            fences::fail);
+    var sender = new JournalSender(host, cluster, config.inlineBytes(), deferral);
+    var store = new JournalStore(storage.disk(), host.random(), warnings);
+    Function<Credentials, Requester> callers = caller -> metadata.as(caller, 0);
+    Recovery recovery =
+        deferral == Deferral.ALL
+            ? new Rescues(host, sender, store, callers, lockKeeper::breakLocks)
+            : new RejectedCreates(fences::fail);
+    var journal = new Journal(host, deferral, sender, store, storage.memory(), callers, recovery);
     journal.load(session.numbers(), metadata);
     WriteBackCache changes = new WriteBackCache(host, cluster, session, cache, metadata, journal);
     cache.setOwner(changes);

@@ -52,6 +52,11 @@ public record KernelCalls(InodeCache cache, SandstoreClient caller, long root) {
     parent(path).symlink(target, name(path));
   }
 
+  public SandFile create(String path, int mode) throws IOException {
+    var flags = EnumSet.of(OpenFlag.O_RDWR, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
+    return parent(path).open(name(path), flags, mode);
+  }
+
   public void create(String path, int mode, String text) throws IOException {
     var flags = EnumSet.of(OpenFlag.O_WRONLY, OpenFlag.O_CREAT, OpenFlag.O_EXCL);
     try (SandFile file = parent(path).open(name(path), flags, mode)) {

@@ -30,10 +30,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SimulatedKernel {
 
-  private static final String PROCESS = "mount";
   private static final long RESENT = 1L << 63;
   private static final long ROOT = 1;
   private static final int EIO = 5;
+  private static final int O_EXCL = 0200;
   public static final int O_RDONLY = 0;
   public static final int O_RDWR = 2;
   public static final int O_APPEND = 02000;
@@ -42,6 +42,22 @@ public final class SimulatedKernel {
   private static final int READ_LOCKOWNER = 2;
 
   private static final Duration PATIENCE = Duration.ofMinutes(10);
+
+  /** The error of a request. */
+  public static final class Failed extends IOException {
+    private static final long serialVersionUID = 1;
+
+    public static final int ENOENT = 2;
+    public static final int EEXIST = 17;
+    public static final int ESTALE = 116;
+
+    public final int error;
+
+    Failed(int opcode, int error) {
+      super("operation %d: error %d".formatted(opcode, error));
+      this.error = error;
+    }
+  }
 
   private record Answer(int error, ByteBuffer payload) {}
 
@@ -69,6 +85,7 @@ public final class SimulatedKernel {
   }
 
   private final CalmCluster cluster;
+  private final String name;
   private final Host host;
   private final Random random;
   private final ByteBuffer memory = ByteBuffer.allocateDirect(Handover.BYTES);
@@ -87,7 +104,15 @@ public final class SimulatedKernel {
    * @param host of the programs, which is not the one that serves them
    */
   public SimulatedKernel(CalmCluster cluster, Host host, long seed) {
+    this(cluster, "mount", host, seed);
+  }
+
+  /**
+   * @param name of the process that serves
+   */
+  public SimulatedKernel(CalmCluster cluster, String name, Host host, long seed) {
     this.cluster = cluster;
+    this.name = name;
     this.host = host;
     this.random = new Random(seed);
   }
@@ -100,7 +125,7 @@ public final class SimulatedKernel {
 
   /** Starts a process that serves, the first one or one in the place of another. */
   public void serve() {
-    Host begun = cluster.begin(PROCESS);
+    Host begun = cluster.begin(name);
     boolean takesOver = mounted;
     mounted = true;
     process = begun;
@@ -133,7 +158,7 @@ public final class SimulatedKernel {
   /** Ends it by force, wherever it is. */
   public void kill() {
     server = null;
-    cluster.end(PROCESS);
+    cluster.end(name);
   }
 
   private void send(Host to, RequestServer serves, Request request) {
@@ -195,7 +220,7 @@ public final class SimulatedKernel {
       throws IOException {
     Answer answer = ask(opcode, node, bytes, body);
     if (answer.error != 0) {
-      throw new IOException("operation %d: error %d".formatted(opcode, answer.error));
+      throw new Failed(opcode, answer.error);
     }
     return answer.payload;
   }
@@ -218,6 +243,10 @@ public final class SimulatedKernel {
     done(11, ROOT, name.length() + 1, to -> to.put(ascii(name)));
   }
 
+  public void unlink(String name) throws IOException {
+    done(10, ROOT, name.length() + 1, to -> to.put(ascii(name)));
+  }
+
   public void rename(String from, String to) throws IOException {
     byte[] names = ascii(from + '\0' + to + '\0');
     done(12, ROOT, names.length + 8, body -> body.putLong(ROOT).put(names));
@@ -229,13 +258,26 @@ public final class SimulatedKernel {
 
   /** Makes a file and opens it. */
   public File create(String name) throws IOException {
+    return create(name, O_RDWR);
+  }
+
+  /** Looks a name up, as Linux does, and creates it with O_EXCL. Returns empty if it exists. */
+  public Optional<File> createExclusive(String name) throws IOException {
+    try {
+      return exists(name) ? Optional.empty() : Optional.of(create(name, O_RDWR | O_EXCL));
+    } catch (Failed e) {
+      if (e.error != Failed.EEXIST) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private File create(String name, int flags) throws IOException {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     ByteBuffer made =
         done(
-            35,
-            ROOT,
-            17 + bytes.length,
-            to -> to.putInt(O_RDWR).putInt(0600).putLong(0).put(bytes));
+            35, ROOT, 17 + bytes.length, to -> to.putInt(flags).putInt(0600).putLong(0).put(bytes));
     return new File(made.getLong(0), O_RDWR, made.getLong(128));
   }
 

@@ -103,8 +103,13 @@ public abstract class WriteBackFixture {
   void start(Host process) throws IOException {
     client = CalmCluster.client(process);
     InodeCache cache = InodeCache.enable(client, InodeCache.Listener.NONE);
-    writeBack = WriteBack.enable(client, storage, warnings::add);
+    enable();
     mount = new KernelCalls(cache, client.as(ROOT), other.stat("/d").inode());
+  }
+
+  /** Makes the new client write back. */
+  protected void enable() throws IOException {
+    writeBack = WriteBack.enable(client, storage, warnings::add);
   }
 
   public void sync() throws IOException {

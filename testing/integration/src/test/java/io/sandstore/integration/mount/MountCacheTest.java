@@ -528,8 +528,21 @@ class MountCacheTest {
   }
 
   @Test
-  void extractingWithoutWriteBackCommitsDataAndTimesTogether() throws Exception {
-    assertThat(commandsPerFile(own, 50)).isBetween(3.0, 4.2);
+  void extractingTakesOneCommitPerFile() throws Exception {
+    // A busy machine can cost the mount its lease for a while.
+    assertThat(commandsPerFile(own, 200)).isBetween(1.0, 1.9);
+  }
+
+  @Test
+  void extractingWithDirsyncCommitsEachCreateByItself() throws Exception {
+    Path mount = mounted.mount("dirsync", "--dirsync");
+    try {
+      assertThat(commandsPerFile(mount, 50)).isBetween(3.0, 4.2);
+      assertThat(Files.readAllLines(Path.of("/proc/self/mounts")))
+          .anyMatch(line -> line.contains(mount + " ") && line.contains("dirsync"));
+    } finally {
+      MountedCluster.unmount(mount);
+    }
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.sandstore.integration.mount;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
@@ -180,6 +181,64 @@ class MountFenceTest {
     process(mount, "writers").expect(SQL_FAILS, "insert(connect(B))").close();
     first.run("db.close()");
     second.run("db.close(); assert count(connect(B)) == 20");
+  }
+
+  /**
+   * Creates a file with O_EXCL in a new directory, and stops the mount before it can commit that.
+   * Returns the program, which has the file as {@code mine}, once the other mount has taken the
+   * name.
+   */
+  private PythonProcess loserOfAName(String directory, String beforeStop) throws Exception {
+    Path mount = mounts.getFirst();
+    for (int attempt = 0; attempt < 10; attempt++) { // The commit may come before the signal.
+      PythonProcess program =
+          process(mount, directory + attempt)
+              .run(
+                  "os.mkdir(A); os.close(rw(A + '/data')); data = rw(A + '/data')",
+                  "def excl(path): return os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL)",
+                  "mine = excl(A + '/mutex'); %s; %s".formatted(beforeStop, signal(mount, 19)));
+      String rival =
+          process(mount, directory + attempt)
+              .outcome(
+                  "os.write(fd := os.open(B + '/mutex', os.O_WRONLY | os.O_CREAT | os.O_EXCL), b'winner'); os.close(fd)");
+      program.run(signal(mount, 18));
+      if (rival.equals("ok")) {
+        return program;
+      }
+      assertThat(rival).isEqualTo("EEXIST");
+      program.close();
+      Thread.sleep(6000); // The mount writes through after a loss or a recall.
+    }
+    throw new AssertionError("the mount has committed every create before it was stopped");
+  }
+
+  @Test
+  void loserOfANameIsFencedUntilItClosesTheFile() throws Exception {
+    PythonProcess loser = loserOfAName("fenced", "os.write(data, b'stale')");
+    loser.expect(
+        FAILS,
+        "os.mkdir(A + '/critical')",
+        "os.write(mine, b'loser')",
+        "os.fsync(mine)",
+        "os.unlink(A + '/mutex')",
+        "os.rename(A + '/mutex', A + '/data')",
+        "os.close(data)");
+    process(mounts.getFirst(), "bystander").run("os.mkdir(A)");
+    loser
+        .expect(FAILS, "os.close(mine)")
+        .run("os.mkdir(A + '/later')")
+        .expect("ENOENT", "os.unlink(A + '/mutex')")
+        .run(
+            "assert sorted(os.listdir(B)) == ['data', 'later', 'mutex']",
+            "assert open(A + '/mutex').read() == 'winner' and open(B + '/data').read() == ''");
+  }
+
+  @Test
+  void loserOfANameThatIgnoresCloseGetsTheErrorFromItsNextChange() throws Exception {
+    loserOfAName("careless", "pass")
+        .expect(FAILS, "os.close(mine)")
+        .run("assert subprocess.call(['mkdir', A + '/critical'], stderr=subprocess.DEVNULL) == 1")
+        .run("os.mkdir(A + '/later')");
   }
 
   /** All scenarios share one sleep, which lasts until the other mount gets its first lock. */

@@ -55,7 +55,7 @@ class ProgramCostsTest {
   static final List<Program> PROGRAMS =
       List.of(
           new Program("zip seeks back to each header", 20, 30, "zip -qr a.zip $IN/tree"),
-          new Program("unzip creates 50 files", 180, 200, "unzip -q $IN/tree.zip"),
+          new Program("unzip creates 50 files", 130, 150, "unzip -q $IN/tree.zip"),
           new Program("ld reads its own output", 60, 1200, "gcc -static $IN/main.o"),
           new Program("ar copies members", 20, 60, "ar rcs lib.a $IN/objects/*.o"),
           new Program(
@@ -92,8 +92,8 @@ class ProgramCostsTest {
               "perl -e 'open F, q(>>log); for (1..500) { syswrite F, q(x) x 100; -s F }'"),
           new Program(
               "git commits 50 files",
-              550,
-              650,
+              400,
+              450,
               """
               git init -q; cp -r $IN/tree .; git add .
               git -c user.name=test -c user.email=test@example.org commit -qm test
@@ -113,15 +113,15 @@ class ProgramCostsTest {
               30,
               "perl -e 'open F, q(>l); for (1..200) { flock F, 2 or die; flock F, 8 }'"),
           new Program("cp skips 300 holes", 15, 30, "cp --sparse=always $IN/holes ."),
-          new Program("tar extracts 50 files", 180, 200, "tar xf $IN/tree.tar"),
-          new Program("cp -a copies 50 files", 180, 200, "cp -a $IN/tree ."),
-          new Program("touch creates 50 files", 110, 120, "touch $(seq 50)"),
+          new Program("tar extracts 50 files", 70, 80, "tar xf $IN/tree.tar"),
+          new Program("cp -a copies 50 files", 70, 80, "cp -a $IN/tree ."),
+          new Program("touch creates 50 files", 65, 75, "touch $(seq 50)"),
           new Program(
               "grep reads 50 files that cp has written",
-              115,
-              130,
+              70,
+              85,
               "cp -r $IN/tree .; grep -r needle . || true"),
-          new Program("sed edits 50 files", 370, 390, "cp $IN/tree/* .; sed -i s/a/b/ *"),
+          new Program("sed edits 50 files", 190, 210, "cp $IN/tree/* .; sed -i s/a/b/ *"),
           new Program(
               "ln, mv, chmod and rm take one commit per name",
               310,
@@ -142,8 +142,8 @@ class ProgramCostsTest {
               """),
           new Program(
               "a file grows by ftruncate before each write",
-              65,
-              80,
+              15,
+              30,
               "perl -e 'open F, q(>f); for (1..50) { truncate F, 4096 * $_; syswrite F, q(x) x 4096 }'"),
           new Program(
               "a log-structured store reads an old record after each append",

@@ -174,7 +174,7 @@ class PlantedBugsTest {
     TENURE_IS_RETURNED_BEFORE_THE_JOURNAL_IS_DRAINED(
         Guests.WRITING_BACK,
         edit(
-            "client/internal/writeback/WriteBackCache",
+            "client/internal/writeback/Tenures",
             "journal.drain();\n    } finally { // After",
             "} finally { // After")),
     JOURNAL_OF_A_KILLED_CLIENT_IS_NOT_REPLAYED(

@@ -135,6 +135,21 @@ class PlantedInTestsTest {
             "namespace/internal/state/QuotaDemand",
             "requireUnreserved(quota, change);",
             "// unprotected")),
+    THE_LOSER_OF_A_NAME_IS_NOT_FENCED(
+        "sim.mount.LockFileRaceTest",
+        edit("client/internal/writeback/NameClaims", "    failure = cause;\n", "")),
+    THE_LOSER_OF_A_NAME_REMOVES_THE_WINNERS_FILE(
+        "sim.mount.LockFileRaceTest",
+        edit("client/internal/writeback/NameClaims", "    lostNames.add(name);\n", "")),
+    CLOSE_DOES_NOT_WAIT_FOR_A_NEW_FILE(
+        "sim.writeback.DeferredCreatesTest",
+        edit("client/internal/writeback/WriteBackCache", "if (unfinished) {", "if (false) {")),
+    A_SUCCESSOR_REPORTS_NO_LOST_NEW_FILE(
+        "sim.mount.NewFileKillsTest",
+        edit(
+            "client/internal/writeback/RejectedCreates",
+            "journal.report(lost, failure.errno(), reason);",
+            "")),
     A_PROMOTION_MISSES_AN_OVERWRITE(
         "namespace.TreeRulesTest",
         edit(

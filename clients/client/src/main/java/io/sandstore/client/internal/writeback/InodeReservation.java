@@ -9,7 +9,6 @@ import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.JournalHeader;
 import io.sandstore.wire.ReserveInodes;
 import java.io.IOException;
 import java.time.Duration;
@@ -111,17 +110,12 @@ final class InodeReservation {
   /** Deletes the row of a journal that is empty and accepts no more changes. */
   void release(Requester caller) {
     try {
-      if (row() != 0) {
+      if (journal.row() != 0) {
         caller.commit(command(1, false), clock.deadline(RELEASE_LIMIT));
       }
     } catch (IOException e) {
       // A new row displaces it eventually.
     }
-  }
-
-  private long row() {
-    JournalHeader header = journal.header();
-    return header.getCluster().equals(cluster.clusterId()) ? header.getRow() : 0;
   }
 
   private Command.Builder command(int count, boolean forJournal) {
@@ -130,6 +124,6 @@ final class InodeReservation {
             ReserveInodes.newBuilder()
                 .setCount(count)
                 .setForJournal(forJournal)
-                .setEndsJournal(row()));
+                .setEndsJournal(journal.row()));
   }
 }

@@ -5,7 +5,7 @@ import io.sandstore.client.internal.commit.CommitQueue;
 import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.Requester;
 import io.sandstore.client.internal.session.Numbers;
-import io.sandstore.client.internal.session.Session;
+import io.sandstore.client.internal.writeback.Recovery.Failure;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
@@ -21,23 +21,19 @@ import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The local changes that are not committed yet (decision 92). A background thread commits them in
- * order, one batch at a time, through any outage. A change leaves only when it is committed or
- * rescued. Thread-safe; its monitor also guards the {@link #overlay} and the {@link #reports}.
+ * order, one batch at a time, through any outage. A change leaves only when it is committed, or
+ * through its {@link Recovery}. Thread-safe; its monitor also guards the {@link #overlay} and the
+ * {@link #reports}.
  */
 public final class Journal extends CommitQueue<Journal.Entry> {
 
@@ -52,8 +48,6 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   /** A change that is pending at two checks is fsynced. Most are committed before that. */
   private static final Duration SYNC_CHECK = Duration.ofMillis(400);
-
-  private static final Duration RESCUE_RETRY = Duration.ofSeconds(2);
 
   /** The most changes that one warning lists. */
   private static final int LISTED_MAX = 20;
@@ -74,17 +68,6 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     }
   }
 
-  /**
-   * The reason why a batch stopped.
-   *
-   * @param ofFirst whether it concerns only the oldest change
-   */
-  private record Failure(Throwable cause, boolean ofFirst) {
-    Errno errno() {
-      return cause instanceof PosixException e ? e.errno() : Errno.EIO;
-    }
-  }
-
   final Overlay overlay = new Overlay();
   final LossReports reports;
   final Deferral deferral;
@@ -92,12 +75,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private final JournalSender sender;
   private final JournalStore store;
   private final Function<Credentials, Requester> callers;
-
-  /** Makes the locks on a file fail, because their holders rely on a change that was rejected. */
-  private final LongConsumer breakLocks;
-
-  /** Makes the handles of a file fail whose create was rejected. */
-  private final BiConsumer<Long, PosixException> failHandles;
+  private final Recovery recovery;
 
   @GuardedBy("this")
   private final LossRecord record;
@@ -137,9 +115,6 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private boolean syncing;
 
   @GuardedBy("this")
-  private boolean retrying;
-
-  @GuardedBy("this")
   private boolean stopped;
 
   // Used by the only sender, or while there is none.
@@ -159,16 +134,14 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       JournalStore store,
       ByteBuffer memory,
       Function<Credentials, Requester> callers,
-      LongConsumer breakLocks,
-      BiConsumer<Long, PosixException> failHandles) {
+      Recovery recovery) {
     super(host);
     this.deferral = deferral;
     this.collectUntil = host.clock().deadline(deferral.delay);
     this.sender = sender;
     this.store = store;
     this.callers = callers;
-    this.breakLocks = breakLocks;
-    this.failHandles = failHandles;
+    this.recovery = recovery;
     this.record = new LossRecord(memory, host.random());
     this.reports = new LossReports(host.clock(), record, deferral);
   }
@@ -221,7 +194,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
    */
   @GuardedBy("this")
   private void probe(Requester client) {
-    header = header(sender.clusterId(), record.row());
+    header = header(JournalSender.ANY_CLUSTER, record.row());
     for (long number = record.settled() + 1; number <= record.appended(); number++) {
       JournalEntry.Builder probe = JournalEntry.newBuilder().addAffected(record.subject(number));
       Compound.Step.Builder step = probe.getStepBuilder().setNumber(number);
@@ -269,6 +242,12 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   JournalHeader header() {
     return header;
+  }
+
+  /** Returns the journal's row in the current cluster, or 0. */
+  long row() {
+    JournalHeader current = header;
+    return sender.isCluster(current.getCluster()) ? current.getRow() : 0;
   }
 
   /** Binds the empty journal to a row in a cluster. Returns false if the local disk fails. */
@@ -461,7 +440,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   /** Stops committing. Pending changes stay on the disk for a successor. */
   void stop() {
     if (store.hasPostponed()) {
-      var _ = finishRescues();
+      retryRescues();
     }
     if (!isEmpty() || store.hasPostponed()) {
       var _ = store.force();
@@ -579,45 +558,14 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   // --- Failures. Only the sender changes the queue meanwhile. ---
 
   private void resolve(Failure failure) throws IOException {
-    List<JournalEntry> pending = pending();
-    boolean resendable = header.getRow() != 0;
-    if (failure.ofFirst) {
-      resolveConflict(pending, failure, resendable);
-    } else if (failure.errno() == Errno.ENOSPC) {
+    if (!failure.ofFirst() && failure.errno() == Errno.ENOSPC) {
       Waits.sleep(host.clock(), RETRY);
-    } else if (resendable && sender.isTemporary(failure.cause)) {
-      delay(failure.cause);
+    } else if (!failure.ofFirst() && header.getRow() != 0 && sender.isTemporary(failure.cause())) {
+      delay(failure.cause());
     } else {
-      rescue(pending, failure);
+      recovery.resolve(this, failure);
     }
     unresolved = null;
-  }
-
-  private void resolveConflict(List<JournalEntry> pending, Failure failure, boolean resendable)
-      throws IOException {
-    try {
-      if (resendable
-          && deferral == Deferral.ALL
-          && Conflicts.lostItsName(pending.getFirst(), failure.errno())) {
-        store.recordRename(pending.getFirst());
-        replace(Conflicts.renameFirst(pending, header));
-      } else {
-        rescue(Conflicts.firstWithDependents(pending, fencedOffByFirst()), failure);
-      }
-    } catch (IOException localDisk) {
-      // If a later change were committed, a successor would take the rejected one for committed.
-      rescue(pending, new Failure(localDisk, false));
-    }
-  }
-
-  /** Returns the numbers of the changes that rely on the oldest, if that is a create. */
-  private synchronized Set<Long> fencedOffByFirst() {
-    Entry first = queue.getFirst();
-    return queue.stream()
-        .filter(_ -> first.change.getStep().hasCreate())
-        .filter(entry -> !Collections.disjoint(entry.claims, first.claims))
-        .map(Entry::number)
-        .collect(Collectors.toSet());
   }
 
   private void delay(Throwable cause) throws IOException {
@@ -625,125 +573,64 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       warnedOfDelay = true;
       Logs.of(Journal.class)
           .warn(
-              "{} changes stay in the write-back journal until they can be committed: {}",
+              "{} changes stay pending until they can be committed: {}",
               pending().size(),
               Failures.describe(cause));
     }
     Waits.sleep(host.clock(), RETRY);
   }
 
-  private void rescue(List<JournalEntry> changes, Failure failure) throws IOException {
-    boolean all = changes.size() == pending().size();
-    StringBuilder reason = new StringBuilder(Failures.describe(failure.cause));
-    reason.append(
-        failure.ofFirst ? "" : "; the cluster may already have the oldest of these changes");
-    List<RescuedFile> local = new ArrayList<>();
-    for (RescuedFile file : RescuedFile.of(changes)) {
-      // Any other file may depend on a rejected change of its directory.
-      boolean overtaken =
-          deferral == Deferral.ALL
-              && failure.ofFirst
-              && failure.errno() == Errno.ESTALE
-              && file.last().getAffected(0) == changes.getFirst().getAffected(0);
-      Optional<String> copy =
-          overtaken
-              ? sender.storeConflictCopy(callers.apply(file.last().getCaller()), header, file)
-              : Optional.empty();
-      copy.ifPresentOrElse(
-          path -> reason.append("; this client's version is ").append(path), () -> local.add(file));
-    }
-    reason.append(
-        store.rescue(
-            Conflicts.id(header, changes.getFirst()), local, changes, reason.toString(), all));
-    Set<Long> numbers =
-        changes.stream().map(change -> change.getStep().getNumber()).collect(Collectors.toSet());
-    if (deferral == Deferral.NEW_FILES) {
-      fenceCreators(numbers, failure);
-    }
-    synchronized (this) {
-      if (!stopped) {
-        report(changes, failure.errno(), reason.toString());
-      }
-    }
-    if (deferral == Deferral.ALL) { // Otherwise the flush fails, as it would without deferral.
-      changes.stream()
-          .flatMap(change -> Conflicts.locksRelyingOn(change).stream())
-          .distinct()
-          .forEach(breakLocks::accept);
-    }
-    store.recordRescue(changes, all); // After the report, which a successor would not repeat.
-    synchronized (this) {
-      if (!stopped) {
-        queue.removeIf(entry -> numbers.contains(entry.number()));
-        publishProgress();
-      }
-      if (!retrying && store.hasPostponed()) {
-        retrying = true;
-        host.threads().start("rescue changes", this::rescueWhenThereIsSpace);
-      }
-    }
-  }
-
-  /** Treats each rejected create as a lost lock on its name. */
-  private void fenceCreators(Set<Long> rejected, Failure failure) {
-    boolean lacksSpace = failure.errno() == Errno.ENOSPC || failure.errno() == Errno.EDQUOT;
-    PosixException cause =
-        lacksSpace
-            ? new PosixException(failure.errno(), Failures.describe(failure.cause))
-            : Session.lost();
-    for (Entry entry : unsent()) {
-      Compound.Step step = entry.change.getStep();
-      if (step.hasCreate() && rejected.contains(entry.number())) {
-        entry.claims.forEach(claim -> claim.lose(step.getCreate().getLocation(), cause));
-        failHandles.accept(step.getInode(), cause);
-      }
-    }
-  }
-
-  private void rescueWhenThereIsSpace() {
-    try {
-      var _ = store.force();
-      do {
-        host.clock().sleep(RESCUE_RETRY);
-      } while (!finishRescues());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  /** Returns true if no postponed rescue is left for this process. */
-  private boolean finishRescues() {
+  /** Repeats the rescues for which the local disk had no space. */
+  void retryRescues() {
     if (!isStopped()) {
       store.retryRescues();
     }
     synchronized (this) {
-      retrying = !stopped && store.hasPostponed();
       if (!stopped && queue.isEmpty()) {
         store.settle(record.settled(), true);
       }
-      return !retrying;
     }
   }
 
-  private synchronized boolean isStopped() {
+  synchronized List<Entry> entries() {
+    return List.copyOf(queue);
+  }
+
+  /** Removes changes that will not be committed. */
+  synchronized void remove(List<JournalEntry> changes) {
+    Set<Long> numbers = numbers(changes);
+    if (!stopped) {
+      queue.removeIf(entry -> numbers.contains(entry.number()));
+      publishProgress();
+    }
+  }
+
+  static Set<Long> numbers(List<JournalEntry> changes) {
+    return changes.stream().map(change -> change.getStep().getNumber()).collect(Collectors.toSet());
+  }
+
+  synchronized boolean isStopped() {
     return stopped;
   }
 
-  private synchronized List<JournalEntry> pending() {
+  synchronized List<JournalEntry> pending() {
     return queue.stream().map(Entry::change).toList();
   }
 
-  synchronized boolean isEmpty() {
+  private synchronized boolean isEmpty() {
     return queue.isEmpty();
   }
 
-  private synchronized void replace(List<JournalEntry> changes) {
+  synchronized void replace(List<JournalEntry> changes) {
     queue.clear();
     changes.forEach(change -> queue.add(new Entry(change, callers.apply(change.getCaller()))));
   }
 
-  @GuardedBy("this")
-  private void report(List<JournalEntry> changes, Errno errno, String reason) {
+  /** Logs that changes are not committed as they were made, and makes their users fail. */
+  synchronized void report(List<JournalEntry> changes, Errno errno, String reason) {
+    if (stopped) {
+      return;
+    }
     reports.add(LossRecord.victimsOf(changes), errno, reason);
     String listed =
         changes.stream()

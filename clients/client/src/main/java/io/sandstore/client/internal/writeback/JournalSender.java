@@ -35,6 +35,9 @@ import org.jspecify.annotations.Nullable;
 /** Sends a journal's changes to the cluster. One thread at a time uses it. */
 public final class JournalSender {
 
+  /** In the header of a journal that lives only as long as its mount's cluster. */
+  static final String ANY_CLUSTER = "";
+
   /** Errors of a whole command that a later attempt would get too. */
   private static final Set<Errno> PERMANENT =
       EnumSet.of(
@@ -64,10 +67,6 @@ public final class JournalSender {
     // Only data that was acknowledged may use the disks' reserve.
     WriteBlock options = WriteBlock.newBuilder().setWrittenBack(deferral == Deferral.ALL).build();
     this.packer = new CompoundPacker(cluster, inlineBytes, options);
-  }
-
-  String clusterId() {
-    return cluster.clusterId();
   }
 
   Duration timeout() {
@@ -125,9 +124,13 @@ public final class JournalSender {
                   Ask.newBuilder()
                       .setQuery(Query.newBuilder().setStatFs(StatFs.getDefaultInstance()))));
     }
-    if (!cluster.clusterId().equals(id)) {
+    if (!isCluster(id)) {
       throw new PosixException(Errno.ENOENT, "the changes were made in another cluster, " + id);
     }
+  }
+
+  boolean isCluster(String id) {
+    return id.equals(ANY_CLUSTER) || id.equals(cluster.clusterId());
   }
 
   /** Returns true if a batch that failed as a whole may succeed later. */

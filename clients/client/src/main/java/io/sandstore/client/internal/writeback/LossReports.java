@@ -6,7 +6,6 @@ import io.sandstore.host.Deadline;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
-import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -21,9 +20,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class LossReports {
 
-  /** After a loss, commands go to the cluster for this long, so that their errors are exact. */
-  private static final Duration PAUSE = Duration.ofMinutes(1);
-
   private static final long ROOT = 1;
 
   // Recorded in place of an inode, for the reports that a user gets about any loss.
@@ -32,9 +28,7 @@ final class LossReports {
 
   private final Clock clock;
   private final LossRecord record;
-
-  /** False if only open handles can have relied on a lost change. */
-  private final boolean tellsUsers;
+  private final Deferral deferral;
 
   /** The inodes that lost changes, and the count of losses at that time. */
   private final SequencedMap<Long, Long> lostAt = new LinkedHashMap<>();
@@ -46,7 +40,7 @@ final class LossReports {
   private String reason = "see the log of the previous process";
 
   LossReports(Clock clock, LossRecord record, Deferral deferral) {
-    this.tellsUsers = deferral == Deferral.ALL;
+    this.deferral = deferral;
     this.clock = clock;
     this.record = record;
   }
@@ -55,7 +49,7 @@ final class LossReports {
   void add(List<Victim> affected, Errno cause, String why) {
     countBeforePause = isPaused() ? countBeforePause : count();
     count.incrementAndGet();
-    pausedUntil = clock.deadline(PAUSE);
+    pausedUntil = clock.deadline(deferral.pause);
     errno = cause == Errno.ENOSPC || cause == Errno.EDQUOT ? cause : Errno.EIO;
     reason = why;
     SequencedSet<Victim> victims = new LinkedHashSet<>(affected);
@@ -65,7 +59,7 @@ final class LossReports {
       }
     }
     for (Victim victim : victims) {
-      if (tellsUsers) {
+      if (deferral == Deferral.ALL) { // Otherwise only open handles can have relied on it.
         record.lose(victim);
       }
       lostAt.putLast(victim.inode(), count());

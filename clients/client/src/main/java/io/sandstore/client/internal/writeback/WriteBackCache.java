@@ -15,13 +15,10 @@ import io.sandstore.host.internal.IoCall;
 import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Responses;
-import io.sandstore.rpc.internal.Waits;
 import io.sandstore.task.internal.Uninterrupted;
-import io.sandstore.wire.Access;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
 import io.sandstore.wire.Attributes;
-import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
@@ -102,8 +99,6 @@ public final class WriteBackCache implements CacheSession.Owner {
   /** Enough for a rename's leases, and for a few turns at a full journal. */
   private static final int ATTEMPTS = 16;
 
-  private static final Duration USE_CHECK = Duration.ofMillis(200);
-
   private final Host host;
   private final ClusterClient cluster;
   private final Session session;
@@ -111,6 +106,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   private final Journal journal;
   private final InodeReservation numbers;
   private final QuotaCredits credits;
+  private final Tenures tenures;
   private final Requester client;
   private final ScopedLock closing = new ScopedLock();
   private final RecentPaths paths = new RecentPaths();
@@ -144,11 +140,12 @@ public final class WriteBackCache implements CacheSession.Owner {
     this.numbers = new InodeReservation(host.clock(), cluster, journal);
     this.credits = new QuotaCredits(host.clock(), cluster, journal);
     this.leases = new ExclusiveLeases(host.clock());
+    this.tenures = new Tenures(host, cluster, cache, journal, leases, credits, newFiles);
   }
 
   @Override
   public void recalled(long tenure) {
-    host.threads().start("return exclusive leases", () -> endQuietly(tenure));
+    host.threads().start("return exclusive leases", () -> tenures.endQuietly(tenure));
   }
 
   @Override
@@ -483,7 +480,7 @@ public final class WriteBackCache implements CacheSession.Owner {
         attempt = fencedOff ? Obstacle.NEEDS_CLUSTER : attempt(caller, command);
         if (attempt instanceof Ready(Writer writer, LocalChange change)) {
           return fence.getFilesCount() == 0 || journal.acceptsFences()
-              ? append(caller, writer, change, fence, claims, file, bytes)
+              ? record(caller, writer, change, fence, claims, file, bytes)
               : Optional.empty();
         }
       }
@@ -501,13 +498,16 @@ public final class WriteBackCache implements CacheSession.Owner {
 
   private void remove(Attempt obstacle, Requester caller, long tenure) throws IOException {
     switch (obstacle) {
-      case NeedsLease(long directory) -> acquire(caller, directory, tenure);
+      case NeedsLease(long directory) -> {
+        settle(directory);
+        tenures.acquire(caller, directory, tenure);
+      }
       case NeedsCredit(QuotaCredits.Need need) ->
           credits.renew(
               caller, need, () -> !closed && leases.tenure() == tenure && !leases.isReturning());
       case Obstacle.NO_RESERVATION -> numbers.renew(caller);
       case Obstacle.NO_ROOM -> journal.awaitRoom();
-      case Obstacle.TOO_MANY_LEASES -> end(tenure);
+      case Obstacle.TOO_MANY_LEASES -> tenures.end(tenure);
       default -> throw new IllegalArgumentException("cannot remove " + obstacle);
     }
   }
@@ -517,6 +517,7 @@ public final class WriteBackCache implements CacheSession.Owner {
         || barriers > 0
         || leases.isReturning()
         || journal.isPaused()
+        || cluster.isForReaders()
         || !cache.acceptsCompounds()) {
       return Obstacle.NEEDS_CLUSTER;
     }
@@ -564,7 +565,7 @@ public final class WriteBackCache implements CacheSession.Owner {
   }
 
   /** Returns empty if the local disk cannot take the change. */
-  private Optional<Outcome> append(
+  private Optional<Outcome> record(
       Requester caller,
       Writer writer,
       LocalChange change,
@@ -632,92 +633,5 @@ public final class WriteBackCache implements CacheSession.Owner {
     }
     QuotaCredits.Account account = new QuotaCredits.Account(terms.getProject(), writer.uid());
     return new QuotaCredits.Need(account, directory, bytes, before == null ? 1 : 0);
-  }
-
-  // --- Leases ---
-
-  private void acquire(Requester caller, long directory, long tenure) throws IOException {
-    settle(directory);
-    Access.Builder access =
-        Access.newBuilder().setInode(directory).setMask(CacheView.WRITE | CacheView.EXECUTE);
-    Ask.Builder ask =
-        Ask.newBuilder()
-            .setQuery(Query.newBuilder().setAccess(access))
-            .setCredentials(caller.credentials().orElseThrow())
-            .setCache(CacheRequest.newBuilder().setExclusive(true).setKnowsTerms(true));
-    long generation;
-    synchronized (journal) {
-      generation = leases.generation();
-      cache
-          .read(
-              Duration.ZERO,
-              store -> leases.predict(store, caller.credentials(), directory, journal.overlay::has))
-          .ifPresent(ask.getCacheBuilder()::addAllFurtherDirectories);
-    }
-    Header response =
-        Waits.interruptibly(() -> cache.call(Header.newBuilder().setAsk(ask), cluster.deadline()));
-    synchronized (journal) {
-      boolean first = leases.grant() == 0;
-      if (leases.receive(tenure, caller.credentials(), directory, response.getCacheUpdate())
-          && first) {
-        host.threads().start("hold exclusive leases", () -> holdWhileUsed(tenure));
-      }
-      if (generation != leases.generation()) {
-        leases.forget(caller.credentials(), directory);
-        ask.getCache()
-            .getFurtherDirectoriesList()
-            .forEach(further -> leases.forget(caller.credentials(), further));
-      }
-    }
-  }
-
-  private void holdWhileUsed(long tenure) {
-    try {
-      while (isUsed(tenure)) {
-        host.clock().sleep(USE_CHECK);
-      }
-      endQuietly(tenure);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  private boolean isUsed(long tenure) {
-    synchronized (journal) {
-      return leases.tenure() == tenure
-          && !leases.isIdle()
-          && cache.readUnder(leases.grant(), Duration.ZERO, store -> store).isPresent();
-    }
-  }
-
-  private void endQuietly(long tenure) {
-    try {
-      returnLeases(tenure);
-    } catch (IOException e) {
-      // Interrupted, or the primary is unreachable. Every later request returns the leases too.
-    }
-  }
-
-  /** Returns the leases on another thread, since an interrupt must not leave that half done. */
-  private void end(long tenure) throws IOException {
-    Uninterrupted.finish(host, () -> endQuietly(tenure));
-  }
-
-  private void returnLeases(long tenure) throws IOException {
-    synchronized (journal) {
-      if (!leases.beginReturn(tenure)) {
-        return;
-      }
-      newFiles.clear(); // Other clients can open them now.
-    }
-    credits.release();
-    try {
-      journal.drain();
-    } finally { // After a timeout the leases are lost, and the journal accepts no changes.
-      synchronized (journal) {
-        cache.setTenure(leases.endReturn());
-      }
-    }
-    cache.announceTenure();
   }
 }

@@ -37,7 +37,7 @@ final class SlowLinkHint {
             best ->
                 "a round trip to the cluster takes "
                     + best.toMillis()
-                    + " ms, and every change waits for one;"
+                    + " ms, and every file waits for one;"
                     + " mount with --writeback to change many small files faster");
   }
 
