@@ -75,6 +75,23 @@ class DeferredCreatesTest extends WriteBackFixture {
   }
 
   @Test
+  void logWhoseSizeIsCheckedAfterEachWriteGetsFewSteps() throws Exception {
+    run(
+        () -> {
+          warmUp();
+          steps = 0;
+          try (SandFile file = mount.create("log", 0644)) {
+            for (int i = 1; i <= 100; i++) {
+              file.write(bytes("x"), 100 - i);
+              assertThat(file.stat().size()).isEqualTo(100);
+            }
+          }
+          assertThat(steps).isEqualTo(2);
+          assertThat(text("/d/log")).isEqualTo("x".repeat(100));
+        });
+  }
+
+  @Test
   void fileThatStaysOpenIsCommittedAfter100Ms() throws Exception {
     run(
         () -> {

@@ -42,6 +42,7 @@ final class HandleFlusher {
   private final WriteLoss loss;
   private final boolean append;
   private boolean uninterruptible;
+  private boolean deferredForStat;
 
   /** See {@link #whenSettled}. At most one for each other handle of the file. */
   private final List<Consumer<@Nullable IOException>> borrowers = new ArrayList<>();
@@ -163,6 +164,13 @@ final class HandleFlusher {
     return rest == null ? buffer.get() == null && pipeline.pendingBlocks() == 0 : writeBack(rest);
   }
 
+  /** As {@link #defer}, for a stat. Only once, since each would add an extent. */
+  boolean deferOnce() throws IOException {
+    boolean first = !deferredForStat;
+    deferredForStat = true;
+    return first && defer();
+  }
+
   /** Changes the size of a file without unflushed data locally. Returns false if it cannot. */
   boolean resize(Command.Builder command) throws IOException {
     committer.addCallersFences();
@@ -221,7 +229,7 @@ final class HandleFlusher {
       if (alone) {
         flushBlocks();
       } else {
-        committer.sendInGroup(inline(rest, false).build(), rest.writtenBytes(), loss);
+        committer.sendInGroup(inline(rest, false).build(), rest.writtenBytes());
         buffer.release();
       }
     } catch (IOException e) {

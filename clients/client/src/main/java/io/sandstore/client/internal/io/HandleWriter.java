@@ -245,7 +245,9 @@ public final class HandleWriter {
    * Otherwise flushes and returns null. With write-back, a flush usually sends no request.
    */
   @Nullable DirtyRanges bufferForStat() throws IOException {
-    if (isDirty() && !defer() && (buffer.getIfAlone() == null || committer.writesBack())) {
+    if (isDirty()
+        && !flusher.deferOnce()
+        && (buffer.getIfAlone() == null || committer.writesBack())) {
       flush();
     }
     return buffer.get();

@@ -165,10 +165,14 @@ public final class WriteCommitter {
     return Command.newBuilder().setCompound(packer.upload(steps));
   }
 
-  /** A write under a lock must run in that lock's session, which a shared command may not. */
+  /**
+   * A write under a lock must run in that lock's session, which a shared command may not. That of a
+   * new file must first learn the outcome of the file's earlier changes.
+   */
   boolean isShareable(int dataBytes) {
     return dataBytes <= CompoundPacker.WRITE_BYTES_MAX
-        && fences.stream().noneMatch(Fence::isActive);
+        && fences.stream().noneMatch(Fence::isActive)
+        && !isUnfinished();
   }
 
   /** Returns true if no other flush is in progress. Call {@link #endFlush} in either case. */
@@ -181,9 +185,7 @@ public final class WriteCommitter {
   }
 
   /** Commits inline data together with concurrent flushes. */
-  void sendInGroup(Write write, long bytes, WriteLoss loss) throws IOException {
-    awaitWrittenBack();
-    checkWrittenBack(loss, "write");
+  void sendInGroup(Write write, long bytes) throws IOException {
     layouts.recordLocalChange();
     groupCommit.write(metadata, write);
     recordStored(bytes);
