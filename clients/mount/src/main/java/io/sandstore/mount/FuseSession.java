@@ -21,7 +21,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -115,7 +114,7 @@ final class FuseSession {
   private final Map<Long, Running> running = new ConcurrentHashMap<>();
   private final List<Thread> readers = new ArrayList<>();
   private final RequestGate gate = new RequestGate();
-  private final SerialRequests serial = new SerialRequests();
+  private final SerialRequests serial;
   private volatile boolean resends;
   private volatile boolean suspended;
 
@@ -130,6 +129,7 @@ final class FuseSession {
     this.kernel = kernel;
     this.fd = fd;
     this.wanted = wanted;
+    this.serial = new SerialRequests(() -> kernel.isReadable(fd));
     this.handler = handler;
   }
 
@@ -263,7 +263,6 @@ final class FuseSession {
 
   private void read() {
     BufferPool.Lease buffer = buffers.take(BUFFER_BYTES);
-    BooleanSupplier readable = () -> kernel.isReadable(fd);
     waiting.incrementAndGet();
     while (!suspended) {
       MemorySegment memory = MemorySegment.ofBuffer(buffer.buffer());
@@ -272,7 +271,7 @@ final class FuseSession {
       if (count == -KernelException.ENODEV || count == -KernelException.EBADF) {
         break;
       }
-      long arrived = serial.arrived(opcode(memory), callerThread(memory), count > SMALL_BYTES);
+      serial.arrived(opcode(memory), callerThread(memory), count > SMALL_BYTES);
       if (count > 0) {
         if (dispatch(buffer, memory, (int) count, othersRead)) {
           buffer = buffers.take(BUFFER_BYTES);
@@ -284,7 +283,7 @@ final class FuseSession {
         break;
       }
       waiting.incrementAndGet();
-      serial.awaitTurn(arrived, readable);
+      serial.awaitTurn();
     }
     buffer.close();
   }

@@ -8,24 +8,28 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a series of quick requests from one caller on one reader thread. The kernel wakes blocked
- * readers in turn, and for a request that needs no round trip, that wake-up costs more than the
- * work. During a series the other readers therefore stand by, and the remaining one polls briefly
- * before it blocks.
+ * Keeps a series of requests from one caller on one reader thread. The kernel wakes blocked readers
+ * in turn, and for a request that needs no round trip, that wake-up costs more than the work.
+ * During a series the other readers therefore stand by, and the remaining one polls briefly before
+ * it blocks.
  *
- * <p>A second caller's request ends the series. A slow request or a pause ends it within two
- * checks, which bounds the added delay. Thread-safe.
+ * <p>A second caller's request ends the series. So does any request that waits behind a slow one,
+ * within two checks, which bounds the added delay. Thread-safe.
  */
 final class SerialRequests {
 
   static final int SERIES_MIN = 32;
-  private static final long QUICK_NANOS = 500_000;
+
+  /** Checks without a request after which a series ends. Enough for a commit across a network. */
+  static final int IDLE_CHECKS_MAX = 20;
+
   private static final Duration CHECK = Duration.ofMillis(1);
 
   /** On a single processor, polling would only delay the caller. */
   private static final long POLL_NANOS =
       Runtime.getRuntime().availableProcessors() > 1 ? 30_000 : 0;
 
+  private final BooleanSupplier readable;
   private final LongSupplier nanos;
   private final Duration check;
 
@@ -39,38 +43,46 @@ final class SerialRequests {
   private long length;
   private @Nullable Thread reader;
 
-  SerialRequests() {
-    this(System::nanoTime, CHECK);
+  /**
+   * @param readable tells whether a request waits for a reader
+   */
+  SerialRequests(BooleanSupplier readable) {
+    this(readable, System::nanoTime, CHECK);
   }
 
-  SerialRequests(LongSupplier nanos, Duration check) {
+  SerialRequests(BooleanSupplier readable, LongSupplier nanos, Duration check) {
+    this.readable = readable;
     this.check = check;
     this.nanos = nanos;
   }
 
   /**
-   * Records a request and returns its arrival time.
+   * Records a request.
    *
    * @param thread the caller's ID, or 0 if it is unknown
    */
-  synchronized long arrived(int opcode, int thread, boolean large) {
+  synchronized void arrived(int opcode, int thread, boolean large) {
     boolean continues =
         switch (opcode) {
           case Fuse.RELEASE, Fuse.RELEASEDIR, Fuse.FORGET, Fuse.BATCH_FORGET -> true; // No caller.
-          case Fuse.READ -> false; // Like large writes, these can overlap for one caller.
-          default -> !large && thread != 0 && thread == caller;
+          // Like large writes, these can overlap for one caller.
+          case Fuse.READ -> isCaller(thread) && (length < SERIES_MIN || !readable.getAsBoolean());
+          default -> !large && isCaller(thread);
         };
     if (!continues) {
       caller = thread;
       end();
     }
-    return nanos.getAsLong();
+  }
+
+  private boolean isCaller(int thread) {
+    return thread != 0 && thread == caller;
   }
 
   /** Returns when the calling reader, which has finished a request, should read again. */
-  void awaitTurn(long arrivedNanos, BooleanSupplier readable) {
+  void awaitTurn() {
     long now = nanos.getAsLong();
-    Thread chosen = choose(now - arrivedNanos);
+    Thread chosen = choose();
     if (Thread.currentThread().equals(chosen)) {
       while (nanos.getAsLong() - now < POLL_NANOS && !readable.getAsBoolean()) {
         Thread.onSpinWait();
@@ -80,10 +92,8 @@ final class SerialRequests {
     }
   }
 
-  private synchronized @Nullable Thread choose(long tookNanos) {
-    if (tookNanos > QUICK_NANOS) {
-      end();
-    } else if (++length >= SERIES_MIN && reader == null) {
+  private synchronized @Nullable Thread choose() {
+    if (++length >= SERIES_MIN && reader == null) {
       reader = Thread.currentThread();
     }
     return reader;
@@ -93,8 +103,15 @@ final class SerialRequests {
     watching.lock();
     try {
       watcher = Thread.currentThread();
-      for (long seen = progress(0); seen > 0; seen = progress(seen)) {
-        LockSupport.parkNanos(check.toNanos());
+      long seen = 0;
+      for (int idle = 0; ; LockSupport.parkNanos(check.toNanos())) {
+        long now = seriesLength();
+        idle = now == seen ? idle + 1 : 0;
+        if (now == 0 || idle == IDLE_CHECKS_MAX || (idle > 0 && readable.getAsBoolean())) {
+          end();
+          return;
+        }
+        seen = now;
       }
     } finally {
       watcher = null;
@@ -102,15 +119,12 @@ final class SerialRequests {
     }
   }
 
-  /** Returns the series' length if it has grown. Otherwise ends the series and returns 0. */
-  private synchronized long progress(long seen) {
-    if (reader != null && length <= seen) {
-      end();
-    }
+  /** Returns 0 if there is no series. */
+  private synchronized long seriesLength() {
     return reader == null ? 0 : length;
   }
 
-  private void end() {
+  private synchronized void end() {
     boolean inSeries = reader != null;
     length = 0;
     reader = null;

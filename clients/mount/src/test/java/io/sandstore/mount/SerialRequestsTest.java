@@ -3,30 +3,37 @@ package io.sandstore.mount;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(30)
 class SerialRequestsTest {
 
   private final AtomicLong nanos = new AtomicLong();
-  private SerialRequests serial = new SerialRequests(nanos::get, Duration.ofHours(1));
+  private final AtomicBoolean waiting = new AtomicBoolean();
+  private SerialRequests serial = serial(Duration.ofHours(1));
 
-  private void serve(int opcode, int caller, boolean large, long tookNanos) {
-    long arrived = serial.arrived(opcode, caller, large);
-    nanos.addAndGet(tookNanos);
-    serial.awaitTurn(arrived, () -> true);
+  /** Each look at the device takes a microsecond. */
+  private SerialRequests serial(Duration check) {
+    return new SerialRequests(() -> nanos.addAndGet(1000) > 0 && waiting.get(), nanos::get, check);
+  }
+
+  private void serve(int opcode, int caller, boolean large) {
+    serial.arrived(opcode, caller, large);
+    serial.awaitTurn();
   }
 
   /** Serves requests on this thread, and one more on the thread that it returns. */
   private Thread secondReaderAfter(int requests, int caller) {
     for (int i = 0; i < requests; i++) {
-      serve(i % 2 == 0 ? Fuse.LOOKUP : Fuse.RELEASE, i % 2 == 0 ? caller : 0, false, 1);
+      serve(i % 2 == 0 ? Fuse.LOOKUP : Fuse.RELEASE, i % 2 == 0 ? caller : 0, false);
     }
-    return Thread.ofPlatform().daemon().start(() -> serve(Fuse.LOOKUP, caller, false, 1));
+    return Thread.ofPlatform().daemon().start(() -> serve(Fuse.LOOKUP, caller, false));
   }
 
   private static boolean standsBy(Thread reader) throws InterruptedException {
@@ -37,17 +44,14 @@ class SerialRequestsTest {
   }
 
   @ParameterizedTest
-  @CsvSource({
-    Fuse.LOOKUP + ", 8, false, 1",
-    Fuse.LOOKUP + ", 7, false, 1000000",
-    Fuse.READ + ", 7, false, 1",
-    Fuse.WRITE + ", 7, true, 1"
-  })
-  void readerStandsByUntilTheSeriesEnds(int opcode, int caller, boolean large, long tookNanos)
-      throws Exception {
+  @CsvSource({Fuse.LOOKUP + ", 8, false", Fuse.READ + ", 7, false", Fuse.WRITE + ", 7, true"})
+  void readerStandsByUntilTheSeriesEnds(int opcode, int caller, boolean large) throws Exception {
     Thread second = secondReaderAfter(SerialRequests.SERIES_MIN, 7);
     assertThat(standsBy(second)).isTrue();
-    serve(opcode, caller, large, tookNanos);
+    serve(Fuse.READ, 7, false);
+    assertThat(second.join(Duration.ofMillis(50))).as("after a read that overlaps none").isFalse();
+    waiting.set(true);
+    serve(opcode, caller, large);
     assertThat(second.join(Duration.ofSeconds(20))).isTrue();
   }
 
@@ -57,9 +61,11 @@ class SerialRequestsTest {
     assertThat(standsBy(secondReaderAfter(10 * SerialRequests.SERIES_MIN, 0))).isFalse();
   }
 
-  @Test
-  void requestThatNeverEndsReleasesTheOtherReaders() throws Exception {
-    serial = new SerialRequests(nanos::get, Duration.ofMillis(1));
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void requestThatNeverEndsReleasesTheOtherReaders(boolean anotherWaits) throws Exception {
+    serial = serial(Duration.ofMillis(1));
+    waiting.set(anotherWaits);
     Thread second = secondReaderAfter(SerialRequests.SERIES_MIN, 7);
     assertThat(second.join(Duration.ofSeconds(20))).isTrue();
   }
@@ -67,9 +73,10 @@ class SerialRequestsTest {
   @Test
   void pollingEndsWithoutARequest() {
     for (int i = 0; i < SerialRequests.SERIES_MIN; i++) {
-      serve(Fuse.LOOKUP, 7, false, 0);
+      serve(Fuse.LOOKUP, 7, false);
     }
-    serial.awaitTurn(0, () -> nanos.addAndGet(1000) < 0);
+    nanos.set(0);
+    serial.awaitTurn();
     assertThat(nanos.get()).isLessThanOrEqualTo(30_000);
   }
 }
