@@ -6,6 +6,6 @@
 
 seeds=${MERGE_SEEDS:-100}
 run_tagged workspaces "-Dmerge.seeds=$seeds"
-PATH=/opt/current-git/bin:$PATH testing/maven-tests.sh -Dtest=GitMergeTest -Dsurefire.failIfNoSpecifiedTests=false \
+PATH=/opt/current-git/bin:$PATH testing/maven-tests.sh -Dtest="$(classes_matching "extends GitOnMount")" -Dsurefire.failIfNoSpecifiedTests=false \
   "-Dmerge.first=$((seeds + 1))" "-Dmerge.seeds=$seeds"
 .ci/documented-commands docs/guides/{agents,snapshots,quotas}.md
