@@ -205,7 +205,8 @@ public final class Workspaces {
    * same step, as in every merge.
    *
    * @throws PosixException ESTALE if the source has changed since the clone was created; EPERM if a
-   *     directory with a grant or quota would be moved or removed
+   *     directory with a grant or quota would be moved or removed; EINVAL if the clone has changed
+   *     the hooks or the configuration of a git repository
    */
   public void promote(String workspace) throws IOException {
     promote(workspace, source(workspace), false, Optional.empty());

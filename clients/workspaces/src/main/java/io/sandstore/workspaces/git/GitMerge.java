@@ -19,7 +19,6 @@ import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
@@ -27,13 +26,6 @@ import java.util.stream.Collectors;
  * No file in a {@code .git} that could name a program ever lands. Thread-safe.
  */
 public final class GitMerge implements Repositories {
-
-  /** The entries of a new {@code .git} that hold only data. */
-  private static final Pattern DATA =
-      Pattern.compile(
-          "HEAD|index|sharedindex\\.\\w+|packed-refs|shallow|info(/exclude)?|lfs"
-              + "|(refs|reftable|logs|lfs/objects|objects(?!/info/))(/.*)?",
-          Pattern.DOTALL);
 
   @Override
   public void decide(MergeRequest request, MergeScope scope) throws IOException {

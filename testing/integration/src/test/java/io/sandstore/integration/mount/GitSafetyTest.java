@@ -6,11 +6,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
+import io.sandstore.client.Workspaces;
 import io.sandstore.workspaces.ReviewPrinter;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Nothing that an agent wrote runs, or lands unseen. */
 @Tag("workspaces")
@@ -93,5 +98,56 @@ class GitSafetyTest extends GitOnMount {
     project.agent(
         "git branch -D bad; echo 1 >new; commit; rm -f .git/objects/$(git rev-parse HEAD:new | sed 's|..|&/|'); git rm -q new; commit");
     assertThatThrownBy(project::plan).hasMessageContaining("git pack-objects failed");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        ".git/config | git config core.fsmonitor program",
+        ".git/hooks/pre-push | echo program >.git/hooks/pre-push",
+        ".git/hooks/off | chmod +x .git/hooks/off",
+        ".git/hooks/x | mkdir d; echo program >d/x; rm -r .git/hooks; mv d .git/hooks",
+        ".git/hooks | rm -r .git/hooks; ln -s ../scripts .git/hooks",
+        ".git/refs/x | ln -s .. .git/refs/x",
+        ".git/commondir | echo ../elsewhere >.git/commondir",
+        ".git/objects/info/alternates | echo /elsewhere >.git/objects/info/alternates",
+        ".git/modules/a/refs/config | mkdir -p .git/modules/a/refs; echo 1 >.git/modules/a/refs/config",
+        ".git | mv .git other; echo 'gitdir: other' >.git",
+        "new/.git/config | git init -q new"
+      })
+  void promotionIsRefusedIfItChangesWhatGitRuns(String path, String agent) throws Exception {
+    project.start("init; mkdir .git/hooks; echo program >.git/hooks/off", agent);
+    Workspaces clones = new Workspaces(client);
+    String before = clones.version(project.source);
+    String listed = project.service.ownChanges(project.workspace, project.source).version();
+    for (Optional<String> version :
+        List.of(
+            Optional.<String>empty(),
+            Optional.of(listed),
+            Optional.of(clones.version(project.workspace)))) {
+      for (boolean force : List.of(false, true)) {
+        assertThatThrownBy(() -> clones.promote(project.workspace, project.source, force, version))
+            .hasMessageContaining(": " + path + ";");
+      }
+    }
+    assertThat(clones.version(project.source)).isEqualTo(before);
+  }
+
+  @Test
+  void promotionLandsEverydayWorkWithGit() throws Exception {
+    project.start(
+        "mkdir \"$TMP/lib\"; (cd \"$TMP/lib\"; init); init; git submodule -q add \"$TMP/lib\" lib; commit",
+        """
+        git config a.b c; cp "$SRC/.git/config" .git/config
+        git checkout -qb hooks/config; edit a 1 one; commit; git tag v1; git checkout -q main
+        (cd lib; edit a 1 inner; commit; git gc -q); commit
+        git merge -q --no-edit hooks/config; git rebase -q v1; git fetch -q "$SRC"
+        edit b 1 draft; git stash -q; git gc -q
+        """);
+    String state = "git status --porcelain; git for-each-ref; git -C lib rev-parse HEAD";
+    String expected = project.agent(state);
+    new Workspaces(client).promote(project.workspace);
+    assertThat(project.sh(state)).isEqualTo(expected);
   }
 }

@@ -196,12 +196,23 @@ public final class Promoter {
         version.isEmpty() || treeVersion(workspace, version).isPresent()
             ? Optional.empty()
             : plannedIfSupported(workspace, source, Repositories.UNMERGED);
-    if (planned.isEmpty()) {
-      return sender.ifTreeVersion(version).send();
+    if (planned.isPresent()) {
+      PlannedMerge plan = planned.get();
+      requireReviewed(plan, _ -> version.equals(Optional.of(plan.versionOfAll)));
+      plan.requireListed(true);
+      GitGuard.requireOnlyData(plan.request, plan.listing);
+      return sender.ifChanges(plan.request, plan.listing).send();
     }
-    requireReviewed(planned.get(), plan -> version.equals(Optional.of(plan.versionOfAll)));
-    planned.get().requireListed(true);
-    return sender.ifChanges(planned.get()).send();
+    MergeRequest request = new MergeRequest(client, workspace, source, LAND_ALL, limits);
+    Optional<ChangeListing> listing =
+        Repositories.isAt(client, source)
+            ? Attempts.get(() -> request.list(false), Errno.EPROTO)
+            : Attempts.get(() -> request.list(false), Errno.EPROTO, Errno.E2BIG);
+    if (listing.isPresent() && Repositories.isTouched(request, listing.get())) {
+      GitGuard.requireOnlyData(request, listing.get());
+      var _ = sender.ifChanges(request, listing.get());
+    }
+    return sender.ifTreeVersion(version).send();
   }
 
   /** Returns the version if it is the present {@code Workspaces.version}, and not a plan's. */

@@ -42,11 +42,18 @@ final class PromotionSender {
   /** The most that a directive takes in a command beyond its own size, with a staged file. */
   private static final int DIRECTIVE_OVERHEAD_BYTES = 16;
 
+  /**
+   * The changes that the promotion expects.
+   *
+   * @param large a directory lands with more entries than are listed
+   */
+  private record Listed(MergeRequest request, ChangeListing listing, boolean large) {}
+
   private final SandstoreClient client;
   private final PromoteClone.Builder op;
   private final long inode;
   private final Undo.Mode mode;
-  private @Nullable PlannedMerge planned;
+  private @Nullable Listed listed;
   private Set<String> skipped = Set.of();
 
   PromotionSender(
@@ -80,9 +87,9 @@ final class PromotionSender {
     return this;
   }
 
-  /** Makes the promotion fail unless the clone's changes are those that a plan has listed. */
-  PromotionSender ifChanges(PlannedMerge plan) {
-    planned = plan;
+  /** Makes the promotion fail unless the clone's changes are the listed ones. */
+  PromotionSender ifChanges(MergeRequest request, ChangeListing listing) {
+    listed = new Listed(request, listing, !listing.unlisted().isEmpty());
     return this;
   }
 
@@ -100,7 +107,7 @@ final class PromotionSender {
               .formatted(
                   plan.request.workspace(), directives.all.size(), bytes, DIRECTIVE_BYTES_MAX));
     }
-    planned = plan;
+    listed = new Listed(plan.request, plan.listing, plan.unlisted(false).isPresent());
     skipped = plan.result().unchecked();
     op.setMerge(true).addAllDirectives(directives.all);
     Map<String, byte[]> contents = new HashMap<>(directives.contents);
@@ -170,11 +177,11 @@ final class PromotionSender {
     if (level.includes(ClusterLevel.RELEASE_0_6)) {
       op.setWithoutSnapshot(!saves).setWorkspaceInode(inode);
     }
-    if (planned != null) {
-      op.setChangesDigest(planned.listing.digest(skipped, true));
+    if (listed != null) {
+      op.setChangesDigest(listed.listing.digest(skipped, true));
     }
     Outcome outcome =
-        planned != null && planned.unlisted(false).isPresent()
+        listed != null && listed.large
             ? sendPrepared()
             : sendInOneOrSteps();
     return outcome.getValue() == 0
@@ -195,10 +202,10 @@ final class PromotionSender {
   }
 
   private Outcome sendPrepared() throws IOException {
-    PlannedMerge plan = planned;
-    ByteString listed = op.getChangesDigest();
-    if (plan != null) {
-      op.setChangesDigest(plan.listing.digest(skipped, false));
+    Listed expected = listed;
+    ByteString digest = op.getChangesDigest();
+    if (expected != null) {
+      op.setChangesDigest(expected.listing.digest(skipped, false));
     }
     op.setPrepare(true);
     long root = sendOnce().getValue();
@@ -208,7 +215,7 @@ final class PromotionSender {
         root,
         () -> {
           // The command fails if the clone has changed since the copy began, so this is exact.
-          if (plan != null && !plan.request.list(false).digest(skipped, true).equals(listed)) {
+          if (expected != null && !expected.request.list(false).digest(skipped, true).equals(digest)) {
             throw new PosixException(
                 Errno.ESTALE, "cannot promote: the clone has changed since it was compared");
           }

@@ -11,11 +11,20 @@ import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 
 /** Decides the part of a merge that lies in git repositories. */
 public interface Repositories {
 
   String DOT_GIT = ".git";
+
+  /** The entries of a git directory that can name no program and no other repository. */
+  Pattern DATA =
+      Pattern.compile(
+          "[A-Z_]*(HEAD|MSG)|AUTO_MERGE|MERGE_(MODE|RR)|BISECT_[A-Z_]+|index|sharedindex\\.\\w+"
+              + "|packed-refs|shallow|description|gc\\.(log|pid)|info(/(exclude|refs|sparse-checkout))?"
+              + "|(refs|reftable|logs|rr-cache|lfs|objects(?!/(?i:info/.*alternates)))(/.*)?",
+          Pattern.DOTALL);
 
   /** For programs that have only the client library. */
   Repositories REFUSED =
