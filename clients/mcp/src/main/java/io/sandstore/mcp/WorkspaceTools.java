@@ -1,5 +1,6 @@
 package io.sandstore.mcp;
 
+import io.sandstore.workspaces.git.GitWorkspace;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
@@ -124,6 +125,7 @@ final class WorkspaceTools {
   private ObjectNode createClone(Arguments arguments) throws IOException {
     String source = cluster.resolve(arguments.text("source"));
     String target = cluster.resolveEntry(arguments.text("target"));
+    var _ = GitWorkspace.requireWritesInside(cluster.client(), source);
     cluster.workspaces().create(source, target, Optional.empty());
     return Change.done();
   }

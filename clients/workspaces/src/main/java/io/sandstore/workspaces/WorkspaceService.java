@@ -55,12 +55,11 @@ public final class WorkspaceService {
    * Creates a plain clone. That of a repository keeps its base.
    *
    * @param owner of all copies; for root
+   * @throws PosixException EINVAL if git would write outside the clone, as in a linked worktree
    */
   public void clone(String source, String target, Optional<Workspaces.Owner> owner)
       throws IOException {
-    if (Attempts.get(
-            () -> client.lstat(source + "/.git"), Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES)
-        .isPresent()) {
+    if (GitWorkspace.requireWritesInside(client, source)) {
       clones.create(source, target, owner);
     } else if (owner.isPresent()) {
       clones.clone(source, target, owner.get().uid(), owner.get().gid());

@@ -51,26 +51,39 @@ public final class GitWorkspace {
   /** Rejects a source whose clone would make git read or write outside it (EINVAL). */
   public static void requireSelfContained(SandstoreClient client, String source)
       throws IOException {
+    if (requireWritesInside(client, source)
+        && new ClusterTree(client, source).find(".git/objects/info/alternates").isPresent()) {
+      throw notSelfContained(source, "borrows objects from another repository");
+    }
+  }
+
+  /**
+   * Rejects a source whose clone would make git write outside it (EINVAL).
+   *
+   * @return whether the source is a repository
+   */
+  public static boolean requireWritesInside(SandstoreClient client, String source)
+      throws IOException {
     ClusterTree tree = new ClusterTree(client, source);
-    Map<String, FileStat> found =
-        tree.findAll(List.of(".git", ".git/commondir", ".git/objects/info/alternates"));
+    Map<String, FileStat> found = tree.findAll(List.of(".git", ".git/commondir"));
     FileStat git = found.get(".git");
-    String problem = "";
     if (git == null) {
-      return;
-    } else if (!git.isDirectory() || found.containsKey(".git/commondir")) {
-      problem = "is a linked worktree or a submodule, whose commits would go to another repository";
-    } else if (found.size() > 1) {
-      problem = "borrows objects from another repository";
+      return false;
+    } else if (!git.isDirectory() || found.size() > 1) {
+      throw notSelfContained(
+          source,
+          "is a linked worktree or a submodule, whose commits would go to another repository");
     } else if (Pattern.compile("(?im)^\\s*worktree\\s*=\\s*\"?/")
         .matcher(new String(tree.read(".git/config"), UTF_8))
         .find()) {
-      problem = "sets core.worktree to a directory outside it";
+      throw notSelfContained(source, "sets core.worktree to a directory outside it");
     }
-    if (!problem.isEmpty()) {
-      throw Git.refusal(
-          "%s %s: store the result of 'git clone --dissociate' instead".formatted(source, problem));
-    }
+    return true;
+  }
+
+  private static PosixException notSelfContained(String source, String problem) {
+    return Git.refusal(
+        "%s %s: store the result of 'git clone --dissociate' instead".formatted(source, problem));
   }
 
   /** Puts a new workspace on a branch of its own at any commit of its source. */

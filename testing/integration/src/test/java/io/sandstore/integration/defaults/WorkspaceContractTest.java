@@ -160,6 +160,18 @@ class WorkspaceContractTest {
     }
   }
 
+  @ParameterizedTest
+  @EnumSource
+  void linkedWorktreeIsNotCloned(Front front) throws Exception {
+    String name = "linked-" + front.name().toLowerCase(Locale.ROOT);
+    sh("git clone -q repo %s-main; git -C %<s-main worktree add -q ../%<s".formatted(name));
+    fronts.command("mkdir", "/" + name);
+    fronts.command("put", "" + directory.resolve(name), "/" + name + "/repo");
+    assertThatThrownBy(() -> front.create("/" + name + "/repo", "/" + name + "/clone"))
+        .hasMessageContaining("linked worktree");
+    assertThat(fronts.admin.readdir("/" + name)).hasSize(1);
+  }
+
   private static void write(String path, String text) throws IOException {
     TestCluster.write(fronts.admin, path, text.getBytes(UTF_8));
   }
