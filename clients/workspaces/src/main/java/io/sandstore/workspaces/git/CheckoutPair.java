@@ -13,9 +13,6 @@ record CheckoutPair(Checkout source, Checkout workspace) {
       ClusterTree source, ClusterTree workspace, String root, String gitDirectory, Scratch scratch)
       throws IOException {
     GitSettings settings = Mirror.settingsOf(source.below(gitDirectory), scratch);
-    if (!settings.runsLfs() && workspace.find(gitDirectory + "/lfs").isPresent()) {
-      settings = GitSettings.read(scratch, source.read(gitDirectory + "/config"), true);
-    }
     Mirror owner = new Mirror(source.below(gitDirectory), settings, scratch);
     Mirror agent = new Mirror(workspace.below(gitDirectory), settings, scratch);
     owner.copyObjects();

@@ -87,6 +87,7 @@ record Git(Scratch scratch, Path directory, Map<String, String> variables) {
     variables.put("GIT_DIR", repository.toString());
     variables.put("GIT_CONFIG_GLOBAL", "/dev/null");
     variables.put("GIT_CONFIG_NOSYSTEM", "1");
+    variables.put("GIT_ATTR_NOSYSTEM", "1");
     variables.put("GIT_NO_REPLACE_OBJECTS", "1");
     variables.put("GIT_ALLOW_PROTOCOL", "none");
     int count = 0;

@@ -6,7 +6,6 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
@@ -14,17 +13,19 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The configuration of the local copies. Of the user's and the source's settings it takes only
- * those that name no program, and of a workspace's none.
+ * The configuration of the local copies. Of the source's settings it takes only those that name no
+ * program, and of a workspace's none. The user's own give the author of a merge, and their filters
+ * can stop one, but nothing in them changes what lands: every reviewer must see the same result.
  *
  * @param format the text of the file {@code config}
  * @param filters is true for the name of a filter whose program is not run
  */
 record GitSettings(String format, Map<String, String> values, Predicate<String> filters) {
 
+  private static final Pattern AUTHOR = Pattern.compile("user\\.(name|email)");
   private static final Pattern HARMLESS =
       Pattern.compile(
-          "user\\.(name|email)|core\\.(autocrlf|eol|filemode)|diff\\.(renames|renamelimit)"
+          "core\\.(autocrlf|eol|filemode)|diff\\.(renames|renamelimit)"
               + "|merge\\.(renames|renamelimit|directoryrenames|conflictstyle|renormalize|ff)");
   private static final Pattern FILTER = Pattern.compile("filter\\.(.+)\\.(clean|smudge|process)");
   private static final Pattern STORAGE = Pattern.compile("extensions\\.(objectformat|refstorage)");
@@ -35,6 +36,8 @@ record GitSettings(String format, Map<String, String> values, Predicate<String> 
   private static final Map<String, String> FIXED =
       Map.of(
           "core.hookspath", "/dev/null",
+          "core.excludesfile", "/dev/null",
+          "core.attributesfile", "/dev/null",
           "core.logallrefupdates", "true",
           "core.splitindex", "false",
           "core.protecthfs", "true",
@@ -52,29 +55,32 @@ record GitSettings(String format, Map<String, String> values, Predicate<String> 
 
   /**
    * @param config the contents of the source's {@code .git/config}
-   * @param hasLfs whether the source stores objects of Git LFS
    */
-  static GitSettings read(Scratch scratch, byte[] config, boolean hasLfs) throws IOException {
+  static GitSettings read(Scratch scratch, byte[] config) throws IOException {
     Git git = Git.ofUser(scratch);
     Map<String, String> values = new TreeMap<>(FIXED);
-    Map<String, String> all = parse(git.fields("config", "--list", "-z"));
-    Optional.ofNullable(all.get("core.excludesfile"))
-        .ifPresent(file -> values.put("core.excludesfile", file));
     Map<String, String> own =
         parse(git.fields("config", "--list", "-z", "--no-includes", "-f", "" + git.store(config)));
-    all.putAll(own);
-    Set<String> filters = new HashSet<>(hasLfs ? Set.of("lfs") : Set.of());
-    all.forEach(
+    own.forEach(
         (key, value) -> {
-          Matcher filter = FILTER.matcher(key);
           if (HARMLESS.matcher(key).matches()) {
             values.put(key, value);
-          } else if (filter.matches()) {
-            filters.add(filter.group(1));
           } else if (key.matches("merge\\..+\\.driver")) {
             values.put(key, value.equals("true") ? "true" : "false"); // The latter is a conflict.
           } else if (key.matches("remote\\..+\\.promisor|extensions\\.partialclone")) {
             values.put("remote.origin.promisor", "true");
+          }
+        });
+    Map<String, String> all = parse(git.fields("config", "--list", "-z"));
+    all.putAll(own);
+    Set<String> filters = new HashSet<>(Set.of("lfs"));
+    all.forEach(
+        (key, value) -> {
+          Matcher filter = FILTER.matcher(key);
+          if (AUTHOR.matcher(key).matches()) {
+            values.put(key, value);
+          } else if (filter.matches()) {
+            filters.add(filter.group(1));
           }
         });
     if (Git.installed("git-lfs").isPresent() && filters.remove("lfs")) {

@@ -55,7 +55,7 @@ final class Mirror {
   private Set<String> objectFiles = Set.of();
 
   static GitSettings settingsOf(ClusterTree remote, Scratch scratch) throws IOException {
-    return GitSettings.read(scratch, remote.read("config"), remote.find("lfs").isPresent());
+    return GitSettings.read(scratch, remote.read("config"));
   }
 
   Mirror(ClusterTree remote, GitSettings settings, Scratch scratch) throws IOException {
