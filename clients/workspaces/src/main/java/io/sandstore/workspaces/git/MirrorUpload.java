@@ -2,7 +2,6 @@ package io.sandstore.workspaces.git;
 
 import static java.util.Objects.requireNonNull;
 
-import com.google.protobuf.ByteString;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -26,6 +25,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.HexFormat;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -50,6 +50,9 @@ final class MirrorUpload {
   private final Mirror mirror;
   private final OwnedWriter writer;
 
+  /** The new packs by their paths. Git sees a pack when it has its index, which follows it. */
+  private final Map<String, Path> packs = new LinkedHashMap<>();
+
   MirrorUpload(Mirror mirror) throws IOException {
     this.mirror = mirror;
     this.writer = new OwnedWriter(mirror.remote);
@@ -71,13 +74,9 @@ final class MirrorUpload {
                 "" + directory.resolve("pack"))
             .text()
             .strip();
-    // Git sees a pack when it has its index.
     for (String name : id.isEmpty() ? List.<String>of() : List.of(".pack", ".idx")) {
       String file = "pack-" + id + name;
-      var _ =
-          writer
-              .file("objects/pack/" + file, 0444)
-              .write(OwnedWriter.contentOf(directory.resolve(file)));
+      packs.put("objects/pack/" + file, directory.resolve(file));
     }
   }
 
@@ -134,8 +133,8 @@ final class MirrorUpload {
   }
 
   /**
-   * Writes the changed references and the index, one by one. A file comes after those that it may
-   * name, and fails with ESTALE if someone else has changed it.
+   * Writes the packs, the changed references and the index, one by one. A file comes after those
+   * that it may name, and fails with ESTALE if someone else has changed it.
    */
   void writeChanges() throws IOException {
     SortedMap<String, Optional<byte[]>> changes = mirror.changes();
@@ -143,6 +142,9 @@ final class MirrorUpload {
     var locks = mirror.remote.findAll(names.stream().map(name -> name + ".lock").toList());
     if (!locks.isEmpty()) {
       throw locked(locks.keySet().iterator().next());
+    }
+    for (Map.Entry<String, Path> pack : packs.entrySet()) {
+      var _ = writer.file(pack.getKey(), 0444).write(OwnedWriter.contentOf(pack.getValue()));
     }
     names.sort(
         Comparator.comparing((String name) -> requireNonNull(changes.get(name)).isEmpty())
@@ -205,7 +207,17 @@ final class MirrorUpload {
             changes.containsKey(name) ? MergeDirective.Action.REMOVE : MergeDirective.Action.SKIP);
         step.setChecked(true);
       }
-      steps.add(new MergeScope.Step(step.build(), contents.map(ByteString::copyFrom)));
+      steps.add(
+          new MergeScope.Step(
+              step.build(), contents.map(bytes -> staged -> staged.write(ByteBuffer.wrap(bytes)))));
+    }
+    for (Map.Entry<String, Path> pack : packs.entrySet()) {
+      var _ = writer.directory(ClusterPaths.parent(pack.getKey()));
+      var step = MergeDirective.newBuilder().setPath(directory + "/" + pack.getKey());
+      step.setAction(MergeDirective.Action.WRITE);
+      step.setMode(mode & 0444).setInSource(directory + "/HEAD");
+      steps.add(
+          new MergeScope.Step(step.build(), Optional.of(OwnedWriter.contentOf(pack.getValue()))));
     }
     return steps;
   }

@@ -63,6 +63,13 @@ final class AgentMachine {
     assertThat(file.toFile().setExecutable(true, false)).isTrue();
   }
 
+  /** Runs a script before each git whose arguments match a pattern of the shell. */
+  void beforeGit(String pattern, String script) throws IOException {
+    program(
+        "git",
+        "case \"$*\" in %s) %s;; esac; PATH=${PATH#*:} exec git \"$@\"".formatted(pattern, script));
+  }
+
   Started start(String script) throws IOException {
     Path out = Files.createTempFile(home, "out", "");
     Path err = Files.createTempFile(home, "err", "");

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sandstore.client.MergeOptions;
 import io.sandstore.client.MergePlan;
+import io.sandstore.client.Quotas;
 import io.sandstore.client.Resolution;
 import io.sandstore.client.Undo;
 import io.sandstore.rpc.PosixException;
@@ -272,5 +273,21 @@ class GitMergeTest extends GitOnMount {
     project.sh("rm e/x.o");
     project.mergeCleanly();
     assertThat(project.sh("ls d; cat e").lines()).containsExactly("x.o", "1");
+  }
+
+  @Test
+  void mergeAboveTheSourcesQuotaLeavesNoFileAndWorksWithALargerOne() throws Exception {
+    project.start("init", "edit a 1 agent; commit");
+    String files = "find . -type f | sort | xargs cksum";
+    String before = project.sh("edit a 20 owner; commit; " + files);
+    long entries = Long.parseLong(project.sh("find . | wc -l"));
+    Quotas quotas = new Quotas(client);
+    for (int spare : List.of(0, 5, 10)) {
+      quotas.setForDirectory(project.source, Quotas.UNLIMITED, entries + spare);
+      assertThatThrownBy(() -> project.merge(project.plan())).hasMessageContaining("quota");
+      assertThat(project.sh(files)).isEqualTo(before);
+    }
+    quotas.setForDirectory(project.source, Quotas.UNLIMITED, entries + 50);
+    project.mergeCleanly();
   }
 }

@@ -1,7 +1,7 @@
 package io.sandstore.client.internal.merge;
 
-import com.google.protobuf.ByteString;
 import io.sandstore.client.MergePlan;
+import io.sandstore.client.internal.tree.AtomicFile;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.Errno;
@@ -26,7 +26,7 @@ import java.util.TreeSet;
 public final class MergeScope implements Closeable {
 
   /** A directive inside a skipped path, with the contents that it writes, if any. */
-  public record Step(MergeDirective directive, Optional<ByteString> contents) {}
+  public record Step(MergeDirective directive, Optional<AtomicFile.Content> contents) {}
 
   /** Brings commits into the source. */
   public interface Delivery extends Closeable {

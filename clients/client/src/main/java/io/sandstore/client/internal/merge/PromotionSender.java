@@ -110,13 +110,14 @@ final class PromotionSender {
     listed = new Listed(plan.request, plan.listing, plan.unlisted(false).isPresent());
     skipped = plan.result().unchecked();
     op.setMerge(true).addAllDirectives(directives.all);
-    Map<String, byte[]> contents = new HashMap<>(directives.contents);
+    Map<String, AtomicFile.Content> contents = new HashMap<>();
+    directives.contents.forEach(
+        (path, data) -> contents.put(path, file -> file.write(ByteBuffer.wrap(data))));
     Optional<MergeScope.Delivery> delivery = plan.scope.delivery;
     if (delivery.isPresent()) {
       for (MergeScope.Step step : delivery.get().prepareMerge()) {
         op.addDirectives(step.directive());
-        step.contents()
-            .ifPresent(data -> contents.put(step.directive().getPath(), data.toByteArray()));
+        step.contents().ifPresent(data -> contents.put(step.directive().getPath(), data));
       }
     }
     Queue<SandFile> staged = new ConcurrentLinkedQueue<>();
@@ -140,19 +141,20 @@ final class PromotionSender {
   }
 
   /** The files have no names, so the cluster deletes them even if this process is killed. */
-  private void stage(Map<String, byte[]> contents, Queue<SandFile> opened) throws IOException {
+  private void stage(Map<String, AtomicFile.Content> contents, Queue<SandFile> opened)
+      throws IOException {
     OrderedTasks<Map.Entry<MergeDirective.Builder, Long>> window =
         OrderedTasks.ofQueries(
             client.parts().host(), file -> file.getKey().setStaged(file.getValue()));
     String directory = op.getSource().getPath();
     for (MergeDirective.Builder directive : op.getDirectivesBuilderList()) {
-      byte[] bytes = contents.get(directive.getPath());
-      if (bytes != null) {
+      AtomicFile.Content content = contents.get(directive.getPath());
+      if (content != null) {
         window.add(
             () -> {
               SandFile file = client.createUnnamed(directory, AtomicFile.PRIVATE);
               opened.add(file);
-              file.write(ByteBuffer.wrap(bytes));
+              content.writeTo(file);
               file.fsync();
               return Map.entry(directive, file.inode());
             });
@@ -180,10 +182,7 @@ final class PromotionSender {
     if (listed != null) {
       op.setChangesDigest(listed.listing.digest(skipped, true));
     }
-    Outcome outcome =
-        listed != null && listed.large
-            ? sendPrepared()
-            : sendInOneOrSteps();
+    Outcome outcome = listed != null && listed.large ? sendPrepared() : sendInOneOrSteps();
     return outcome.getValue() == 0
         ? Optional.empty()
         : Optional.of(
@@ -215,7 +214,8 @@ final class PromotionSender {
         root,
         () -> {
           // The command fails if the clone has changed since the copy began, so this is exact.
-          if (expected != null && !expected.request.list(false).digest(skipped, true).equals(digest)) {
+          if (expected != null
+              && !expected.request.list(false).digest(skipped, true).equals(digest)) {
             throw new PosixException(
                 Errno.ESTALE, "cannot promote: the clone has changed since it was compared");
           }
