@@ -82,6 +82,12 @@ public final class WorkspaceService {
     return promoter.plan(workspace, source, options);
   }
 
+  /** Like {@link #plan}, for code that merges or delivers the plan without a second one. */
+  public void withPlan(String workspace, MergeOptions options, Promoter.PlanUser user)
+      throws IOException {
+    promoter.withPlan(workspace, clones.source(workspace), options, user);
+  }
+
   /**
    * Applies exactly a plan or nothing, and removes the clone with what belonged to it.
    *

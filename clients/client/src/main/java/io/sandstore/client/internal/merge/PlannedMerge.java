@@ -39,6 +39,7 @@ final class PlannedMerge implements Closeable {
   final String versionOfAll;
 
   private MergeResult result;
+  private volatile boolean closed;
 
   /** Plans without the resolutions of the merge by path, which may be for another version. */
   static PlannedMerge of(MergeRequest request, Repositories repositories) throws IOException {
@@ -180,9 +181,15 @@ final class PlannedMerge implements Closeable {
         .anyMatch(above -> above.hasOurs() && !isDirectory(above.getOurs()));
   }
 
+  /** Returns this plan if it can still land, or else a new one. */
+  PlannedMerge open() throws IOException {
+    return closed && scope.delivery.isPresent() ? of(request, repositories) : this;
+  }
+
   /** Releases what landing the plan needs. A view of it stays valid. */
   @Override
   public void close() throws IOException {
+    closed = true;
     scope.close();
   }
 }

@@ -27,6 +27,11 @@ public final class Promoter {
   /** What git ignores lands too, unless a caller asks for a plan. */
   private static final MergeOptions LAND_ALL = MergeOptions.DEFAULT.withLandIgnored(true);
 
+  /** See {@link #withPlan}. */
+  public interface PlanUser {
+    void accept(MergePlan plan) throws IOException;
+  }
+
   private final SandstoreClient client;
   private final Repositories repositories;
   private final ChangeListing.Limits limits;
@@ -69,6 +74,14 @@ public final class Promoter {
     }
   }
 
+  /** Runs code that may land a plan, which then is not computed again. */
+  public void withPlan(String workspace, String source, MergeOptions options, PlanUser user)
+      throws IOException {
+    try (PlannedMerge planned = planned(workspace, source, options, repositories)) {
+      user.accept(PlanView.ofMerge(planned.resolve()));
+    }
+  }
+
   /**
    * Lists every path that a clone has changed since it was created, as {@code sandstore diff} does.
    * Each change is from the base to the clone. The version covers them all, so it is valid for
@@ -100,19 +113,14 @@ public final class Promoter {
           Errno.ESTALE,
           plan.workspace() + " is another clone than the expected one: it was created again");
     }
-    return merge(
-        planned.scope.delivery.isEmpty()
-            ? planned
-            : PlannedMerge.of(planned.request, planned.repositories),
-        next -> next.version.equals(plan.version()),
-        Optional.empty());
+    return merge(planned.open(), next -> next.version.equals(plan.version()), Optional.empty());
   }
 
   /** Creates the branches of a plan in the source, whether or not it has conflicts. */
   public void deliverBranches(MergePlan plan) throws IOException {
     PlannedMerge planned = plannedOf(plan);
     for (int attempt = 1; ; attempt++) {
-      try (PlannedMerge now = PlannedMerge.of(planned.request, planned.repositories)) {
+      try (PlannedMerge now = planned.open()) {
         requireReviewed(now, next -> next.scope.branches.equals(plan.branches()));
         if (now.scope.delivery.isEmpty()
             || Attempts.run(now.scope.delivery.get()::deliverBranches, Errno.ESTALE)) {

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.workspace;
 
+import io.sandstore.workspaces.WorkspaceService;
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
 import io.sandstore.cli.internal.connection.Location;
@@ -109,11 +110,6 @@ final class MergeCommands {
         description = "let the changes to files that git ignores land too")
     boolean withIgnored;
 
-    MergePlan plan(SandstoreClient client, Map<String, Resolution> resolutions) throws IOException {
-      return LocalWorkspace.service(client)
-          .plan(path(), new MergeOptions(withIgnored, resolutions));
-    }
-
     String again(String verb) {
       return suggestion(verb, path()) + (withIgnored ? " --with-ignored" : "");
     }
@@ -163,7 +159,8 @@ final class MergeCommands {
           Output.warn("a command is still running in the workspace");
         }
       }
-      MergePlan plan = plan(client, Map.of());
+      MergePlan plan =
+ LocalWorkspace.service(client).plan(path(), new MergeOptions(withIgnored, Map.of()));
       if (show.isPresent()) {
         printFile(plan, show.get());
         return;
@@ -269,16 +266,21 @@ final class MergeCommands {
       }
       recover(client);
       String reviewed = version.isPresent() ? version.get() : lastReview(client);
-      MergePlan plan = plan(client, resolutions);
+      WorkspaceService service = LocalWorkspace.service(client);
+      service.withPlan(
+          path(), new MergeOptions(withIgnored, resolutions), plan -> land(service, plan, reviewed));
+    }
+
+    private void land(WorkspaceService service, MergePlan plan, String reviewed) throws IOException {
       if (!plan.version().equals(reviewed)) {
         throw needsReview("what would land has changed since version " + reviewed);
       }
       if (onlyBranch) {
-        LocalWorkspace.service(client).deliverBranches(plan);
+        service.deliverBranches(plan);
         printBranches(plan);
         System.err.println("the workspace stays until you run: " + suggestion("discard", path()));
       } else if (plan.conflicts().isEmpty()) {
-        report(plan, LocalWorkspace.service(client).merge(plan, 0, undo.mode()));
+        report(plan, service.merge(plan, 0, undo.mode()));
       } else {
         reportConflicts(plan);
       }
