@@ -54,9 +54,14 @@ public final class ReviewRecord {
   }
 
   /** Returns false if the caller may not record reviews. */
+  public boolean isAvailable() throws IOException {
+    return client.effectiveIdentity().uid() == 0;
+  }
+
+  /** Returns false unless {@link #isAvailable}. */
   public boolean write(String version, boolean withIgnored) throws IOException {
     byte[] text = new Review(version, withIgnored, reviewer()).encode();
-    if (client.effectiveIdentity().uid() != 0) {
+    if (!isAvailable()) {
       return false;
     }
     delete(); // A replacement would keep the old file's owner.

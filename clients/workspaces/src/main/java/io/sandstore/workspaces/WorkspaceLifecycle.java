@@ -151,7 +151,13 @@ public final class WorkspaceLifecycle {
       String name, Optional<String> source, Optional<String> revision, QuotaLimits limits)
       throws IOException {
     String path = WorkspaceNames.path(name);
-    Optional<Account> account = account(name);
+    Optional<Account> account =
+        Attempts.get(() -> account(name), Errno.EACCES)
+            .orElseThrow(
+                () ->
+                    new PosixException(
+                        Errno.EACCES,
+                        "a workspace with a user of its own needs an admin: use 'sandstore clone', and review and merge the clone by its path"));
     Optional<FileStat> top = ClusterFiles.find(client, path, false);
     if (top.isEmpty()) {
       account = Optional.of(clone(source.orElseThrow(() -> missing(name)), name, account));

@@ -10,6 +10,7 @@ import io.sandstore.integration.TestCluster;
 import io.sandstore.integration.TestCluster.Run;
 import io.sandstore.wire.Account.KindCase;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -71,10 +72,59 @@ class WorkspaceCommandTest {
     assertThat(machine.stateFiles()).isEmpty();
     try (SandstoreClient client = cluster.client()) {
       assertThat(new AccountBook(client).find(KindCase.USER, "workspace.fix")).isEmpty();
-      assertThat(new AccountBook(client).list(KindCase.TOKEN)).isEmpty();
+      assertThat(new AccountBook(client).list(KindCase.TOKEN))
+          .noneMatch(token -> token.getOwner().equals("workspace.fix"));
       assertThat(new Quotas(client).list()).isEmpty();
       assertThat(new String(client.readAll("/repo/app"), UTF_8)).isEqualTo("1\n");
     }
+  }
+
+  @Test
+  void reviewersOwnGitFilesDoNotChangeTheReview() throws Exception {
+    AgentMachine machine = new AgentMachine(directory.resolve("reviewers"), cluster);
+    machine.run("git init -q repo; cd repo; seq 9 >a; git add .; git commit -qm start");
+    succeed("put", machine.home + "/repo", "/reviewed");
+    succeed("clone", "/reviewed", "/reviewed-fix");
+    try (SandstoreClient client = cluster.client()) {
+      for (String name : List.of("a", "new.log", "new.txt")) {
+        TestCluster.write(client, "/reviewed-fix/" + name, "1\r\n".getBytes(UTF_8));
+      }
+    }
+    String review = "sandstore workspace review /reviewed-fix";
+    String plain = machine.run(review);
+    assertThat(plain).contains("A new.log");
+    for (String setUp :
+        List.of(
+            "mkdir -p .config/git; echo '*.log' >.config/git/ignore",
+            "echo '*.txt text' >.config/git/attributes",
+            "echo '*.txt' >excludes; git config --global core.excludesFile ~/excludes;"
+                + " git config --global core.autocrlf input; git config --global merge.ff false")) {
+      assertThat(machine.run(setUp + "; " + review)).as(setUp).isEqualTo(plain);
+    }
+  }
+
+  @Test
+  void userMergesItsOwnCloneByItsVersionAndPlansOnce() throws Exception {
+    AgentMachine machine = new AgentMachine(directory.resolve("user"), cluster);
+    machine.run("git init -q repo; cd repo; echo old >a; git add .; git commit -qm start");
+    succeed("mkdir", "/ann");
+    succeed("put", machine.home + "/repo", "/ann/repo");
+    succeed("user", "add", "ann");
+    succeed("chown", "-R", "ann", "/ann");
+    machine.run("sandstore certs create \"$SANDSTORE_CERTS/..\" --client ann-guest --role guest");
+    machine.environment.put(
+        "SANDSTORE_CERTS", "" + Path.of(cluster.certificates).resolveSibling("ann-guest"));
+    machine.environment.put("SANDSTORE_TOKEN", succeed("token", "add", "ann").strip());
+    machine.run("sandstore clone /ann/repo /ann/fix; echo new | sandstore put - /ann/fix/a");
+    String next = machine.run(0, "sandstore workspace review /ann/fix").err().strip();
+
+    assertThat(machine.run(1, "sandstore workspace merge /ann/fix").err()).contains("--if-version");
+    assertThat(machine.run(77, "sandstore workspace create /ann/repo").err())
+        .contains("needs an admin", "sandstore clone");
+    machine.beforeGit("index-pack*", "echo planned >>~/plans");
+    machine.run(next.substring("next: ".length()));
+    assertThat(machine.home.resolve("plans")).hasContent("planned");
+    assertThat(succeed("cat", "/ann/repo/a")).isEqualTo("new\n");
   }
 
   @Test

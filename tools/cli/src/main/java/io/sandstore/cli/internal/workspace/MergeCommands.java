@@ -1,6 +1,5 @@
 package io.sandstore.cli.internal.workspace;
 
-import io.sandstore.workspaces.WorkspaceService;
 import static io.sandstore.cli.internal.workspace.WorkspaceCommand.suggestion;
 
 import io.sandstore.cli.internal.connection.Location;
@@ -24,6 +23,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.workspaces.ReviewPrinter;
 import io.sandstore.workspaces.ReviewRecord;
 import io.sandstore.workspaces.WorkspaceLifecycle;
+import io.sandstore.workspaces.WorkspaceService;
 import io.sandstore.workspaces.git.GitWorkspace;
 import java.io.IOException;
 import java.io.InputStream;
@@ -160,7 +160,7 @@ final class MergeCommands {
         }
       }
       MergePlan plan =
- LocalWorkspace.service(client).plan(path(), new MergeOptions(withIgnored, Map.of()));
+          LocalWorkspace.service(client).plan(path(), new MergeOptions(withIgnored, Map.of()));
       if (show.isPresent()) {
         printFile(plan, show.get());
         return;
@@ -268,10 +268,13 @@ final class MergeCommands {
       String reviewed = version.isPresent() ? version.get() : lastReview(client);
       WorkspaceService service = LocalWorkspace.service(client);
       service.withPlan(
-          path(), new MergeOptions(withIgnored, resolutions), plan -> land(service, plan, reviewed));
+          path(),
+          new MergeOptions(withIgnored, resolutions),
+          plan -> land(service, plan, reviewed));
     }
 
-    private void land(WorkspaceService service, MergePlan plan, String reviewed) throws IOException {
+    private void land(WorkspaceService service, MergePlan plan, String reviewed)
+        throws IOException {
       if (!plan.version().equals(reviewed)) {
         throw needsReview("what would land has changed since version " + reviewed);
       }
@@ -296,10 +299,13 @@ final class MergeCommands {
     }
 
     private String lastReview(SandstoreClient client) throws IOException {
+      ReviewRecord record = new ReviewRecord(client, path());
+      if (!record.isAvailable()) {
+        throw needsReview(
+            "only an admin's review is recorded, so pass --if-version with the version of yours");
+      }
       ReviewRecord.Review review =
-          new ReviewRecord(client, path())
-              .read()
-              .orElseThrow(() -> needsReview("it has not been reviewed"));
+          record.read().orElseThrow(() -> needsReview("it has not been reviewed"));
       if (!review.reviewer().equals(ReviewRecord.reviewer())) {
         throw needsReview("its last review was by " + review.reviewer());
       }
