@@ -1,5 +1,6 @@
 package io.sandstore.workspaces.git;
 
+import java.util.ArrayList;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
@@ -212,6 +213,7 @@ public final class GitWorkspace {
     }
     writer.finish();
     writer.prune(emptied);
+    List<OwnedWriter.LocalFile> files = new ArrayList<>();
     for (Map.Entry<String, TreeSwitch.Change> each : pending.entrySet()) {
       String path = each.getKey();
       GitEntry entry = each.getValue().after().orElse(null);
@@ -222,9 +224,9 @@ public final class GitWorkspace {
         writer.symlink(path, Files.readString(contents));
       } else if (entry != null && contents != null) {
         int bits = entry.mode().equals(GitEntry.EXECUTABLE) ? 0777 : 0666;
-        writer.start(writer.file(path, bits), OwnedWriter.contentOf(contents));
+        files.add(new OwnedWriter.LocalFile(path, bits, contents));
       }
     }
-    writer.finish();
+    writer.writeAll(files);
   }
 }

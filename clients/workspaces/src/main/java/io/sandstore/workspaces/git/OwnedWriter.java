@@ -11,18 +11,24 @@ import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.write.Existing;
+import io.sandstore.trees.write.FileBatches;
 import io.sandstore.trees.write.NewEntry;
 import io.sandstore.trees.write.TreeWriter;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
-import java.util.NavigableSet;
+import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -30,6 +36,9 @@ import java.util.TreeSet;
  * directory's permissions, and its owner if the caller may set that. Not thread-safe.
  */
 final class OwnedWriter {
+
+  /** A file to write, with at most the given permission bits. */
+  record LocalFile(String path, int bits, Path contents) {}
 
   private final ClusterTree tree;
   private final SandstoreClient client;
@@ -98,6 +107,44 @@ final class OwnedWriter {
     running.add(() -> file.write(content));
   }
 
+  /** Writes or replaces files, the small ones in batches, and waits for them. */
+  void writeAll(List<LocalFile> files) throws IOException {
+    FileBatches<LocalFile> batches = new FileBatches<>(this::publish);
+    for (LocalFile file : files) {
+      long size = Files.size(file.contents);
+      if (size <= FileBatches.BYTES_MAX) {
+        batches.add(file, size);
+      } else {
+        startAlone(file);
+      }
+    }
+    batches.flush();
+    finish();
+  }
+
+  private void startAlone(LocalFile file) throws IOException {
+    start(file(file.path, file.bits), contentOf(file.contents));
+  }
+
+  private void publish(List<LocalFile> files) throws IOException {
+    Map<String, FileStat> present = tree.findAll(files.stream().map(LocalFile::path).toList());
+    List<FileBatches.SmallFile> batch = new ArrayList<>();
+    for (LocalFile file : files) {
+      int mode = permissions & file.bits;
+      NewEntry entry =
+          NewEntry.file(name(file.path), mode)
+              .with(owned(mode))
+              .with(new Existing.Update(present.get(file.path), 0));
+      batch.add(new FileBatches.SmallFile(entry, Files.readAllBytes(file.contents)));
+    }
+    List<Optional<FileStat>> results = FileBatches.publish(client.parts(), batch);
+    for (int i = 0; i < files.size(); i++) {
+      if (results.get(i).isEmpty()) {
+        startAlone(files.get(i));
+      }
+    }
+  }
+
   /** Waits for the files that were started. */
   void finish() throws IOException {
     running.finish();
@@ -130,15 +177,23 @@ final class OwnedWriter {
 
   /** Removes those of some directories, and of the ones above them, that are empty. */
   void prune(Collection<String> emptied) throws IOException {
-    NavigableSet<String> pending = new TreeSet<>(emptied);
-    for (String path = pending.pollLast();
-        path != null && !path.isEmpty();
-        path = pending.pollLast()) {
-      EntryName at = name(path);
-      if (Attempts.run(() -> at.directory().rmdir(at.path()), Errno.ENOTEMPTY, Errno.ENOENT)) {
-        directories.remove(path);
-        pending.add(ClusterPaths.parent(path));
+    NavigableMap<Integer, Set<String>> byDepth = new TreeMap<>();
+    for (String directory : emptied) {
+      for (String path : ClusterPaths.ancestors(directory + "/x")) {
+        byDepth
+            .computeIfAbsent(ClusterPaths.ancestors(path).size(), _ -> new TreeSet<>())
+            .add(path);
       }
+    }
+    for (Set<String> level : byDepth.reversed().values()) {
+      for (String path : level) {
+        EntryName at = name(path);
+        running.add(
+            () ->
+                Attempts.run(() -> at.directory().rmdir(at.path()), Errno.ENOTEMPTY, Errno.ENOENT));
+        directories.remove(path);
+      }
+      finish();
     }
   }
 }
