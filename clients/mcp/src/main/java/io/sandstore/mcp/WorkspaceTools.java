@@ -1,6 +1,5 @@
 package io.sandstore.mcp;
 
-import io.sandstore.workspaces.git.GitWorkspace;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.sandstore.client.MergePlan;
 import io.sandstore.client.SandstoreClient;
@@ -15,6 +14,7 @@ import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.wire.Errno;
 import io.sandstore.workspaces.WorkspaceService;
+import io.sandstore.workspaces.git.GitSource;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -125,7 +125,7 @@ final class WorkspaceTools {
   private ObjectNode createClone(Arguments arguments) throws IOException {
     String source = cluster.resolve(arguments.text("source"));
     String target = cluster.resolveEntry(arguments.text("target"));
-    var _ = GitWorkspace.requireWritesInside(cluster.client(), source);
+    var _ = GitSource.requireWritesInside(cluster.client(), source);
     cluster.workspaces().create(source, target, Optional.empty());
     return Change.done();
   }

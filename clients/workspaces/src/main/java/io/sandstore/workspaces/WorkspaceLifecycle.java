@@ -16,6 +16,7 @@ import io.sandstore.trees.ClusterFiles;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Account.KindCase;
 import io.sandstore.wire.Errno;
+import io.sandstore.workspaces.git.GitSource;
 import io.sandstore.workspaces.git.GitWorkspace;
 import java.io.IOException;
 import java.time.Instant;
@@ -97,7 +98,7 @@ public final class WorkspaceLifecycle {
     if (user.isEmpty() && name.isPresent() && isAdmin(name.get())) {
       return Optional.of(open(name.get(), Optional.of(source), Optional.empty(), limits));
     }
-    GitWorkspace.requireSelfContained(client, source);
+    GitSource.requireSelfContained(client, source);
     Optional<Account> owner = user.isEmpty() ? Optional.empty() : Optional.of(writer(user.get()));
     if (name.isPresent()) {
       client.mkdirs(WorkspaceNames.HOME, DefaultMode.CONTAINER);
@@ -219,7 +220,7 @@ public final class WorkspaceLifecycle {
     if (!client.stat(source).isDirectory()) {
       throw new PosixException(Errno.ENOTDIR, source + " is not a directory");
     }
-    GitWorkspace.requireSelfContained(client, source);
+    GitSource.requireSelfContained(client, source);
     if (localState.of(WorkspaceNames.path(name)).hasPending()) {
       throw new PosixException(
           Errno.EEXIST,

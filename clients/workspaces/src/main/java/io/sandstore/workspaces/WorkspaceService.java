@@ -12,6 +12,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import io.sandstore.workspaces.git.GitMerge;
+import io.sandstore.workspaces.git.GitSource;
 import io.sandstore.workspaces.git.GitWorkspace;
 import java.io.IOException;
 import java.util.Optional;
@@ -59,7 +60,7 @@ public final class WorkspaceService {
    */
   public void clone(String source, String target, Optional<Workspaces.Owner> owner)
       throws IOException {
-    if (GitWorkspace.requireWritesInside(client, source)) {
+    if (GitSource.requireWritesInside(client, source)) {
       clones.create(source, target, owner);
     } else if (owner.isPresent()) {
       clones.clone(source, target, owner.get().uid(), owner.get().gid());

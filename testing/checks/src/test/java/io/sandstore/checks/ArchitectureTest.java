@@ -604,7 +604,7 @@ class ArchitectureTest {
             "io.sandstore.backup..")
         .and()
         .haveNameNotMatching(
-            ".*\\.(BackupSource|BrowseTools|ClusterCommand|EntryTools|FileCommands|FileRoutes|Mirror|Patterns|Restore|VirtualEnvironments|WorkspaceLifecycle)(\\$.*)?")
+            ".*\\.(BackupSource|BrowseTools|ClusterCommand|ClusterTree|EntryTools|FileCommands|FileRoutes|Mirror|Patterns|Restore|VirtualEnvironments|WorkspaceLifecycle)(\\$.*)?")
         .should()
         .accessTargetWhere(
             DescribedPredicate.describe("is readdir", access -> access.getName().equals("readdir")))

@@ -2,6 +2,7 @@ package io.sandstore.workspaces.git;
 
 import io.sandstore.client.BatchItem;
 import io.sandstore.client.BatchReader;
+import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
@@ -47,6 +48,12 @@ record ClusterTree(SandstoreClient client, String top) {
   Optional<FileStat> find(String path) throws IOException {
     return Attempts.get(
         () -> client.lstat(absolute(path)), Errno.ENOENT, Errno.ENOTDIR, Errno.ELOOP, Errno.EACCES);
+  }
+
+  /** Returns no entries if the path is not a directory. */
+  List<DirectoryPage.Entry> entries(String directory) throws IOException {
+    return Attempts.get(() -> client.readdir(absolute(directory)), Errno.ENOENT, Errno.ENOTDIR)
+        .orElse(List.of());
   }
 
   /** Leaves out the paths that do not exist. */

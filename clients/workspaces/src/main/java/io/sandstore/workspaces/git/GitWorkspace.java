@@ -1,10 +1,7 @@
 package io.sandstore.workspaces.git;
 
-import java.util.ArrayList;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
-import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.merge.ChangeListing;
 import io.sandstore.client.internal.merge.Repositories;
@@ -15,6 +12,7 @@ import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +21,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
@@ -47,44 +44,6 @@ public final class GitWorkspace {
   public GitWorkspace(SandstoreClient client, String workspace, String source) {
     this.source = new ClusterTree(client, source);
     this.workspace = new ClusterTree(client, workspace);
-  }
-
-  /** Rejects a source whose clone would make git read or write outside it (EINVAL). */
-  public static void requireSelfContained(SandstoreClient client, String source)
-      throws IOException {
-    if (requireWritesInside(client, source)
-        && new ClusterTree(client, source).find(".git/objects/info/alternates").isPresent()) {
-      throw notSelfContained(source, "borrows objects from another repository");
-    }
-  }
-
-  /**
-   * Rejects a source whose clone would make git write outside it (EINVAL).
-   *
-   * @return whether the source is a repository
-   */
-  public static boolean requireWritesInside(SandstoreClient client, String source)
-      throws IOException {
-    ClusterTree tree = new ClusterTree(client, source);
-    Map<String, FileStat> found = tree.findAll(List.of(".git", ".git/commondir"));
-    FileStat git = found.get(".git");
-    if (git == null) {
-      return false;
-    } else if (!git.isDirectory() || found.size() > 1) {
-      throw notSelfContained(
-          source,
-          "is a linked worktree or a submodule, whose commits would go to another repository");
-    } else if (Pattern.compile("(?im)^\\s*worktree\\s*=\\s*\"?/")
-        .matcher(new String(tree.read(".git/config"), UTF_8))
-        .find()) {
-      throw notSelfContained(source, "sets core.worktree to a directory outside it");
-    }
-    return true;
-  }
-
-  private static PosixException notSelfContained(String source, String problem) {
-    return Git.refusal(
-        "%s %s: store the result of 'git clone --dissociate' instead".formatted(source, problem));
   }
 
   /** Puts a new workspace on a branch of its own at any commit of its source. */

@@ -5,11 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.AtomicFile;
-import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.task.internal.OrderedTasks;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.wire.CloneChange;
-import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -146,11 +144,12 @@ public final class VirtualEnvironments {
 
   private static List<String> filesWithPaths(ClusterTree environment) throws IOException {
     List<String> directories = new ArrayList<>(List.of("bin"));
-    entries(environment, "lib")
+    environment
+        .entries("lib")
         .forEach(python -> directories.add("lib/" + python.name() + "/site-packages"));
     List<String> files = new ArrayList<>();
     for (String directory : directories) {
-      for (DirectoryPage.Entry entry : entries(environment, directory)) {
+      for (DirectoryPage.Entry entry : environment.entries(directory)) {
         String path = directory + "/" + entry.name();
         if (entry.stat().isFile() && HAS_PATHS.matcher(path).matches()) {
           files.add(path);
@@ -158,13 +157,6 @@ public final class VirtualEnvironments {
       }
     }
     return files;
-  }
-
-  private static List<DirectoryPage.Entry> entries(ClusterTree tree, String directory)
-      throws IOException {
-    return Attempts.get(
-            () -> tree.client().readdir(tree.absolute(directory)), Errno.ENOENT, Errno.ENOTDIR)
-        .orElse(List.of());
   }
 
   private static void rewrite(ClusterTree environment, Pattern roots, String root)

@@ -64,12 +64,20 @@ class GitWorkspaceTest extends GitOnMount {
     project.service.discard(workspace.path(), 0, Undo.Mode.NO_SNAPSHOT);
   }
 
+  @Test
+  void sourceWithAWorktreeElsewhereIsCloned() throws Exception {
+    project.start("init; git worktree add -q $TMP/other", "edit a 1 one; commit");
+    project.mergeCleanly();
+  }
+
   @ParameterizedTest
   @ValueSource(
       strings = {
         "git -C $TMP/main worktree add -q $SRC",
         "git clone -q --shared $TMP/main .",
-        "init; git config core.worktree $TMP/main"
+        "init; git config core.worktree $TMP/main",
+        "init; git worktree add -q .trees/inner",
+        "git -C $TMP/main worktree add -q $SRC/feature"
       })
   void sourceThatLeadsOutsideIsRefused(String setUp) throws Exception {
     project.sh("mkdir $TMP/main; (cd $TMP/main; init); " + setUp);
