@@ -19,6 +19,7 @@ import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.namespace.Semantics;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Member;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -475,7 +476,7 @@ class ArchitectureTest {
     List<String> said = new ArrayList<>();
     int read = 0;
     for (String place : SAID_IN) {
-      try (Stream<Path> files = Files.walk(ROOT.resolve(place))) {
+      try (Stream<Path> files = outsideTarget(ROOT.resolve(place))) {
         for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
           String path = ROOT.relativize(file).toString().replace('\\', '/');
           if (OF_RAFT.matcher(path).find() || !TEXT.matcher(path).find()) {
@@ -584,6 +585,14 @@ class ArchitectureTest {
     try (Stream<Path> files = Files.walk(directory)) {
       return files.filter(file -> file.toString().endsWith(".java")).toList();
     }
+  }
+
+  /** The tests of other modules create and delete files in {@code target} meanwhile. */
+  private static Stream<Path> outsideTarget(Path path) {
+    File[] entries = path.endsWith("target") ? null : path.toFile().listFiles();
+    return entries == null || Files.isSymbolicLink(path)
+        ? Stream.of(path)
+        : Stream.of(entries).flatMap(entry -> outsideTarget(entry.toPath()));
   }
 
   private static String topLevel(JavaClass type) {
