@@ -3,9 +3,11 @@ package io.sandstore.client;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.wire.Access;
 import io.sandstore.wire.Lookup;
+import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadLink;
 import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
+import java.util.OptionalLong;
 
 /**
  * A file, directory or link by its number, whatever its names are now: for programs that keep
@@ -25,6 +27,18 @@ public final class SandInode {
 
   public FileStat stat() throws IOException {
     return metadata.lookup(Lookup.newBuilder().setInode(inode));
+  }
+
+  /**
+   * Returns a directory that has a name for this inode, and is {@code top} or below it.
+   *
+   * @return empty if the node is of release 0.5.0, which cannot tell
+   * @throws io.sandstore.rpc.PosixException ESTALE if there is no such directory
+   */
+  public OptionalLong parentBelow(long top) throws IOException {
+    Lookup.Builder lookup = Lookup.newBuilder().setInode(inode).setBelow(top);
+    long parent = metadata.query(Query.newBuilder().setLookup(lookup)).getParent();
+    return parent == 0 ? OptionalLong.empty() : OptionalLong.of(parent);
   }
 
   /**

@@ -92,7 +92,7 @@ public final class CachedQueries {
   }
 
   private static @Nullable Answer lookup(CacheView store, Lookup op, Optional<Credentials> caller) {
-    if (op.getXattrsCount() > 0) {
+    if (op.getXattrsCount() > 0 || op.getBelow() != 0) {
       return null;
     }
     if (op.getInode() != 0) {

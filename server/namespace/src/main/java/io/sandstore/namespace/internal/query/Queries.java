@@ -26,6 +26,8 @@ import io.sandstore.wire.LookupRanges;
 import io.sandstore.wire.Query;
 import io.sandstore.wire.ReadLink;
 import io.sandstore.wire.StatFs;
+import java.util.HashSet;
+import java.util.Set;
 
 /** Reads of the namespace. Every answer is bounded; longer ones come in pages. */
 public final class Queries {
@@ -106,6 +108,9 @@ public final class Queries {
     if (!opensDirectory) { // which the client refuses
       caller.require(inode, op.getMask() & (Access.READ | Access.WRITE), place.name());
     }
+    if (op.getBelow() != 0) {
+      return attributes(inode).toBuilder().setParent(parentBelow(op.getBelow(), inode)).build();
+    }
     long first =
         ask.getCache().getNarrow() ? Long.MAX_VALUE : Integer.toUnsignedLong(ask.getFirstBytes());
     boolean reads = inode.isRegular() && (op.getMask() & Access.READ) != 0;
@@ -122,6 +127,27 @@ public final class Queries {
       described.addXattrs(Arrivals.xattr(inode, pathMs));
     }
     return described.build();
+  }
+
+  private long parentBelow(long top, Inode inode) {
+    if (inode.links() > 0 && inode.id() != top && !isHeldWithoutName(inode)) {
+      Set<Long> seen = new HashSet<>();
+      for (long parent : namespace.linked.allDirectories(inode)) {
+        Inode at = namespace.tree.inodes.get(parent);
+        while (at != null && seen.add(at.id()) && !isHeldWithoutName(at)) {
+          if (at.id() == top) {
+            return parent;
+          }
+          at = namespace.tree.inodes.get(at.parent());
+        }
+      }
+    }
+    throw new Refused(Errno.ESTALE, Reason.FILE_REMOVED);
+  }
+
+  /** Such an inode still refers to the directory that it was in. */
+  private boolean isHeldWithoutName(Inode inode) {
+    return inode.isDirectory() && (inode.isGoing() || namespace.orphans.get(inode.id()) != null);
   }
 
   private Answer lookupRanges(LookupRanges op, Access caller) {
