@@ -134,6 +134,17 @@ public final class InodeCache {
     return new InodeCache(client);
   }
 
+  /**
+   * Names the directory at which all lookups start, so that write-back can show whole paths. Call
+   * this after enabling write-back.
+   */
+  public void setTop(long directory, String path) {
+    WriteBackCache writeBack = metadata.writeBack();
+    if (writeBack != null) {
+      writeBack.setTop(directory, path);
+    }
+  }
+
   /** Looks up one name for a caller, without following a symbolic link. */
   public Inode lookup(SandstoreClient caller, long directory, String name) throws IOException {
     Location location = MetadataClient.location(directory, name);

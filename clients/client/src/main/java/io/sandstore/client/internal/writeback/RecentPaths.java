@@ -16,9 +16,20 @@ final class RecentPaths {
 
   private final LruMap<Long, Location> names = new LruMap<>(INODES_MAX);
 
+  /** A mounted directory, which no lookup names. */
+  private long top = ROOT;
+
+  private String topPath = "";
+
   // Consecutive changes are mostly in one directory.
   private long lastDirectory;
   private String lastPath = "";
+
+  synchronized void setTop(long inode, String path) {
+    top = inode;
+    topPath = inode == ROOT ? "" : path;
+    lastDirectory = 0;
+  }
 
   synchronized void put(long inode, Location name) {
     if (inode != 0 && name.getBase() != 0 && CachedQueries.isOneName(name.getPath())) {
@@ -35,7 +46,7 @@ final class RecentPaths {
   synchronized String of(long inode) {
     Location name = names.get(inode).orElse(null);
     if (name == null) {
-      return inode == ROOT ? "/" : "inode-" + inode;
+      return inode == ROOT ? "/" : walk(inode);
     }
     if (name.getBase() != lastDirectory) {
       lastDirectory = name.getBase();
@@ -46,7 +57,7 @@ final class RecentPaths {
 
   private String walk(long inode) {
     StringBuilder path = new StringBuilder();
-    for (long at = inode; at != ROOT; ) {
+    for (long at = inode; at != top; ) {
       Location name = names.get(at).orElse(null);
       if (name == null || path.length() > PATH_CHARS_MAX) {
         return "inode-" + at + path;
@@ -54,6 +65,6 @@ final class RecentPaths {
       path.insert(0, name.getPath()).insert(0, '/');
       at = name.getBase();
     }
-    return path.toString();
+    return topPath + path;
   }
 }

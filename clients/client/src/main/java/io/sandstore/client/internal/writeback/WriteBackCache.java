@@ -215,6 +215,11 @@ public final class WriteBackCache implements CacheSession.Owner {
     return new Descriptor(caller.credentials().orElse(null), file.inode(), file.isDirectory());
   }
 
+  /** Records the path of the directory below which all changes are made. */
+  public void setTop(long inode, String path) {
+    paths.setTop(inode, path);
+  }
+
   /** Records the name under which a caller has found or created an inode. */
   public void found(long inode, Location name) {
     paths.put(inode, name);
