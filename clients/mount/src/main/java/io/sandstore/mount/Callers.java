@@ -1,7 +1,11 @@
 package io.sandstore.mount;
 
 import io.sandstore.client.Identity;
+import io.sandstore.client.OpenFlag;
+import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -9,6 +13,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** On whose behalf a request goes to the cluster: the user and groups of the process that asks. */
@@ -24,6 +29,7 @@ final class Callers {
   private record Groups(List<Integer> groups, long atNanos) {}
 
   private final SandstoreClient client;
+  private final Processes processes = new Processes();
   private final Map<Caller, Groups> groups = new ConcurrentHashMap<>();
   private final Map<Identity, SandstoreClient> views = new ConcurrentHashMap<>();
 
@@ -36,11 +42,38 @@ final class Callers {
     List<Integer> more =
         request.uid() == 0
             ? List.of()
-            : groups(new Caller(request.pid(), request.uid(), request.gid()));
+            : request
+                .groups()
+                .orElseGet(() -> groups(new Caller(request.pid(), request.uid(), request.gid())));
     if (views.size() > KEPT_MAX) {
       views.clear();
     }
     return views.computeIfAbsent(new Identity(request.uid(), request.gid(), more, 0), client::as);
+  }
+
+  /** Returns true if the caller may have a descriptor of the request's node, even with O_PATH. */
+  boolean holds(FuseRequest request) {
+    return request.pid() == 0
+        || new Processes().openInodes(request.pid()).contains(request.node()); // Not from a cache.
+  }
+
+  boolean isNfsServer(FuseRequest request) {
+    return processes.isNfsServer(request.pid());
+  }
+
+  /**
+   * Opens a request's file. The NFS server opens a file again for writes that follow its create, so
+   * an owner is not bound by the mode there.
+   */
+  SandFile open(FuseRequest request, Set<OpenFlag> flags) throws IOException {
+    try {
+      return of(request).open(request.node(), flags);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.EACCES || flags.size() > 1 || !isNfsServer(request)) {
+        throw e;
+      }
+      return of(request).openAsOwner(request.node(), request.uid(), flags);
+    }
   }
 
   private List<Integer> groups(Caller process) {

@@ -152,6 +152,10 @@ final class FileOperations {
     return files.get(handle);
   }
 
+  boolean isOpen(long inode) {
+    return !files.of(inode).isEmpty();
+  }
+
   boolean hasFailedDescriptors(long inode) {
     return files.of(inode).stream().anyMatch(OpenFile::hasFailed);
   }
@@ -242,7 +246,7 @@ final class FileOperations {
       if (truncates && !how.contains(OpenFlag.O_RDONLY)) {
         how.add(OpenFlag.O_TRUNC);
       }
-      file = caller.open(request.node(), how);
+      file = callers.open(request, how);
       if (truncates && how.contains(OpenFlag.O_RDONLY)) {
         client.inode(request.node()).setattr(AttributeChange.NONE, 0);
       }
@@ -333,7 +337,9 @@ final class FileOperations {
     if (attributes.stat().uid() == request.uid()) {
       unflushed.created(callers.of(request), file.statWhenOpened());
     }
-    ByteBuffer entry = Replies.entry(ids.node(file.inode()), attributes, Duration.ZERO);
+    ByteBuffer entry =
+        Replies.entry(
+            ids.node(file.inode()), ids.kernelGeneration(file.inode()), attributes, Duration.ZERO);
     return Replies.created(entry, handle, flagsOf(file));
   }
 

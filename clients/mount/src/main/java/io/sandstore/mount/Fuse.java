@@ -77,6 +77,7 @@ final class Fuse {
   // Flags of INIT.
   static final long POSIX_LOCKS = 1 << 1;
   static final long ATOMIC_O_TRUNC = 1 << 3;
+  static final long EXPORT_SUPPORT = 1 << 4;
   static final long BIG_WRITES = 1 << 5;
   static final long FLOCK_LOCKS = 1 << 10;
   static final long AUTO_INVAL_DATA = 1 << 12;

@@ -5,6 +5,7 @@ import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Failures;
+import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.files.Owners;
 import java.io.Closeable;
 import java.io.IOException;
@@ -71,6 +72,8 @@ public final class FuseMount implements Closeable {
      */
     static Requests start(
         SandstoreClient client,
+        MountRoot root,
+        boolean tagged,
         int firstGeneration,
         IntConsumer saveGeneration,
         OperationsFactory factory)
@@ -78,7 +81,13 @@ public final class FuseMount implements Closeable {
       AtomicInteger generation = new AtomicInteger(firstGeneration);
       ClusterTracker.Operation<SandstoreClient, Operations> start =
           connected -> {
-            Operations operations = factory.create(connected, new NodeIds(generation.get()));
+            NodeIds ids =
+                new NodeIds(
+                    generation.get(), root, () -> tagged ? connected.clusterId().hashCode() : 0);
+            if (ids.hasLostRoot()) {
+              LOG.error("{} was lost with its cluster: unmount, and mount again", root.path());
+            }
+            Operations operations = factory.create(connected, ids);
             operations.start();
             return operations;
           };
@@ -142,6 +151,7 @@ public final class FuseMount implements Closeable {
    */
   public static FuseMount mount(
       SandstoreClient client,
+      MountRoot root,
       MountPoint point,
       Options options,
       Optional<Disk> journal,
@@ -150,8 +160,8 @@ public final class FuseMount implements Closeable {
       throws IOException {
     Durability.Mode mode = mode(options, journal, kept);
     return kept.isPresent()
-        ? mountSupervised(client, point, options, mode, hidePrivileges, kept.get())
-        : mountAlone(client, point, options, mode, hidePrivileges, Owners.UNMAPPED, NodeIds.ROOT);
+        ? mountSupervised(client, root, point, options, mode, hidePrivileges, kept.get())
+        : mountAlone(client, root, point, options, mode, hidePrivileges, Owners.UNMAPPED);
   }
 
   private static Durability.Mode mode(
@@ -176,7 +186,7 @@ public final class FuseMount implements Closeable {
    */
   public static FuseMount mountAsLocalUser(
       SandstoreClient client,
-      String directory,
+      MountRoot root,
       MountPoint point,
       Options options,
       Optional<Disk> journal)
@@ -191,20 +201,20 @@ public final class FuseMount implements Closeable {
             (Integer) Files.getAttribute(self, "unix:uid"),
             (Integer) Files.getAttribute(self, "unix:gid"));
     Durability.Mode mode = mode(options, journal, Optional.empty());
-    return mountAlone(client, point, options, mode, false, owners, client.stat(directory).inode());
+    return mountAlone(client, root, point, options, mode, false, owners);
   }
 
   private static FuseMount mountAlone(
       SandstoreClient client,
+      MountRoot root,
       MountPoint point,
       Options options,
       Durability.Mode mode,
       boolean hidePrivileges,
-      Owners owners,
-      long root)
+      Owners owners)
       throws IOException {
     FuseKernel kernel = FuseKernel.linux();
-    check(client, point);
+    check(client, root, point);
     int fd = kernel.open(DEVICE, FuseKernel.O_RDWR | FuseKernel.O_CLOEXEC);
     if (fd < 0) {
       throw new IOException(
@@ -221,13 +231,8 @@ public final class FuseMount implements Closeable {
             owners,
             new ShownPlaces(ByteBuffer.allocate(ShownPlaces.BYTES)),
             mode);
-    Requests operations =
-        Requests.start(
-            client,
-            0,
-            _ -> {},
-            (connected, ids) -> factory.create(connected, new NodeIds(ids.generation(), root)));
-    FuseSession session = new FuseSession(kernel, fd, initFlags(mode), operations);
+    Requests operations = Requests.start(client, root, true, 0, _ -> {}, factory);
+    FuseSession session = new FuseSession(kernel, fd, initFlags(mode, true), operations);
     session.start();
     point.raiseReadAhead();
     return new FuseMount(point, operations, session);
@@ -235,6 +240,7 @@ public final class FuseMount implements Closeable {
 
   private static FuseMount mountSupervised(
       SandstoreClient client,
+      MountRoot root,
       MountPoint point,
       Options options,
       Durability.Mode mode,
@@ -244,13 +250,15 @@ public final class FuseMount implements Closeable {
     FuseKernel kernel = FuseKernel.linux();
     boolean goesOn = kept.isMounted();
     if (!goesOn) {
-      check(client, point);
+      check(client, root, point);
       attach(kernel, Kept.DEVICE, client, point, options);
       kept.mounted();
     }
     Requests operations =
         Requests.start(
             client,
+            root,
+            kept.hasTaggedNodes(),
             kept.generation(),
             kept::setGeneration,
             factory(
@@ -261,7 +269,8 @@ public final class FuseMount implements Closeable {
                 Owners.UNMAPPED,
                 kept.places(),
                 mode));
-    FuseSession session = new FuseSession(kernel, Kept.DEVICE, initFlags(mode), operations);
+    FuseSession session =
+        new FuseSession(kernel, Kept.DEVICE, initFlags(mode, kept.hasTaggedNodes()), operations);
     Optional<List<byte[]>> unanswered = kept.unanswered();
     if (unanswered.isPresent()) {
       session.takeOver(unanswered.get(), kept::forgetUnanswered);
@@ -276,8 +285,10 @@ public final class FuseMount implements Closeable {
   }
 
   /** With HAS_SYNCFS, every sync(1) on the machine waits for the cluster. */
-  private static long initFlags(Durability.Mode mode) {
-    return mode instanceof Durability.WrittenBack ? INIT_FLAGS | Fuse.HAS_SYNCFS : INIT_FLAGS;
+  private static long initFlags(Durability.Mode mode, boolean tagged) {
+    return INIT_FLAGS
+        | (mode instanceof Durability.WrittenBack ? Fuse.HAS_SYNCFS : 0)
+        | (tagged ? Fuse.EXPORT_SUPPORT : 0);
   }
 
   static OperationsFactory factory(
@@ -291,11 +302,12 @@ public final class FuseMount implements Closeable {
     KernelNotifier notifier = new DeviceNotifier(kernel, fd);
     Privileges privileges = hidePrivileges ? Privileges.HIDDEN : Privileges.SHOWN;
     return (client, ids) ->
-        new Operations(client, options.cache, privileges, owners, mode, ids, notifier, places);
+        new Operations(client, options, privileges, owners, mode, ids, notifier, places);
   }
 
   /** No mount of nothing, nor on nothing. */
-  private static void check(SandstoreClient client, MountPoint point) throws IOException {
+  private static void check(SandstoreClient client, MountRoot root, MountPoint point)
+      throws IOException {
     if (!Files.isDirectory(point.directory())) {
       throw new IOException(
           "cannot mount on "
@@ -303,7 +315,7 @@ public final class FuseMount implements Closeable {
               + ": it is not a directory, or is a stale mount; create"
               + " the directory, or run 'sandstore umount'");
     }
-    client.inode(1).stat();
+    client.inode(root.inode()).stat();
   }
 
   /** Mounts a descriptor of the device; who may not is helped by the system. */

@@ -7,6 +7,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +36,7 @@ final class FuseRequest {
 
   private NodeIds ids = new NodeIds(0);
   private long inode;
+  private Optional<List<Integer>> groups = Optional.empty();
 
   private FuseRequest(ByteBuffer in, BufferPool.@Nullable Lease buffer, @Nullable BufferPool pool)
       throws KernelException {
@@ -120,6 +123,15 @@ final class FuseRequest {
   void translate(NodeIds newIds) throws KernelException {
     ids = newIds;
     inode = newIds.inode(node);
+  }
+
+  /** Returns the caller's further groups, unless they are those of its process. */
+  Optional<List<Integer>> groups() {
+    return groups;
+  }
+
+  void setGroups(List<Integer> callers) {
+    groups = Optional.of(callers);
   }
 
   /** Reads a node ID and returns its inode. */

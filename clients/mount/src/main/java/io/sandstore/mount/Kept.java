@@ -3,6 +3,8 @@ package io.sandstore.mount;
 import io.sandstore.client.Handover;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Disk;
+import io.sandstore.host.internal.IoCall;
+import io.sandstore.mount.internal.files.MountRoot;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -34,7 +36,13 @@ public final class Kept {
    * flags and kinds of handles that an earlier release may ignore keep the version, so that a mount
    * pod can be rolled back.
    */
-  private static final byte VERSION = 1;
+  private static final byte VERSION = 2;
+
+  /**
+   * The version of release 0.5.0: the whole cluster is mounted, and nodes have no cluster's tag.
+   * Mounts that pass between releases keep it while they can.
+   */
+  private static final byte UNTAGGED_VERSION = 1;
 
   // Offsets in the header, the same in every version.
   private static final int RESENDS_AT = 1;
@@ -49,8 +57,9 @@ public final class Kept {
   private static final int CLUSTER = WRITE_BACK + WriteBack.memoryBytes();
   private static final int LOCKS = CLUSTER + Handover.clusterBytes();
   private static final int NFS = LOCKS + Handover.lockBytes();
-  private static final int NFS_BYTES = 64;
-  private static final int BYTES = NFS + NFS_BYTES;
+  private static final int NFS_BYTES = 56;
+  private static final int ROOT = NFS + NFS_BYTES;
+  private static final int BYTES = ROOT + Long.BYTES;
 
   private final Path file;
   private final ByteBuffer header;
@@ -58,6 +67,7 @@ public final class Kept {
   private final ShownPlaces places;
   private final ByteBuffer writeBack;
   private final ByteBuffer nfs;
+  private final ByteBuffer root;
 
   private Kept(Path file, ByteBuffer all) {
     this.file = file;
@@ -70,6 +80,7 @@ public final class Kept {
     places = new ShownPlaces(all.slice(HEADER_BYTES + Handover.BYTES, ShownPlaces.BYTES));
     writeBack = all.slice(WRITE_BACK, WriteBack.memoryBytes());
     nfs = all.slice(NFS, NFS_BYTES);
+    root = all.slice(ROOT, Long.BYTES);
   }
 
   /**
@@ -91,7 +102,7 @@ public final class Kept {
         Files.isWritable(MEMORY) ? MEMORY : Path.of(System.getProperty("java.io.tmpdir"));
     Path notes = Files.createTempFile(directory, "sandstore-mount-", "");
     try {
-      initialize(notes);
+      initialize(notes, VERSION);
     } catch (IOException e) {
       Files.delete(notes);
       throw e;
@@ -112,10 +123,15 @@ public final class Kept {
     return command;
   }
 
-  /** Writes the state of a new mount. All of it, so that a lack of space shows now. */
+  /** Writes the state of a new mount that another release may continue. */
   public static void initialize(Path state) throws IOException {
+    initialize(state, UNTAGGED_VERSION);
+  }
+
+  /** Writes all of the state, so that a lack of space shows now. */
+  private static void initialize(Path state, byte version) throws IOException {
     byte[] empty = new byte[BYTES];
-    empty[VERSION_AT] = VERSION;
+    empty[VERSION_AT] = version;
     Files.write(state, empty, StandardOpenOption.WRITE);
   }
 
@@ -129,7 +145,7 @@ public final class Kept {
     try (FileChannel channel = FileChannel.open(state)) {
       channel.read(header, 0);
     }
-    if (header.get(VERSION_AT) != VERSION) {
+    if (header.get(VERSION_AT) != VERSION && header.get(VERSION_AT) != UNTAGGED_VERSION) {
       return Optional.of(
           "its state has version %d, but this release needs version %d"
               .formatted(header.get(VERSION_AT), VERSION));
@@ -168,6 +184,27 @@ public final class Kept {
   /** Returns the memory for an NFS server's port and key: zeros, or what a predecessor left. */
   public ByteBuffer nfs() {
     return nfs;
+  }
+
+  /** Returns the directory that a predecessor has chosen. Otherwise finds one and records it. */
+  public MountRoot root(String path, IoCall<MountRoot> find) throws IOException {
+    if (root.getLong(0) != 0) {
+      return new MountRoot(root.getLong(0), path);
+    }
+    if (isMounted()) {
+      return MountRoot.CLUSTER;
+    }
+    MountRoot found = find.run();
+    if (!found.isCluster()) {
+      header.put(VERSION_AT, VERSION);
+    }
+    root.putLong(0, found.inode());
+    return found;
+  }
+
+  /** Returns true if the kernel's file handles name their cluster, and so may outlast its cache. */
+  boolean hasTaggedNodes() {
+    return header.get(VERSION_AT) != UNTAGGED_VERSION;
   }
 
   /** True if a process before this one has mounted it. */

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +30,7 @@ final class KernelCache implements InodeCache.Listener {
   static final Duration TIMEOUT = Duration.ofMillis(50);
 
   /** The kernel starts a timeout only when the calling thread runs again. */
-  private static final Duration TIMEOUT_WITH_DELAY = TIMEOUT.plusMillis(150);
+  static final Duration TIMEOUT_WITH_DELAY = TIMEOUT.plusMillis(150);
 
   /** A timeout is granted only under a lease that outlasts it. */
   private static final Duration LEASE_NEEDED = TIMEOUT.plusMillis(50);
@@ -48,6 +49,7 @@ final class KernelCache implements InodeCache.Listener {
   private final KernelPages pages;
   private final InodeCache inodes;
   private final Clock clock;
+  private final AtomicLong invalidations = new AtomicLong();
 
   // Guarded by this. Each map has the times at which its keys expire, in that order.
 
@@ -82,6 +84,11 @@ final class KernelCache implements InodeCache.Listener {
 
   InodeCache inodes() {
     return inodes;
+  }
+
+  /** Returns how often other clients have changed something that was cached. */
+  long invalidations() {
+    return invalidations.get();
   }
 
   KernelPages pages() {
@@ -133,6 +140,7 @@ final class KernelCache implements InodeCache.Listener {
 
   @Override
   public void invalidate(List<Long> changed, List<Long> directories) throws InterruptedException {
+    invalidations.incrementAndGet();
     for (long inode : changed) {
       synchronized (this) {
         record(contended, inode);

@@ -22,9 +22,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumSet;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 
 /**
  * What the kernel asks of a file system, as calls of a cluster. All is asked on behalf of the
@@ -69,6 +71,8 @@ final class Operations implements FuseSession.Handler {
   private final Durability durability;
   private final FileOperations files;
   private final UnflushedWrites unflushed;
+  private final HandleLookups byHandle;
+  private final NfsServerCalls nfsServer;
   private final Map<Long, OpenDirectory> directories = new ConcurrentHashMap<>();
   private final ShownPlaces places;
 
@@ -76,12 +80,11 @@ final class Operations implements FuseSession.Handler {
   private final AtomicLong handles = new AtomicLong(System.currentTimeMillis() << 20);
 
   /**
-   * @param cachesWriters whether files that are open for writing use the page cache too
    * @param places where readers of directories are
    */
   Operations(
       SandstoreClient client,
-      boolean cachesWriters,
+      FuseMount.Options options,
       Privileges privileges,
       Owners owners,
       Durability.Mode mode,
@@ -99,8 +102,12 @@ final class Operations implements FuseSession.Handler {
     this.inodes = kernel.inodes();
     this.entries = new DirectoryEntries(ids, notifier, inodes.clock(), client.parts().handover());
     this.durability = new Durability(client, mode);
-    this.files = new FileOperations(client, callers, ids, kernel, durability, cachesWriters);
+    this.files = new FileOperations(client, callers, ids, kernel, durability, options.cache());
     this.unflushed = files.unflushed();
+    this.byHandle = new HandleLookups(client, ids, kernel);
+    this.nfsServer =
+        new NfsServerCalls(callers, inodes, byHandle, files, durability, options.allowOther());
+    inodes.setTop(ids.root(), ids.directory().path());
   }
 
   void start() {
@@ -125,9 +132,24 @@ final class Operations implements FuseSession.Handler {
   public ByteBuffer handle(FuseRequest request) throws IOException {
     request.translate(ids);
     try {
-      return CHANGES.contains(request.opcode())
-          ? client.asked(request.name(), () -> change(request))
-          : carryOut(request);
+      boolean exported = nfsServer.includes(request);
+      if (exported) {
+        nfsServer.prepare(request);
+      } else if (request.opcode() == Fuse.OPEN || request.opcode() == Fuse.OPENDIR) {
+        byHandle.requireNotMovedOut(request.node());
+      }
+      if (request.opcode() == Fuse.OPEN) {
+        byHandle.requireNotDeleted(
+            request.node(), () -> files.isOpen(request.node()) || callers.holds(request));
+      }
+      ByteBuffer response =
+          CHANGES.contains(request.opcode())
+              ? client.asked(request.name(), () -> change(request))
+              : carryOut(request);
+      if (exported) {
+        nfsServer.complete(request, response);
+      }
+      return response;
     } catch (PosixException e) {
       files.failed(request, e);
       throw e;
@@ -205,7 +227,12 @@ final class Operations implements FuseSession.Handler {
     SandDirectory directory = callers.of(request).directory(request.node());
     try {
       FileStat stat = operation.make(request, directory);
-      return Replies.entry(ids.node(stat.inode()), attributes(stat, 0), Duration.ZERO);
+      byHandle.reached(stat.inode());
+      return Replies.entry(
+          ids.node(stat.inode()),
+          ids.kernelGeneration(stat.inode()),
+          attributes(stat, 0),
+          Duration.ZERO);
     } catch (PosixException e) {
       throw withoutDirectory(e);
     }
@@ -225,9 +252,16 @@ final class Operations implements FuseSession.Handler {
 
   private ByteBuffer lookup(FuseRequest request) throws IOException {
     String name = request.nextName();
+    if (HandleLookups.isDots(name)) {
+      return entry(byHandle.lookUpDots(request, name), _ -> Duration.ZERO);
+    }
     Entry entry = new Entry(request.node(), name);
     try {
-      InodeCache.Inode found = inodes.lookup(callers.of(request), request.node(), name);
+      Optional<InodeCache.Inode> child = byHandle.descend(request, name);
+      InodeCache.Inode found =
+          child.isPresent()
+              ? child.get()
+              : inodes.lookup(callers.of(request), request.node(), name);
       long inode = found.stat().inode();
       if (found.stat().isDirectory()) {
         entries.found(entry, inode, request.pid());
@@ -235,19 +269,30 @@ final class Operations implements FuseSession.Handler {
         entries.remove(entry);
         files.memory().named(request.node(), name, inode);
       }
-      found = unflushed.overLookup(found);
-      found = kernel.pages().lookupExtends(found.stat()) ? stat(inode) : found;
-      return Replies.entry(
-          ids.node(inode),
-          found.stat().isDirectory() ? entries.generation(inode) : 0,
-          attributes(found.stat(), found.holeBytes()),
-          kernel.nameTimeout(request.node(), name, found.stat()));
+      return entry(
+          found,
+          stat ->
+              child.isPresent() ? Duration.ZERO : kernel.nameTimeout(request.node(), name, stat));
     } catch (PosixException e) {
       if (e.errno() == Errno.ENOENT) {
         entries.remove(entry);
       }
       throw withoutDirectory(e);
     }
+  }
+
+  private ByteBuffer entry(InodeCache.Inode stored, Function<FileStat, Duration> nameTimeout)
+      throws IOException {
+    long inode = stored.stat().inode();
+    InodeCache.Inode found = unflushed.overLookup(stored);
+    found = kernel.pages().lookupExtends(found.stat()) ? stat(inode) : found;
+    boolean revivable = found.stat().isDirectory() && inode != ids.root();
+    byHandle.reached(inode);
+    return Replies.entry(
+        ids.node(inode),
+        ids.kernelGeneration(inode) + (revivable ? entries.generation(inode) : 0),
+        attributes(found.stat(), found.holeBytes()),
+        nameTimeout.apply(found.stat()));
   }
 
   private static FileStat symlink(FuseRequest request, SandDirectory directory) throws IOException {
@@ -439,7 +484,9 @@ final class Operations implements FuseSession.Handler {
     boolean hasHandle = (valid & Fuse.FATTR_FH) != 0;
     if (hasHandle) {
       files.check(handle);
-    } else {
+    } else if (!callers.isNfsServer(request)
+        || stat(request.node()).stat().uid() != request.uid()) {
+      // NFS has no descriptors, so an owner may always truncate.
       caller.inode(request.node()).access(SandstoreClient.WRITE);
     }
     files.locks().flushLocked(request);
@@ -517,8 +564,13 @@ final class Operations implements FuseSession.Handler {
   // --- Lists ---
 
   private ByteBuffer openDirectory(FuseRequest request) throws IOException {
-    access(request, SandstoreClient.READ);
     long handle = handles.incrementAndGet();
+    Optional<OpenDirectory.Pages> names = byHandle.listingForKernel(request, request.nextInt());
+    if (names.isPresent()) {
+      directories.put(handle, new OpenDirectory(request.node(), names.get(), handle, places));
+      return Replies.opened(handle, 0);
+    }
+    access(request, SandstoreClient.READ);
     directories.put(handle, opened(request, handle));
     durability.openDirectory(callers.of(request), request.node(), handle);
     return Replies.opened(handle, 0);

@@ -19,15 +19,18 @@ final class Processes {
   private static final int CACHED_MAX = 1024;
   private static final long CACHED_NANOS = 1_000_000_000;
   private static final int ANCESTORS_MAX = 32;
+  private static final int KERNEL_THREADS_PARENT = 2;
 
   private static final class Task {
     final long readNanos = System.nanoTime();
     final int process;
     final int parent;
     final boolean exited;
+    final boolean nfsServer;
     volatile @Nullable Set<Long> openInodes;
 
-    Task(int process, int parent, boolean exited) {
+    Task(int process, int parent, boolean exited, boolean nfsServer) {
+      this.nfsServer = nfsServer;
       this.exited = exited;
       this.process = process;
       this.parent = parent;
@@ -39,6 +42,18 @@ final class Processes {
   /** Returns a thread's process. All threads outside this PID namespace count as process 0. */
   int of(int thread) {
     return task(thread).process;
+  }
+
+  /** Returns true for a thread of the kernel's NFS server. */
+  boolean isNfsServer(int thread) {
+    return task(thread).nfsServer;
+  }
+
+  /** Any program can take the name, but only the kernel's threads and zombies have no memory. */
+  private static boolean isNfsServer(List<String> status) {
+    return status.contains("Name:\tnfsd")
+        && field(status, "PPid:", 0) == KERNEL_THREADS_PARENT
+        && status.stream().noneMatch(line -> line.startsWith("VmSize:"));
   }
 
   boolean hasExited(int process) {
@@ -100,7 +115,8 @@ final class Processes {
           new Task(
               (int) field(status, "Tgid:", thread),
               (int) field(status, "PPid:", 0),
-              status.isEmpty());
+              status.isEmpty(),
+              isNfsServer(status));
       tasks.put(thread, task);
     }
     return task;

@@ -53,14 +53,10 @@ final class Replies {
   }
 
   /** fuse_entry_out. */
-  static ByteBuffer entry(long node, Attributes attributes, Duration nameTimeout) {
-    return entry(node, 0, attributes, nameTimeout);
-  }
-
   static ByteBuffer entry(long node, int generation, Attributes attributes, Duration nameTimeout) {
     ByteBuffer out = buffer(Fuse.ENTRY_BYTES);
     out.putLong(node)
-        .putLong(generation)
+        .putLong(Integer.toUnsignedLong(generation))
         .putLong(0)
         .putLong(0)
         .putInt((int) nameTimeout.toNanos())

@@ -76,7 +76,7 @@ class FuseLayoutTest {
   @Test
   void anEntryIsThatBehindItsNumberAndTimes() {
     ByteBuffer entry =
-        Replies.entry(7, new Replies.Attributes(STAT, 0, Duration.ZERO), Duration.ZERO);
+        Replies.entry(7, 0, new Replies.Attributes(STAT, 0, Duration.ZERO), Duration.ZERO);
     assertThat(entry.remaining()).isEqualTo(128);
     assertThat(entry.getLong(0)).isEqualTo(7);
     assertThat(entry.getLong(16)).isZero();

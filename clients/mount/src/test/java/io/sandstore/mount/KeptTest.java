@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sandstore.client.internal.session.HandoverState;
 import io.sandstore.client.internal.session.LockRecord;
 import io.sandstore.client.internal.transport.ClusterRecord;
+import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.files.OpenFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -50,13 +51,47 @@ class KeptTest {
   }
 
   @Test
-  void layoutMatchesTheFixtureOfItsVersion() throws Exception {
+  void successorGetsTheRootWithoutLookingForIt() throws IOException {
+    MountRoot root = new MountRoot(42, "/a");
+    assertThat(kept.hasTaggedNodes()).isFalse();
+    assertThat(kept.root("/a", () -> root)).isEqualTo(root);
+
+    Kept successor = Kept.open(state);
+    assertThat(successor.root("/a", () -> new MountRoot(43, "/a"))).isEqualTo(root);
+    assertThat(successor.hasTaggedNodes()).isTrue();
+    assertThat(Kept.whyNotResumable(state, false)).isEmpty();
+  }
+
+  @Test
+  void mountOfTheWholeClusterKeepsTheVersionOfThePreviousRelease() throws IOException {
+    kept.mounted();
+    assertThat(kept.root("/a", () -> new MountRoot(42, "/a"))).isEqualTo(MountRoot.CLUSTER);
+
+    Kept.initialize(state);
+    assertThat(kept.root("/", () -> MountRoot.CLUSTER)).isEqualTo(MountRoot.CLUSTER);
+    assertThat(kept.hasTaggedNodes()).isFalse();
+  }
+
+  private byte[] fill() throws IOException {
     kept.mounted();
     kept.setResends(true);
     kept.setGeneration(7);
     kept.places().shown(9, 3, "name");
     kept.leaveUnanswered(List.of(FIRST, SECOND));
-    byte[] bytes = Files.readAllBytes(state);
+    return Files.readAllBytes(state);
+  }
+
+  @Test
+  void stateThatThePreviousReleaseMayContinueHasItsLayout() throws IOException {
+    try (InputStream expected = KeptTest.class.getResourceAsStream("state-1.txt")) {
+      assertThat(new String(expected.readAllBytes(), UTF_8)).endsWith("}\n" + nonZeroWords(fill()));
+    }
+  }
+
+  @Test
+  void layoutMatchesTheFixtureOfItsVersion() throws Exception {
+    var _ = kept.root("/a", () -> new MountRoot(42, "/a"));
+    byte[] bytes = fill();
 
     String fixture = "state-%d.txt".formatted(bytes[2]);
     try (InputStream expected = KeptTest.class.getResourceAsStream(fixture)) {

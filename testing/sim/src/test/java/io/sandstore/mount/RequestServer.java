@@ -46,7 +46,7 @@ public final class RequestServer {
     this.operations =
         new Operations(
             client,
-            false,
+            new FuseMount.Options("test", false, false, false, false),
             Privileges.SHOWN,
             Owners.UNMAPPED,
             writeBack == null

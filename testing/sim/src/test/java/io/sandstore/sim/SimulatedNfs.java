@@ -15,6 +15,7 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.host.Proof;
 import io.sandstore.host.Subject;
+import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.nfs.MountSecret;
 import io.sandstore.mount.internal.nfs.NfsOptions;
 import io.sandstore.mount.internal.nfs.NfsService;
@@ -137,7 +138,7 @@ public final class SimulatedNfs {
     return "nfs-" + starts;
   }
 
-  private void start() {
+  private SandstoreClient start() {
     starts++;
     Host server =
         user.map(name -> new Proof.Certified(new Subject("sand", Subject.Role.USER, name)))
@@ -148,6 +149,7 @@ public final class SimulatedNfs {
     service =
         new NfsService(
             server, connected, secret, options, journal.map(_ -> WriteBack.Storage.of(journal)));
+    return connected;
   }
 
   /** Returns a copy, because threads of the test may still use the client of a killed server. */
@@ -161,6 +163,21 @@ public final class SimulatedNfs {
   public void restart() {
     cluster.end(process());
     start();
+    service.confirmMount();
+  }
+
+  /** Mounts one directory from a new server. */
+  public void mountDirectory(String path) throws IOException {
+    options =
+        new NfsOptions(
+            options.uid(),
+            options.gid(),
+            options.readOnly(),
+            options.macOs(),
+            MountRoot.find(admin, path));
+    cluster.end(process());
+    start().ping();
+    root = client.mount(secret.exportPath());
     service.confirmMount();
   }
 

@@ -61,7 +61,8 @@ final class Backend implements Closeable {
         Procedures known = procedures;
         if (known == null) {
           Owners owners = new Owners(identity, options.uid(), options.gid());
-          known = new Procedures(new Export(client, inodes, owners, handles, journal), options);
+          Export export = new Export(client, inodes, owners, handles, options.root(), journal);
+          known = new Procedures(export, options);
           // Also starts to commit a predecessor's journal. The kernel resends unanswered calls.
           known.inherit(client.inherited());
           procedures = known;

@@ -48,6 +48,7 @@ final class Cookies {
 
   private String search(long directory, long cookie) throws IOException {
     return export
+        .tree()
         .search(directory, entry -> hash(entry.name()) == cookie, last -> last)
         .orElseThrow(
             () -> new NfsException(Status.BAD_COOKIE, "no entry has the cookie " + cookie));

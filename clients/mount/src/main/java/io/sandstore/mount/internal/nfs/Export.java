@@ -1,12 +1,13 @@
 package io.sandstore.mount.internal.nfs;
 
 import io.sandstore.client.AttributeChange;
-import io.sandstore.client.DirectoryPage;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Failures;
+import io.sandstore.mount.internal.files.MountRoot;
+import io.sandstore.mount.internal.files.MountedTree;
 import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.files.RedundantChanges;
 import io.sandstore.mount.internal.rpc.XdrReader;
@@ -16,8 +17,6 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
-import java.util.function.Predicate;
-import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +31,8 @@ final class Export {
   private final FileHandles handles;
   private final long clusterTag;
   private final InodeCache inodes;
+  private final long root;
+  private final MountedTree tree;
   private final RedundantChanges redundant;
   private final FileTable table;
   private final @Nullable WriteBack writeBack;
@@ -46,6 +47,7 @@ final class Export {
       InodeCache inodes,
       Owners owners,
       FileHandles handles,
+      MountRoot root,
       Optional<WriteBack.Storage> journal)
       throws IOException {
     this.caller = client.as(owners.cluster().withUmask(0)); // The kernel has applied the umask.
@@ -55,6 +57,9 @@ final class Export {
     this.inodes = inodes;
     this.writeBack =
         journal.isPresent() ? WriteBack.enable(client, journal.get(), LOG::warn) : null;
+    this.root = root.inode();
+    this.tree = new MountedTree(caller, inodes, root.inode());
+    inodes.setTop(root.inode(), root.path());
     this.redundant = new RedundantChanges(inodes);
     this.table = new FileTable(caller, owners, inodes, journal.isPresent());
   }
@@ -69,6 +74,14 @@ final class Export {
 
   InodeCache inodes() {
     return inodes;
+  }
+
+  boolean isRoot(long inode) {
+    return inode == root;
+  }
+
+  MountedTree tree() {
+    return tree;
   }
 
   FileTable table() {
@@ -151,25 +164,6 @@ final class Export {
     FileStat changed = caller.inode(inode).setattr(change);
     redundant.applied(caller, change, changed);
     return changed;
-  }
-
-  /**
-   * Returns the name of a directory's first entry that matches.
-   *
-   * @param skip maps the last name of a page to the position after which the search continues
-   */
-  Optional<String> search(
-      long directory, Predicate<DirectoryPage.Entry> wanted, UnaryOperator<String> skip)
-      throws IOException {
-    String after = "";
-    while (true) {
-      DirectoryPage page = inodes.list(caller, directory, after);
-      Optional<DirectoryPage.Entry> found = page.entries().stream().filter(wanted).findFirst();
-      if (found.isPresent() || !page.more()) {
-        return found.map(DirectoryPage.Entry::name);
-      }
-      after = skip.apply(page.entries().getLast().name());
-    }
   }
 
   // --- Encoding ---

@@ -1,6 +1,7 @@
 package io.sandstore.mount.internal.nfs;
 
 import io.sandstore.host.internal.Digests;
+import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.rpc.XdrException;
 import io.sandstore.mount.internal.rpc.XdrReader;
 import java.nio.ByteBuffer;
@@ -17,8 +18,7 @@ import javax.crypto.spec.SecretKeySpec;
  */
 final class FileHandles {
 
-  static final long ROOT = 1;
-  static final FileId ROOT_ID = new FileId.Ordinary(ROOT);
+  static final FileId ROOT_ID = new FileId.Ordinary(MountRoot.CLUSTER.inode());
 
   private static final int ORDINARY_BYTES = 2 * Long.BYTES;
   private static final int SIDECAR_BYTES = ORDINARY_BYTES + Long.BYTES + 2 * Integer.BYTES;
@@ -29,7 +29,10 @@ final class FileHandles {
   /** Guarded by this. */
   private final Mac mac;
 
-  /** The contents of a genuine handle. The root's has no tag, so it outlives its cluster. */
+  /**
+   * The contents of a genuine handle. That of the cluster's root has no tag, so it outlives the
+   * cluster.
+   */
   record Handle(long clusterTag, FileId file) {}
 
   FileHandles(MountSecret secret) {

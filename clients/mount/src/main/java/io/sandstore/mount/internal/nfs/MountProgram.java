@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 
 /** The MOUNT protocol, which exchanges the export path for the root's handle once. Thread-safe. */
 final class MountProgram {
@@ -25,12 +26,12 @@ final class MountProgram {
   private static final int PATH_BYTES_MAX = 1024;
 
   private final byte[] exportPath;
-  private final FileHandles handles;
+  private final Supplier<byte[]> rootHandle;
   private final AtomicBoolean used = new AtomicBoolean();
 
-  MountProgram(MountSecret secret, FileHandles handles) {
+  MountProgram(MountSecret secret, Supplier<byte[]> rootHandle) {
     this.exportPath = secret.exportPath().getBytes(StandardCharsets.UTF_8);
-    this.handles = handles;
+    this.rootHandle = rootHandle;
   }
 
   /** Rejects all further attempts to mount. */
@@ -57,7 +58,7 @@ final class MountProgram {
         || !used.compareAndSet(false, true)) {
       return out.int32(Status.ACCES.code);
     }
-    out.int32(Status.OK.code).opaque(handles.sign(0, FileHandles.ROOT_ID));
+    out.int32(Status.OK.code).opaque(rootHandle.get());
     return out.int32(1).int32(RpcCall.AUTH_SYS); // The list of accepted flavors.
   }
 }

@@ -91,6 +91,7 @@ final class Names {
   private Entry search(Entry given) throws IOException {
     EquivalentNames wanted = new EquivalentNames(given.name());
     return export
+        .tree()
         .search(given.directory(), entry -> wanted.includes(entry.name()), wanted::skipFrom)
         .map(name -> new Entry(given.directory(), name))
         .orElse(given);

@@ -3,6 +3,7 @@ package io.sandstore.mount.internal.nfs;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
+import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.rpc.RpcListener;
 import java.io.Closeable;
 import java.io.IOException;
@@ -65,13 +66,15 @@ public final class NfsMount implements Closeable {
   public static NfsMount start(
       Host host,
       SandstoreClient client,
+      MountRoot root,
       Path directory,
       boolean readOnly,
       boolean openPort,
       Optional<ByteBuffer> state,
       Optional<WriteBack.Storage> journal)
       throws IOException {
-    NfsOptions options = new NfsOptions(id("-u"), id("-g"), readOnly, SYSTEM == SystemMounts.MACOS);
+    NfsOptions options =
+        new NfsOptions(id("-u"), id("-g"), readOnly, SYSTEM == SystemMounts.MACOS, root);
     Optional<SavedMount> saved = state.flatMap(SavedMount::readFrom);
     MountSecret secret = saved.map(SavedMount::secret).orElseGet(MountSecret::random);
     NfsService service = new NfsService(host, client, secret, options, journal);
@@ -83,7 +86,7 @@ public final class NfsMount implements Closeable {
     if (SYSTEM == SystemMounts.LINUX && options.uid() != 0) {
       throw new IOException("on Linux only root can mount NFS: use sudo, or omit --nfs");
     }
-    client.inode(FileHandles.ROOT).stat(); // Fails with the reason if the cluster is unreachable.
+    client.inode(root.inode()).stat(); // Fails with the reason if the cluster is unreachable.
     NfsMount mount;
     try {
       if (!openPort) {

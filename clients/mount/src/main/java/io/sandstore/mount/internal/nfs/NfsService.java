@@ -52,7 +52,8 @@ public final class NfsService implements RpcService, Closeable {
    * Creates a service. Waits for no request.
    *
    * @param client must have no {@link InodeCache}. If it continues a killed server's client, no
-   *     command of that one is applied after a later one. The caller closes it after this service
+   *     command of that one is applied after a later one. To serve a subdirectory, it must know its
+   *     cluster's ID. The caller closes it after this service
    */
   public NfsService(Host host, SandstoreClient client, MountSecret secret, NfsOptions options) {
     this(host, client, secret, options, Optional.empty());
@@ -67,7 +68,9 @@ public final class NfsService implements RpcService, Closeable {
       Optional<WriteBack.Storage> journal) {
     this.options = options;
     this.handles = new FileHandles(secret);
-    this.mountProgram = new MountProgram(secret, handles);
+    FileId root = new FileId.Ordinary(options.root().inode());
+    this.mountProgram =
+        new MountProgram(secret, () -> handles.sign(FileHandles.tagOf(client.clusterId()), root));
     this.backend = new Backend(host, client, handles, options, journal);
   }
 

@@ -49,7 +49,7 @@ final class SidecarNames {
     return switch (name) {
       case "", ".." -> Optional.empty();
       // Only a volume's root has its sidecar inside.
-      case "." -> Optional.of(entry.directory()).filter(inode -> inode == FileHandles.ROOT);
+      case "." -> Optional.of(entry.directory()).filter(export::isRoot);
       default ->
           names.find(names.stored(new Names.Entry(entry.directory(), name))).map(FileStat::inode);
     };
@@ -71,7 +71,7 @@ final class SidecarNames {
           case VIEW -> Sidecar.DS_STORE;
           case VIEW_ATTRIBUTES -> Sidecar.PREFIX + Sidecar.DS_STORE;
           case ATTRIBUTES ->
-              Sidecar.PREFIX + (sidecar.inode() == FileHandles.ROOT ? "." : search(sidecar));
+              Sidecar.PREFIX + (export.isRoot(sidecar.inode()) ? "." : search(sidecar));
         };
     Names.Entry entry = names.stored(new Names.Entry(sidecar.directory(), name));
     recent.put(sidecar, entry);
@@ -80,6 +80,7 @@ final class SidecarNames {
 
   private String search(Sidecar sidecar) throws IOException {
     return export
+        .tree()
         .search(sidecar.directory(), entry -> entry.stat().inode() == sidecar.inode(), last -> last)
         .orElseThrow(
             () -> new NfsException(Status.STALE, "inode " + sidecar.inode() + " has moved"));

@@ -161,7 +161,8 @@ public record Location(List<String> seeds, String path) {
     }
   }
 
-  private static String normalize(String path) {
+  /** Adds a missing first slash, and drops repeated and last ones. */
+  public static String normalize(String path) {
     if (path.isEmpty()) {
       throw new IllegalArgumentException("path is empty; use / for the root directory");
     }

@@ -8,6 +8,7 @@ import io.sandstore.host.Disk;
 import io.sandstore.host.internal.IoCall;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.MountPoint;
+import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.nfs.NfsMount;
 import io.sandstore.mount.internal.nfs.SystemMounts;
 import io.sandstore.rpc.internal.ErrorText;
@@ -33,7 +34,7 @@ public final class EmbeddedMount implements Closeable {
   /**
    * Commits what an earlier mount on the directory has left, creates the directory, and mounts.
    *
-   * @param path the cluster's directory that is needed; see {@link #locate}
+   * @param path the cluster's directory to mount
    * @param nfs use NFS also on Linux
    * @param nfsTcp use NFS on an unprivileged TCP port
    */
@@ -64,28 +65,26 @@ public final class EmbeddedMount implements Closeable {
     }
     SandstoreClient client = cluster.run();
     parts.push(client);
+    MountRoot root = MountRoot.find(client, path);
     if (nfs) {
       Optional<WriteBack.Storage> storage = disk.map(d -> WriteBack.Storage.of(Optional.of(d)));
       parts.push(
           NfsMount.start(
-              client.parts().host(), client, directory, false, nfsTcp, Optional.empty(), storage));
+              client.parts().host(),
+              client,
+              root,
+              directory,
+              false,
+              nfsTcp,
+              Optional.empty(),
+              storage));
     } else {
       var options = new FuseMount.Options("sandstore", false, false, false, false);
       parts.push(
-          FuseMount.mountAsLocalUser(client, path, MountPoint.of(directory), options, disk)
+          FuseMount.mountAsLocalUser(client, root, MountPoint.of(directory), options, disk)
               ::closeAndFlush);
     }
     Doors.show(client, "mount", directory, () -> 1);
-  }
-
-  /**
-   * Returns where a mount shows its path. FUSE mounts only that directory, because a confined user
-   * can neither list nor cache those above it. NFS always mounts the whole cluster.
-   */
-  public static Path locate(String path, Path directory) throws IOException {
-    return SystemMounts.current().isMounted(directory)
-        ? directory.resolve(path.substring(1))
-        : directory;
   }
 
   private static boolean isLinux() {

@@ -6,6 +6,7 @@ import io.sandstore.cli.internal.connection.Seeds;
 import io.sandstore.cli.internal.output.OnSignal;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.client.ClientConfig;
+import io.sandstore.client.Identity;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.devcluster.internal.JvmOptions;
@@ -15,6 +16,7 @@ import io.sandstore.host.jvm.Certificates;
 import io.sandstore.mount.FuseMount;
 import io.sandstore.mount.Kept;
 import io.sandstore.mount.MountPoint;
+import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.handover.MountRelay;
 import io.sandstore.mount.internal.nfs.NfsMount;
 import io.sandstore.mount.internal.nfs.SystemMounts;
@@ -43,7 +45,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
     description =
-        "Mount the cluster and return when the mount is ready. A background "
+        "Mount the cluster, or one of its directories, and return when the mount is ready. A background "
             + "process serves it until 'sandstore umount DIR' and is restarted if it is killed. "
             + "Linux uses FUSE, which needs fusermount3 unless run as root; see "
             + "docs/guides/mount.md. macOS uses its built-in NFS client; see docs/guides/macos.md.")
@@ -63,6 +65,19 @@ public final class MountCommand implements Callable<Integer> {
       paramLabel = "DIR",
       description = "mount point: an existing directory, preferably empty")
   String directory = "";
+
+  @Option(
+      names = "--root",
+      paramLabel = "PATH",
+      description =
+          "directory of the cluster to mount; the mount follows it if it is moved (default: /)")
+  String root = "/";
+
+  @Option(
+      names = "--source",
+      hidden = true,
+      description = "internal: the name in the mount table, by which mount -a recognizes its entry")
+  Optional<String> source = Optional.empty();
 
   @Option(
       names = "--timeout",
@@ -175,6 +190,11 @@ public final class MountCommand implements Callable<Integer> {
       throw new IllegalArgumentException("--dirsync and --writeback exclude each other");
     }
     checkHandoverOptions();
+    if (Location.hasScheme(root)) {
+      throw new IllegalArgumentException(
+          "--root takes a path such as /data, not a URL; name the cluster with --target");
+    }
+    root = Location.normalize(root);
     MountPoint point = mountPoint();
     if (!kept) { // A restarted mount does not respond yet, so no path may be resolved.
       if (handover.isEmpty()) {
@@ -241,6 +261,9 @@ public final class MountCommand implements Callable<Integer> {
     // A process that cannot reach the cluster must not offer to replace one that can.
     try (SandstoreClient client = client(seeds.host(16), Optional.empty())) {
       client.inode(1).stat();
+      if (point.mounted().isEmpty()) { // An existing mount keeps its directory, wherever that is.
+        var _ = findRoot(client);
+      }
     }
     List<String> server = command(point.directory());
     Map<String, String> variables = serverVariables();
@@ -273,6 +296,19 @@ public final class MountCommand implements Callable<Integer> {
         : new SandstoreClient(host, config);
   }
 
+  private MountRoot root(SandstoreClient client, Optional<Kept> keeps) throws IOException {
+    return keeps.isPresent() ? keeps.get().root(root, () -> findRoot(client)) : findRoot(client);
+  }
+
+  /** FUSE passes on the identity of each process, and NFS uses that of the certificate. */
+  private MountRoot findRoot(SandstoreClient client) throws IOException {
+    return MountRoot.find(nfs ? client : client.as(Identity.ofProcess()), root);
+  }
+
+  private String source() {
+    return source.orElse(root.equals("/") ? seeds.text() : seeds.text() + ":" + root);
+  }
+
   private void serveNfs(Path point) throws IOException, InterruptedException {
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
@@ -285,7 +321,14 @@ public final class MountCommand implements Callable<Integer> {
       OnSignal.orExit(() -> endNfs(mounted, disk));
       try (NfsMount mount =
           NfsMount.start(
-              host, client, point, readOnly, nfsTcp, keeps.map(Kept::nfs), nfsJournal(keeps))) {
+              host,
+              client,
+              root(client, keeps),
+              point,
+              readOnly,
+              nfsTcp,
+              keeps.map(Kept::nfs),
+              nfsJournal(keeps))) {
         mounted.complete(mount);
         Doors.show(client, "mount", point, () -> 1);
         mount.awaitUnmount();
@@ -316,7 +359,7 @@ public final class MountCommand implements Callable<Integer> {
 
   private void serve(MountPoint point) throws IOException, InterruptedException {
     FuseMount.Options options =
-        new FuseMount.Options(seeds.text(), allowOther, readOnly, cache, dirSync);
+        new FuseMount.Options(source(), allowOther, readOnly, cache, dirSync);
     Optional<Kept> keeps = kept ? Optional.of(Kept.open()) : Optional.empty();
     Host host = seeds.host(32);
     try (CacheOptions.Opened disk = diskCache.open(host);
@@ -328,7 +371,9 @@ public final class MountCommand implements Callable<Integer> {
       OnSignal.orExit(() -> end(mounted, keeps, disk));
       FuseMount mount;
       try {
-        mount = FuseMount.mount(client, point, options, journalDisk(), hidePrivileges, keeps);
+        mount =
+            FuseMount.mount(
+                client, root(client, keeps), point, options, journalDisk(), hidePrivileges, keeps);
         mounted.complete(mount);
       } finally {
         mounted.cancel(false);
@@ -388,7 +433,7 @@ public final class MountCommand implements Callable<Integer> {
     Files.isDirectory(point.directory()); // waits until the first answer
     System.out.println(
         "%s mounted on %s, supervised by process %d, log in %s"
-            .formatted(seeds.text(), point.directory(), process.pid(), output));
+            .formatted(source(), point.directory(), process.pid(), output));
   }
 
   private void awaitMounted(MountPoint point, OptionalLong before, Process process, Path output)
@@ -418,6 +463,8 @@ public final class MountCommand implements Callable<Integer> {
     List<String> command = JvmOptions.command(options, System.getProperty("java.class.path"));
     command.addAll(List.of("mount", "--kept", mountPoint.toString()));
     command.addAll(List.of("--target", seeds.text(), "--timeout", "" + timeoutSeconds));
+    command.add("--root=" + root);
+    source.ifPresent(name -> command.add("--source=" + name));
     if (nfs) {
       command.add(nfsTcp ? "--nfs-tcp" : "--nfs");
     }

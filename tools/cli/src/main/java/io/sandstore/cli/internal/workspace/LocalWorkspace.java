@@ -71,11 +71,6 @@ public final class LocalWorkspace implements LocalState {
     return directory.resolve("mnt");
   }
 
-  /** Returns the workspace's directory in the mount. */
-  Path workingDirectory() throws IOException {
-    return EmbeddedMount.locate(workspace, mountPoint());
-  }
-
   boolean exists() {
     return Files.exists(directory);
   }
@@ -108,7 +103,7 @@ public final class LocalWorkspace implements LocalState {
       throw new PosixException(
           Errno.EAGAIN,
           "workspace %s is in use, in %s: wait for its command to exit, or stop it"
-              .formatted(WorkspaceNames.argument(workspace), workingDirectory()));
+              .formatted(WorkspaceNames.argument(workspace), mountPoint()));
     }
   }
 

@@ -150,7 +150,7 @@ final class StartCommands {
                 nfs,
                 nfsTcp)) {
           ProcessBuilder child = new ProcessBuilder(command);
-          Path directory = local.workingDirectory();
+          Path directory = local.mountPoint();
           access.applyTo(child.directory(directory.toFile()).environment());
           child.environment().put("PWD", directory.toString());
           VirtualEnvironments environments = new VirtualEnvironments(client, access.workspace());

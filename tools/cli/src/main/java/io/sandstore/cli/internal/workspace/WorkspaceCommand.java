@@ -96,7 +96,7 @@ public final class WorkspaceCommand {
       fields.put("path", workspace.path());
       fields.put("source", workspace.source());
       fields.put("created", workspace.created().truncatedTo(ChronoUnit.SECONDS).toString());
-      fields.put("directory", local.isMounted() ? local.workingDirectory().toString() : "");
+      fields.put("directory", local.isMounted() ? local.mountPoint().toString() : "");
       return fields;
     }
 
