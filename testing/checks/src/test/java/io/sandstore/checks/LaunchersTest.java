@@ -129,6 +129,22 @@ class LaunchersTest {
   }
 
   @Test
+  void mountHelperTakesTheRootFromAnOptionOrTheSource() throws Exception {
+    script("bin/sandstore", "printf '%s|' \"$@\"; echo");
+    String helper = "mount.sandstore";
+    assertThat(run(helper, "", "h:1 /m -o 'root=/a $b,ro'"))
+        .isEqualTo("mount|/m|--target|h:1|--root=/a $b|--source=h:1|--read-only|\nexit 0");
+    assertThat(run(helper, "", "h:1 /m -o 'root=\"/a,dirsync,b\",writeback'"))
+        .isEqualTo("mount|/m|--target|h:1|--writeback|--root=/a,dirsync,b|--source=h:1|\nexit 0");
+    assertThat(run(helper, "", "'[::1]:1,h:/a,b:/c' /m"))
+        .isEqualTo(
+            "mount|/m|--target|[::1]:1,h|--root=/a,b:/c|--source=[::1]:1,h:/a,b:/c|\nexit 0");
+    assertThat(run(helper, "", "h:/a /m -o root=/b")).contains("has a path already");
+    assertThat(run(helper, "", "h /m -o root=")).contains("needs a path");
+    assertThat(run(helper, "", "h /m -o 'root=\"/a'")).contains("closing quote");
+  }
+
+  @Test
   void agentsAndLoggingApplyOnlyToTheNode() throws Exception {
     java(
         "options=$JAVA_TOOL_OPTIONS$JDK_JAVA_OPTIONS$_JAVA_OPTIONS;"
