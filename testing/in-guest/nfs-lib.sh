@@ -9,6 +9,14 @@ step() { echo "nfs: $1, at $SECONDS s"; }
 fail() { echo "nfs: $1" >&2 && exit 1; }
 drop_caches() { sync && echo 3 >/proc/sys/vm/drop_caches; }
 
+# fails_with MESSAGE COMMAND...
+fails_with() {
+  local message=$1 output
+  shift
+  ! output=$(LC_ALL=C "$@" 2>&1) || fail "succeeded: $*"
+  [[ $output == *"$message"* ]] || fail "expected '$message' from $*: $output"
+}
+
 # start_node PROFILE: the cluster has one node, because the guest has one slow processor.
 start_node() {
   bin/sandstore certs create /mnt/certs --node one --client client >/dev/null

@@ -151,14 +151,6 @@ check_mount() { bin/check-mount; }
 
 remount() { bin/sandstore umount $point && start_mount "$@"; }
 
-# fails_with MESSAGE COMMAND...
-fails_with() {
-  local message=$1 output
-  shift
-  ! output=$(LC_ALL=C "$@" 2>&1) || fail "succeeded: $*"
-  [[ $output == *"$message"* ]] || fail "expected '$message' from $*: $output"
-}
-
 # Docker lets every user bind all ports.
 unreserved_ports() {
   local setting=/proc/sys/net/ipv4/ip_unprivileged_port_start
@@ -223,11 +215,25 @@ write_back() {
   diff -r docs/guides $point/saved/after-kill
 }
 
+subdirectory() {
+  mkdir -p "$point/top/a, b/inner"
+  remount --root '/top/a, b'
+  bin/sandstore mv /top /moved
+  kill -KILL "$(pgrep -P "$supervisor" java)"
+  drop_caches
+  echo text >$point/inner/file
+  [ "$(ls $point)" = inner ] || fail "the mount shows another directory"
+  [ "$(bin/sandstore cat '/moved/a, b/inner/file')" = text ] || fail "the mount did not follow its directory"
+  bin/sandstore umount $point
+  fails_with 'no such directory in the cluster' bin/sandstore mount --nfs --root /top $point
+  start_mount
+}
+
 start_node "$1"
 step "mounting"
 shift
 [ $# -gt 0 ] || set -- exerciser git_repository sqlite_writers large_directory kill_during_writes other_user port_after_kill \
-  write_back full_quota read_only user_certificate unreserved_ports unmounting check_mount
+  write_back subdirectory full_quota read_only user_certificate unreserved_ports unmounting check_mount
 start_mount
 for name in "$@"; do
   step "$name"

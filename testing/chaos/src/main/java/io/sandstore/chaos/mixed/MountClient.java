@@ -25,7 +25,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 
-/** A FUSE mount with one actor's certificate. */
+/** A FUSE mount with one actor's certificate. The one with write-back has only the tree. */
 final class MountClient implements Client.Xattrs {
 
   /** The JDK reports these only as text. {@code bin/mixed} fixes the locale. */
@@ -66,7 +66,7 @@ final class MountClient implements Client.Xattrs {
     List<String> options = new ArrayList<>(deployment.serverOptions);
     options.add(Deployment.TIMEOUT_OPTION);
     if (writeBack) {
-      options.add("--writeback");
+      options.addAll(List.of("--writeback", "--root", Tree.ROOT));
     }
     return deployment.start(server, options);
   }
@@ -89,7 +89,7 @@ final class MountClient implements Client.Xattrs {
   }
 
   Path local(String path) {
-    return Path.of(point + path);
+    return Path.of(point + (writeBack ? path.substring(Tree.ROOT.length()) : path));
   }
 
   /** Makes all earlier operations durable. */
