@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # nfs-export.sh PROFILE [STEP...]: the kernel's NFS server exports a FUSE mount to this guest; the steps are functions below.
+# VERSIONS selects versions of NFS.
 # shellcheck disable=SC2317,SC2329 # the steps are called by name
 . testing/in-guest/nfs-lib.sh
 export GIT_CONFIG_NOSYSTEM=1 JAVA_TOOL_OPTIONS="$JAVA_TOOL_OPTIONS -XX:TieredStopAtLevel=1"
@@ -110,8 +111,10 @@ handles() {
   forget
   mkdir /dev/fd/6/after-move
   [ "$(cat /dev/fd/7/file)" = text ] || fail "a snapshot's handle is lost"
-  kill_mount
-  export_mount 5<&- 6<&- 7<&- 8<&-
+  if [ $version = 3 ]; then # The open state of NFSv4 would still refer to the killed mount.
+    kill_mount
+    export_mount 5<&- 6<&- 7<&- 8<&-
+  fi
   drop_caches
   mkdir /dev/fd/6/after-mount
   [ "$(cat <&5)" = text ] || fail "an open file is lost"
@@ -122,6 +125,7 @@ handles() {
 # The mount is stopped right after its last reply, and its journal is lost as in a power failure.
 stable_changes() {
   local option name
+  [ $version = 3 ] || return 0 # It replaces the mount.
   for option in --cache --writeback; do
     kill_mount
     export_mount $option
@@ -153,7 +157,7 @@ bin/sandstore mkdir /exported
 start_server
 export_mount
 chmod 1777 $fuse
-for version in 3 4.2; do
+for version in ${VERSIONS:-3 4.2}; do
   mount_client
   for name in "$@"; do
     step "$name, NFS $version"
