@@ -28,8 +28,8 @@ final class CreatorFences {
     /** The files that it has created and not closed. */
     final Set<OpenFile> open = ConcurrentHashMap.newKeySet();
 
-    /** Its creates in progress. Changed only in a computation of the map. */
-    volatile int creating;
+    /** Its creates in progress. Used only in a computation of the map. */
+    int creating;
 
     /** Whether a call other than close has failed since the rejection. */
     volatile boolean told;
@@ -142,15 +142,13 @@ final class CreatorFences {
   }
 
   private boolean takeLostName(FuseRequest request, String name) {
-    for (Creator loser : released) {
-      if (processes.hasExited(loser.process)) {
-        released.remove(loser);
-      } else if (actsFor(loser, processes.of(request.pid()))
-          && loser.fence.takeLostName(request.node(), name)) {
-        return true;
-      }
+    if (released.isEmpty()) {
+      return false;
     }
-    return false;
+    released.removeIf(loser -> processes.hasExited(loser.process));
+    return released.stream()
+        .filter(loser -> actsFor(loser, processes.of(request.pid())))
+        .anyMatch(loser -> loser.fence.takeLostName(request.node(), name));
   }
 
   private boolean actsFor(Creator creator, int process) {

@@ -55,6 +55,33 @@ class NewFileKillsTest {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void closeInFlightDuringAKillReportsWhetherItsCommitArrived(boolean arrives) throws Exception {
+    CalmCluster cluster = new CalmCluster(Map.of(), 1);
+    cluster.run(
+        host -> {
+          SimulatedKernel kernel = new SimulatedKernel(cluster, host, 1);
+          kernel.serve();
+          kernel.createExclusive("first").orElseThrow().leave();
+          host.clock().sleep(Duration.ofSeconds(2)); // A new primary grants no lease at first.
+          SimulatedKernel.File file = kernel.createExclusive("file").orElseThrow();
+          file.write(DATA, 0);
+          cluster.names().forEach(node -> cluster.slowForces(node, Duration.ofMillis(200)));
+          if (!arrives) {
+            cluster.cutOff("mount", cluster.names());
+          }
+          CompletableFuture<Boolean> close = Waits.start(host, "close", file::flush);
+          host.clock().sleep(Duration.ofMillis(100));
+          assertThat(close).isNotDone();
+          kernel.kill();
+          cluster.heal();
+          kernel.serve();
+          assertThat(close.get()).isEqualTo(arrives);
+          assertThat(CalmCluster.client(host).readdir("/")).hasSize(arrives ? 2 : 1);
+        });
+  }
+
   private boolean createAll(SimulatedKernel kernel) throws IOException {
     for (int i = 0; i < FILES; i++) {
       if (i % 3 == 0) {
