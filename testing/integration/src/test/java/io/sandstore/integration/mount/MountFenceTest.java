@@ -311,7 +311,7 @@ class MountFenceTest {
             .run(
                 "lock, second, data = rw(A + '.lock'), rw(A + '.lock'), rw(A)",
                 call + "(lock, LOCK_EX)",
-                "m = rw(A + '.map'); os.ftruncate(m, 5); pages = mmap.mmap(m, 5)",
+                "m = rw(A + '.map'); os.ftruncate(m, 5); os.fsync(m); pages = mmap.mmap(m, 5)",
                 "os.write(data, b'stale')");
     return new Scenario(
         () ->
