@@ -29,8 +29,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.Certificate;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
@@ -49,6 +51,8 @@ class NodeServicesTest {
   private static final Duration LIMIT = Duration.ofSeconds(60);
 
   @TempDir Path directory;
+
+  private final Set<Integer> ports = new HashSet<>();
 
   /** A cluster of one node. */
   private final class Running implements AutoCloseable {
@@ -123,9 +127,14 @@ class NodeServicesTest {
     return HttpClient.newBuilder().sslContext(trust).build();
   }
 
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
+  /** The kernel may offer a port again before a node has bound it. */
+  private int freePort() throws IOException {
+    while (true) {
+      try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+        if (ports.add(socket.getLocalPort())) {
+          return socket.getLocalPort();
+        }
+      }
     }
   }
 
