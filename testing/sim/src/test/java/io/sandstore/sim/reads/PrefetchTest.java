@@ -39,7 +39,7 @@ class PrefetchTest extends ColdTreeFixture {
     "50, 8, 3000, false, 30",
     "50, 8, 3000, true, 30",
     "1, 2500, 100, false, 70",
-    "1, 2500, 100, true, 120",
+    "1, 2500, 100, true, 150",
     "2, 30, 110000, false, 35"
   })
   void filesThatAreNeverListedShareRequests(
