@@ -182,7 +182,7 @@ class MountTest {
             here,
             """
             head -c %dM /dev/urandom | tee >/dev/null big && sync big
-            sha256sum < big; dd if=big bs=1M 2>/dev/null | sha256sum; dd if=%s bs=64k | sha256sum
+            sha256sum < big; dd if=big bs=1M 2>/dev/null | sha256sum; dd if=%s bs=64k status=none | sha256sum
             """
                 .formatted(mib, second.resolve(first.relativize(here)).resolve("big")));
     List<String> sums = said.lines().filter(line -> line.matches("[0-9a-f]{64} .*")).toList();
