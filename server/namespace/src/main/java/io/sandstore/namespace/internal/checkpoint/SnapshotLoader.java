@@ -104,7 +104,7 @@ public final class SnapshotLoader {
   void clear() {
     namespace.history.clear();
     namespace.tree.clear();
-    namespace.extents.runs.clear();
+    namespace.extents.clear();
     namespace.blocks.clear();
     namespace.sessions.clear();
     namespace.orphans.clear();

@@ -17,15 +17,13 @@ import org.jspecify.annotations.Nullable;
 /** The map from a file's bytes to blocks. Holes have no entry and read as zeros. */
 public final class Extents {
 
-  /** The most extents that one request scans for holes. */
-  private static final int HOLE_SCAN_MAX = 16_384;
-
   private static final int COPY_PAGE = 1024;
 
   public final Table<Keys.Offset, Keys.Run> runs;
   public final FragmentedFiles fragmented = new FragmentedFiles();
   public final ExtentGenerations generations;
   private final Blocks blocks;
+  private final HoleCounts holes = new HoleCounts(this::touching);
 
   /** Local to this process: it only tells the merger when to scan again. */
   public long changes;
@@ -35,6 +33,13 @@ public final class Extents {
     this.blocks = blocks;
     this.generations = generations;
     runs.observe((_, _) -> changes++);
+    runs.watchers().add(holes::changed);
+  }
+
+  /** Empties the table before a log snapshot is loaded. */
+  public void clear() {
+    runs.clear();
+    holes.clear();
   }
 
   /** Lays a new block over a range; what it covers of older ones is cut away. */
@@ -365,26 +370,8 @@ public final class Extents {
     return runs.range(new Keys.Offset(inode, 0), new Keys.Offset(inode + 1, 0));
   }
 
-  /**
-   * Returns the bytes of a file that no extent covers. Whatever follows the extents that it has
-   * time to look at counts as data.
-   *
-   * @param files how many files share that time
-   */
+  /** See {@link HoleCounts#holeBytes}. Only for queries. */
   public long holeBytes(Inode inode, int files) {
-    if (!inode.isRegular()) {
-      return 0;
-    }
-    int left = Math.max(1, HOLE_SCAN_MAX / files);
-    long holes = 0;
-    long end = 0;
-    for (Map.Entry<Keys.Offset, Keys.Run> run : touching(inode.id(), 0, inode.size()).entrySet()) {
-      if (left-- == 0) {
-        return holes;
-      }
-      holes += run.getKey().offset() - end;
-      end = run.getKey().offset() + run.getValue().length();
-    }
-    return holes + inode.size() - end;
+    return inode.isRegular() ? holes.holeBytes(inode.id(), inode.size(), files) : 0;
   }
 }
