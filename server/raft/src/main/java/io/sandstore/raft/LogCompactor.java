@@ -32,7 +32,10 @@ final class LogCompactor implements Applier.OnSnapshot {
   private void compact(long snapshotIndex, long at) {
     boolean hasSpace = store.bytes() < sizes.logBytesMax() && !reserve.isScarce();
     long dispensable = hasSpace ? core.dispensable(at) : Long.MAX_VALUE;
-    core.compactTo(Math.max(0, Math.min(snapshotIndex - sizes.entriesKept(), dispensable)));
+    long beforeKept =
+        store.indexBefore(snapshotIndex, sizes.bytesKept(), snapshotIndex - sizes.entriesKept());
+    core.compactTo(Math.max(0, Math.min(beforeKept, dispensable)));
+    store.keepSpares(reserve.isScarce() ? 0 : sizes.spareBytes());
     removable = OptionalLong.of(core.firstIndex() - 1);
   }
 

@@ -53,7 +53,7 @@ final class LogStore implements Closeable {
   private static final int ENTRY_OVERHEAD = 5 + 17;
   private static final byte ENTRY = 1;
   private static final byte HARD_STATE = 2;
-  private static final int SPARES_MAX = 2;
+  private static final int SPARES_MIN = 2;
   private static final int READ_ATTEMPTS = 10;
   static final String DIRECTORY = "raft";
   private static final byte[] ZEROS = new byte[DiskFile.BLOCK_BYTES];
@@ -71,6 +71,7 @@ final class LogStore implements Closeable {
 
   private HardState hardState = HardState.getDefaultInstance();
   private long nextSequence = 1;
+  private long sparesMax = SPARES_MIN;
 
   /** What is before this log, or an entry that it let go of: a snapshot covers it; 0: nothing. */
   private long beginsBehind;
@@ -371,6 +372,32 @@ final class LogStore implements Closeable {
     return disk.list(directory).stream().filter(name -> name.startsWith("spare-")).toList();
   }
 
+  /** Sets how many bytes of segments are kept for reuse when they are given up; at least two. */
+  void keepSpares(long bytes) {
+    sparesMax = Math.max(SPARES_MIN, Math.ceilDiv(bytes, segmentBytes));
+  }
+
+  /**
+   * Returns the index after which the entries up to {@code last} take about {@code bytes} on disk,
+   * or {@code floor} if those after it take less.
+   */
+  long indexBefore(long last, long bytes, long floor) {
+    synchronized (positions) {
+      var frames = positions.subMap(floor, false, last, true).descendingMap();
+      long end = frames.isEmpty() ? 0 : address(frames.firstEntry().getValue());
+      for (Map.Entry<Long, Position> frame : frames.entrySet()) {
+        if (end - address(frame.getValue()) >= bytes) {
+          return frame.getKey() - 1;
+        }
+      }
+      return floor;
+    }
+  }
+
+  private long address(Position position) {
+    return position.segment.number * segmentBytes + position.offset;
+  }
+
   /** Gives up segments of which every entry is at or before an index. */
   void compactTo(long index) throws IOException {
     while (segments.size() > 1 && segments.firstEntry().getValue().lastIndex <= index) {
@@ -414,7 +441,7 @@ final class LogStore implements Closeable {
   private void retire(long number) throws IOException {
     String spare = "%s/spare-%016x".formatted(directory, number);
     disk.delete(spare); // If it names this same file, the rename would do nothing.
-    if (spares().size() < SPARES_MAX) {
+    if (spares().size() < sparesMax) {
       disk.rename(path(directory, number), spare);
     } else {
       disk.delete(path(directory, number));

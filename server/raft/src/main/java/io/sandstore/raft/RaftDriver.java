@@ -89,6 +89,16 @@ public final class RaftDriver implements CommandLog {
       return Math.min(ENTRIES_KEPT_MAX, snapshotBytes / ENTRY_BYTES);
     }
 
+    /** Returns the most bytes of those entries. More would keep segments from being reused. */
+    long bytesKept() {
+      return snapshotBytes / 8;
+    }
+
+    /** Returns the size of the segments that the log takes until the next snapshot. */
+    long spareBytes() {
+      return snapshotBytes + segmentBytes;
+    }
+
     public static Sizes standard() {
       return new Sizes(16 << 20, 64L << 20);
     }

@@ -170,9 +170,9 @@ class PlantedInTestsTest {
         "raft.LogCrashTest",
         edit(
             "raft/LogStore",
-            "    if (spares().size() < SPARES_MAX) {\n      disk.rename(",
+            "    if (spares().size() < sparesMax) {\n      disk.rename(",
             """
-                if (spares().size() < SPARES_MAX) {
+                if (spares().size() < sparesMax) {
                   try (io.sandstore.host.DiskFile old = disk.open(path(directory, number), false)) {
                     old.write(java.nio.ByteBuffer.allocate(HEADER_BYTES), 0);
                     old.force();
