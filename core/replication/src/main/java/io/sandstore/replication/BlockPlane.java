@@ -51,6 +51,16 @@ public interface BlockPlane extends Closeable {
       throws IOException, InterruptedException;
 
   /**
+   * Like {@link #write}, but prefers the member that an earlier reply named as its {@code
+   * next_holder}. A plane that names none need not implement this.
+   */
+  default WriteBlockReply writeTo(
+      String holder, ByteBuffer data, Optional<ChunkSums> sums, Deadline deadline)
+      throws IOException, InterruptedException {
+    return write(data, sums, deadline);
+  }
+
+  /**
    * Stores a new block that replaces larger ones. Like {@link #write}, but should succeed when the
    * members are too full for file data, since it frees more space than it takes.
    */

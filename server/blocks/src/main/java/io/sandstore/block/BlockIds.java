@@ -10,6 +10,7 @@ import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongPredicate;
 
 /**
  * Ids for new blocks, taken from the log in ranges. A range is used for a short time only: ids that
@@ -32,7 +33,10 @@ final class BlockIds {
     this.cluster = cluster;
   }
 
-  long next(Deadline deadline) throws IOException, InterruptedException {
+  /**
+   * Returns the next id that is preferred, or else the last of the range. Skipped ids stay unused.
+   */
+  long next(LongPredicate preferred, Deadline deadline) throws IOException, InterruptedException {
     lock.lockInterruptibly(); // across the log on purpose: those who wait need the same answer
     try {
       if (next == end || clock.nanos() - takenAt > USE.toNanos()) {
@@ -45,6 +49,9 @@ final class BlockIds {
         next = outcome.getValue();
         end = next + RANGE;
         takenAt = askedAt; // not before: else the old ones would do for another while
+      }
+      while (next < end - 1 && !preferred.test(next)) {
+        next++;
       }
       return next++;
     } finally {

@@ -31,6 +31,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -61,6 +62,7 @@ public final class BlockWriter {
   private final Catalog catalog;
   private final BlockStore store;
   private final BlockIds ids;
+  private final DirectUploads direct;
   private final Placement placement;
   private final boolean onAll;
   private final Optional<CopyChain> chain;
@@ -81,6 +83,7 @@ public final class BlockWriter {
     this.catalog = local.catalog;
     this.store = local.store;
     this.ids = new BlockIds(clock, cluster);
+    this.direct = new DirectUploads(local);
   }
 
   private record Copy(Member member, CompletableFuture<Boolean> stored, AtomicBoolean sent) {
@@ -108,27 +111,40 @@ public final class BlockWriter {
    */
   public WriteBlockReply write(ByteBuffer data, Optional<ChunkSums> given, Deadline deadline)
       throws IOException, InterruptedException {
-    return write(data, given, deadline, false);
+    return writeTo("", data, given, deadline);
+  }
+
+  /** Likewise, under an id that belongs on this member if {@link DirectUploads} finds one. */
+  WriteBlockReply writeTo(
+      String holder, ByteBuffer data, Optional<ChunkSums> given, Deadline deadline)
+      throws IOException, InterruptedException {
+    return write(direct.idsOf(holder), data, given, deadline, false)
+        .setNextHolder(direct.nextHolder())
+        .build();
   }
 
   /** Likewise, with {@link BlockStore#putCompacted} on each holder, and never down a chain. */
   WriteBlockReply writeCompacted(ByteBuffer data, Deadline deadline)
       throws IOException, InterruptedException {
-    return write(data, Optional.empty(), deadline, true);
+    return write(_ -> true, data, Optional.empty(), deadline, true).build();
   }
 
-  private WriteBlockReply write(
-      ByteBuffer data, Optional<ChunkSums> given, Deadline deadline, boolean compacted)
+  private WriteBlockReply.Builder write(
+      LongPredicate preferred,
+      ByteBuffer data,
+      Optional<ChunkSums> given,
+      Deadline deadline,
+      boolean compacted)
       throws IOException, InterruptedException {
     long begin = clock.nanos();
-    long id = ids.next(deadline);
+    long id = ids.next(preferred, deadline);
     long named = clock.nanos();
     ChunkSums sums = store.sums(given, data);
     Block block = new Block(id, data, sums, compacted);
     long stored =
         local.usesTopology() ? writeToAny(block, deadline) : writeToFixed(block, deadline);
     host.telemetry().blockWritten(named - begin, clock.nanos() - named);
-    return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).build();
+    return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored);
   }
 
   /**

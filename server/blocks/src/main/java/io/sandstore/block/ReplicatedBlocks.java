@@ -226,6 +226,13 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
+  public WriteBlockReply writeTo(
+      String holder, ByteBuffer data, Optional<ChunkSums> sums, Deadline deadline)
+      throws IOException, InterruptedException {
+    return parts().writer.writeTo(holder, data, sums, deadline);
+  }
+
+  @Override
   public WriteBlockReply writeCompacted(ByteBuffer data, Deadline deadline)
       throws IOException, InterruptedException {
     return parts().writer.writeCompacted(data, deadline);

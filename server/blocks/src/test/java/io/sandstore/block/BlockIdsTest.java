@@ -78,7 +78,7 @@ class BlockIdsTest {
   private final BlockIds ids = new BlockIds(clock, cluster);
 
   private long take() throws IOException, InterruptedException {
-    return ids.next(clock.deadline(Duration.ofSeconds(1)));
+    return ids.next(_ -> true, clock.deadline(Duration.ofSeconds(1)));
   }
 
   /** The floor may have passed them: what is written under them is collected, and refused. */

@@ -21,6 +21,7 @@ import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.Header;
@@ -41,6 +42,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -71,6 +74,10 @@ public final class ClusterClient implements Closeable {
   private final ReplicaSelector replicas;
   private final ReplicaReads reads;
   private final AtomicLong turn = new AtomicLong();
+
+  /** The nodes that replies have named for further blocks. Each upload takes one and adds one. */
+  private final Queue<String> nextHolders = new ConcurrentLinkedQueue<>();
+
   private final Readers readers;
   private final Transfers uploads;
   private final Transfers downloads;
@@ -308,23 +315,28 @@ public final class ClusterClient implements Closeable {
   }
 
   /**
-   * Stores a block through the nodes in turn, which spreads the work. Every replica keeps the
-   * checksums computed here, and returns them to readers.
+   * Stores a block through the node that an earlier reply has named, or else through the nodes in
+   * turn, which spreads the work. Every replica keeps the checksums computed here, and returns them
+   * to readers.
    */
   public NewExtent.Builder store(WriteBlock options, ByteBuffer data, Deadline deadline)
       throws IOException {
     ChunkSums checksums = ChunkSums.of(data, host.telemetry());
+    String holder = Objects.requireNonNullElse(nextHolders.poll(), "");
     Header.Builder request =
         Header.newBuilder()
-            .setWriteBlock(options)
+            .setWriteBlock(options.toBuilder().setHolder(holder))
             .setChunkBytes(checksums.chunkBytes())
             .addAllChunkCrcs(checksums.crcs());
     routes.seek();
     int length = data.remaining();
     try (Frame answer =
         uploads.run(
-            length, deadline, limit -> call(request, data, limit, next(routes.peers()), true))) {
+            length, deadline, limit -> call(request, data, limit, uploadPeer(holder), true))) {
       WriteBlockReply stored = answer.header().getWriteBlockReply();
+      if (!stored.getNextHolder().isEmpty()) {
+        nextHolders.add(stored.getNextHolder());
+      }
       return NewExtent.newBuilder()
           .setLength(length)
           .setBlock(stored.getBlock())
@@ -333,6 +345,11 @@ public final class ClusterClient implements Closeable {
     } catch (InterruptedException e) {
       throw Waits.interrupted(e);
     }
+  }
+
+  private RpcClient uploadPeer(String holder) {
+    Optional<RpcClient> named = holder.isEmpty() ? Optional.empty() : routes.named(holder);
+    return named.orElseGet(() -> next(routes.peers()));
   }
 
   private RpcClient next(List<RpcClient> peers) {
@@ -395,19 +412,56 @@ public final class ClusterClient implements Closeable {
    */
   public void read(ByteBuffer into, Extent extent, int offset, int length, boolean verifyHere)
       throws IOException {
-    ReadBlock part =
-        ReadBlock.newBuilder()
-            .setBlock(extent.getBlock())
-            .setCapability(extent.getCapability())
-            .setOffset(offset)
-            .setLength(length)
-            .setUnchecked(verifyHere)
-            .build();
+    ReadBlock part = range(extent, offset, length, verifyHere);
     try (Frame response = fetch(part, extent.getHoldersList(), deadline())) {
       into.put(asked(response, part));
     } catch (InterruptedException e) {
       throw Waits.interrupted(e);
     }
+  }
+
+  /**
+   * Adds the contents of a small file to a lookup's response, if the node has not sent them and
+   * they are one extent. Takes the response over. Without them if the block is gone or corrupt,
+   * which does not prevent opening the file.
+   */
+  public Frame withContents(Frame lookup, int bytesMax) throws IOException {
+    Answer found = lookup.header().getAnswer();
+    long size = found.getAttributes().getSize();
+    if (found.getWhole() || size > bytesMax || found.getExtentsCount() != 1) {
+      return lookup;
+    }
+    Extent extent = found.getExtents(0);
+    if (extent.getOffset() != 0 || extent.getLength() != size) {
+      return lookup;
+    }
+    lookup.close();
+    // A whole block has no other bytes in its checksum chunks, so the node need not read it.
+    ReadBlock all =
+        range(extent, extent.getBlockOffset(), (int) size, size == extent.getBlockLength());
+    try {
+      Frame bytes = fetch(all, extent.getHoldersList(), deadline());
+      Header whole =
+          lookup.header().toBuilder().setAnswer(found.toBuilder().setWhole(true)).build();
+      return new Frame(whole, asked(bytes, all), bytes::close);
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT && e.errno() != Errno.EIO) {
+        throw e;
+      }
+      return Frame.of(lookup.header(), Frame.NO_PAYLOAD);
+    } catch (InterruptedException e) {
+      throw Waits.interrupted(e);
+    }
+  }
+
+  private static ReadBlock range(Extent extent, int offset, int length, boolean verifyHere) {
+    return ReadBlock.newBuilder()
+        .setBlock(extent.getBlock())
+        .setCapability(extent.getCapability())
+        .setOffset(offset)
+        .setLength(length)
+        .setUnchecked(verifyHere)
+        .build();
   }
 
   /** See {@link Readers#preferredReplicas}. */

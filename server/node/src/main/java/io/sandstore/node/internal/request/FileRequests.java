@@ -137,7 +137,7 @@ public final class FileRequests {
       return answer;
     }
     evictor.uses().read(answer.header().getAnswer().getAttributes().getInode());
-    return FirstBytes.with(answer, ask, blocks, deadline);
+    return FirstBytes.with(answer, ask, router.self(), blocks, deadline);
   }
 
   private Header.Builder ask(Principal principal, Ask ask, Deadline deadline)
@@ -245,7 +245,10 @@ public final class FileRequests {
   private WriteBlockReply store(Header request, ByteBuffer payload, Deadline deadline)
       throws IOException, InterruptedException {
     try {
-      return blocks.write(payload, Payloads.sums(request), deadline);
+      String holder = request.getWriteBlock().getHolder();
+      return holder.isEmpty()
+          ? blocks.write(payload, Payloads.sums(request), deadline)
+          : blocks.writeTo(holder, payload, Payloads.sums(request), deadline);
     } catch (PosixException e) {
       if (e.errno() != Errno.ENOSPC || !request.getWriteBlock().getWrittenBack()) {
         throw e;

@@ -22,7 +22,7 @@ final class FirstBytes {
   private FirstBytes() {}
 
   /** An answer with the bytes of which it says where they are, or as it is. */
-  static Reply with(Reply answer, Ask ask, BlockPlane blocks, Deadline deadline)
+  static Reply with(Reply answer, Ask ask, String self, BlockPlane blocks, Deadline deadline)
       throws IOException, InterruptedException {
     Answer found = answer.header().getAnswer();
     long size = found.getAttributes().getSize();
@@ -30,6 +30,9 @@ final class FirstBytes {
       return answer;
     }
     Extent extent = found.getExtents(0);
+    if (!extent.getHoldersList().contains(self)) {
+      return answer;
+    }
     ReadBlock here =
         ReadBlock.newBuilder()
             .setBlock(extent.getBlock())
