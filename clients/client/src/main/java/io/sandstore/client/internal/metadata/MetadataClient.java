@@ -29,7 +29,6 @@ import io.sandstore.wire.CacheRequest;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
-import io.sandstore.wire.Extent;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.Layout;
@@ -44,7 +43,6 @@ import io.sandstore.wire.ReadLink;
 import io.sandstore.wire.ReadTree;
 import io.sandstore.wire.SetAttributes;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -152,38 +150,11 @@ public final class MetadataClient implements Requester, ListingPrefetcher.Source
    */
   public Frame lookupWithContents(
       Location location, boolean noFollow, List<String> xattrs, boolean lease) throws IOException {
-    if (cluster.cachedReads().isPresent()) {
-      // The node then returns the first extent, but no contents.
-      Frame response = lookupWithContents(location, noFollow, xattrs, lease, 1);
-      try {
-        return withCachedContents(response);
-      } catch (PosixException e) {
-        // The file has changed meanwhile, or is corrupt. Neither prevents opening it.
-        if (e.errno() != Errno.ENOENT && e.errno() != Errno.EIO) {
-          throw e;
-        }
-      }
-    }
-    return lookupWithContents(location, noFollow, xattrs, lease, CONTENTS_BYTES_MAX);
-  }
-
-  /** Adds the contents that a node would have sent, by way of the disk cache. */
-  private Frame withCachedContents(Frame response) throws IOException {
-    Answer found = response.header().getAnswer();
-    long size = found.getAttributes().getSize();
-    Extent extent = found.getExtentsCount() == 1 ? found.getExtents(0) : null;
-    if (found.getWhole()
-        || size > CONTENTS_BYTES_MAX
-        || extent == null
-        || extent.getOffset() != 0
-        || extent.getLength() != size) {
-      return response;
-    }
-    response.close();
-    ByteBuffer contents = ByteBuffer.allocate(extent.getLength());
-    cluster.read(contents, extent, extent.getBlockOffset(), extent.getLength(), false);
-    Header.Builder header = response.header().toBuilder();
-    return Frame.of(header.setAnswer(found.toBuilder().setWhole(true)).build(), contents.flip());
+    // For 1 byte, the node returns the first extent but no contents, which may be in the cache.
+    boolean hasCache = cluster.cachedReads().isPresent();
+    Frame response =
+        lookupWithContents(location, noFollow, xattrs, lease, hasCache ? 1 : CONTENTS_BYTES_MAX);
+    return hasCache || !lease ? cluster.withContents(response, CONTENTS_BYTES_MAX) : response;
   }
 
   private Frame lookupWithContents(
