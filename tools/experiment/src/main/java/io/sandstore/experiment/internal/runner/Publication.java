@@ -24,7 +24,7 @@ public record Publication(Path root) {
 
   /** May be from another run, because their sections state their own commit and machine. */
   private static final List<String> SEPARATE_STEPS =
-      List.of("slow-link", "device", "profiles", "workspaces", "agents");
+      List.of("slow-link", "device", "s3-one-replica", "profiles", "workspaces", "agents");
 
   /** Facts that must be equal in all other results. */
   private static final List<String> SHARED =
