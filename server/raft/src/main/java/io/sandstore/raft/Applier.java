@@ -77,10 +77,13 @@ final class Applier {
   /** Unwritten changes below one in this many bytes of the state's limit delay no entry. */
   private static final int NEGLIGIBLE_DIVISOR = 12;
 
-  /** Is told, after each durable snapshot, up to which index the log may be discarded. */
+  /** Is called after each durable snapshot. */
   @FunctionalInterface
   interface OnSnapshot {
-    void taken(long index) throws IOException;
+    /**
+     * @param discardable the index up to which the log may be discarded although a member lacks it
+     */
+    void taken(long index, long discardable) throws IOException;
   }
 
   private final Host host;
@@ -112,7 +115,7 @@ final class Applier {
   /** What a restart would replay: bytes of entries, and what it takes to apply them. */
   private final AtomicLong replayed = new AtomicLong();
 
-  /** Early snapshots keep the log, so that a member that is briefly absent can catch up from it. */
+  /** Early snapshots keep the log for a member that is briefly absent, so that it can catch up. */
   private long discardable;
 
   private long keptBytes;
@@ -671,7 +674,7 @@ final class Applier {
       nextSnapshot = new CompletableFuture<>();
       durable.complete(true);
       log.info("snapshot at index {} is durable", meta.getIndex());
-      onSnapshot.taken(discardable);
+      onSnapshot.taken(meta.getIndex(), discardable);
     } catch (IOException | RuntimeException | Error e) {
       // A force that failed may have lost blocks that only the log still has.
       host.halt().halt("cannot write a snapshot: " + Failures.describe(e), e);

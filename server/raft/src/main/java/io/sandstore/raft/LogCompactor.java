@@ -24,19 +24,28 @@ final class LogCompactor implements Applier.OnSnapshot {
 
   /** Schedules compaction on the Raft thread after the snapshot at this index became durable. */
   @Override
-  public void taken(long index) throws IOException {
+  public void taken(long index, long discardable) throws IOException {
     reserve.refill();
-    inbox.postTask(at -> compact(index, at));
+    inbox.postTask(at -> compact(index, discardable, at));
   }
 
-  private void compact(long snapshotIndex, long at) {
+  private void compact(long snapshotIndex, long discardable, long at) {
     boolean hasSpace = store.bytes() < sizes.logBytesMax() && !reserve.isScarce();
     long dispensable = hasSpace ? core.dispensable(at) : Long.MAX_VALUE;
-    long beforeKept =
-        store.indexBefore(snapshotIndex, sizes.bytesKept(), snapshotIndex - sizes.entriesKept());
-    core.compactTo(Math.max(0, Math.min(beforeKept, dispensable)));
+    long obsolete = Math.max(discardable - sizes.entriesKept(), unneeded(snapshotIndex));
+    core.compactTo(Math.max(0, Math.min(obsolete, dispensable)));
     store.keepSpares(reserve.isScarce() ? 0 : sizes.spareBytes());
     removable = OptionalLong.of(core.firstIndex() - 1);
+  }
+
+  /**
+   * Returns the index up to which no member is known to lack the log, even one that is down. A
+   * follower knows of none, so the newest entries stay in case it is elected.
+   */
+  private long unneeded(long snapshotIndex) {
+    long index =
+        store.indexBefore(snapshotIndex, sizes.bytesKept(), snapshotIndex - sizes.entriesKept());
+    return core.matches().values().stream().reduce(index, Math::min);
   }
 
   boolean hasSegmentsToRemove() {

@@ -89,9 +89,9 @@ public final class RaftDriver implements CommandLog {
       return Math.min(ENTRIES_KEPT_MAX, snapshotBytes / ENTRY_BYTES);
     }
 
-    /** Returns the most bytes of those entries. More would keep segments from being reused. */
+    /** Limits the size of those entries if no member lacks them, so that segments are reused. */
     long bytesKept() {
-      return snapshotBytes / 8;
+      return snapshotBytes / 16;
     }
 
     /** Returns the size of the segments that the log takes until the next snapshot. */

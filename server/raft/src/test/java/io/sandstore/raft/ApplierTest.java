@@ -63,7 +63,7 @@ class ApplierTest {
         () -> false,
         base,
         pending,
-        discardable::add,
+        (_, upTo) -> discardable.add(upTo),
         () -> {});
   }
 
@@ -167,7 +167,7 @@ class ApplierTest {
   }
 
   @Test
-  void anIdleMachineOnDiskTakesASnapshotEarlyButKeepsItsLog() throws Exception {
+  void anIdleMachineOnDiskTakesASnapshotEarlyButKeepsItsLogForAbsentMembers() throws Exception {
     Counter machine =
         new Counter() {
           @Override

@@ -39,6 +39,27 @@ class LogRecyclingTest {
         });
   }
 
+  @Test
+  void onlyThePrimaryKeepsSegmentsForAMemberThatIsDown() throws Exception {
+    cluster.run(
+        host -> {
+          cluster.awaitAll(host);
+          String primary = cluster.primary(host);
+          List<String> followers =
+              cluster.names().stream().filter(name -> !name.equals(primary)).toList();
+          String oldest = segmentFiles(primary).getFirst();
+          cluster.kill(followers.getFirst());
+          SandstoreClient client = CalmCluster.client(host);
+          for (int segment = 0; segment <= SEGMENTS_PER_SNAPSHOT; segment++) {
+            fillSegment(client);
+          }
+          host.clock().sleep(Duration.ofSeconds(10));
+          assertThat(cluster.disk(primary).paths("raft/snap")).isNotEmpty();
+          assertThat(segmentFiles(primary)).contains(oldest);
+          assertThat(segmentFiles(followers.getLast())).doesNotContain(oldest);
+        });
+  }
+
   private static void fillSegment(SandstoreClient client) throws IOException {
     for (int i = 0; i < SEGMENT_BYTES / FILE_BYTES; i++) {
       new WholeFiles(client)
