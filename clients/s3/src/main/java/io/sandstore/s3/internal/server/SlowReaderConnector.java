@@ -1,6 +1,8 @@
 package io.sandstore.s3.internal.server;
 
 import java.io.IOException;
+import java.net.Socket;
+import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.SocketChannel;
@@ -23,6 +25,9 @@ import org.eclipse.jetty.util.thread.Scheduler;
  */
 public final class SlowReaderConnector extends ServerConnector {
 
+  /** Linux doubles it. Its own choice of 4 MiB leaves the processor's cache before it is read. */
+  private static final int LOOPBACK_SEND_BUFFER_BYTES = 256 << 10;
+
   public SlowReaderConnector(Server server, ConnectionFactory... factories) {
     super(server, factories);
   }
@@ -30,6 +35,18 @@ public final class SlowReaderConnector extends ServerConnector {
   public SlowReaderConnector(
       Server server, int acceptors, int selectors, ConnectionFactory... factories) {
     super(server, acceptors, selectors, factories);
+  }
+
+  @Override
+  protected void configure(Socket socket) {
+    super.configure(socket);
+    try {
+      if (socket.getInetAddress().isLoopbackAddress()) {
+        socket.setSendBufferSize(LOOPBACK_SEND_BUFFER_BYTES);
+      }
+    } catch (SocketException _) {
+      // The client has closed the connection, which the first read reports.
+    }
   }
 
   @Override
