@@ -8,14 +8,18 @@ import io.sandstore.client.DeferredCreates;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
+import io.sandstore.rpc.internal.Waits;
 import io.sandstore.sim.WriteBackFixture;
+import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -72,6 +76,32 @@ class DeferredCreatesTest extends WriteBackFixture {
               .extracting("mode", "uid", "gid", "mtimeMs")
               .containsExactly(0644, 7, 8, time.toEpochMilli());
         });
+  }
+
+  @Test
+  void threadsThatWriteFileAfterFileShareEachCommit() throws Exception {
+    run(
+        () -> {
+          warmUp();
+          List<CompletableFuture<Boolean>> writers = new ArrayList<>();
+          for (int i = 0; i < 8; i++) {
+            int writer = i;
+            writers.add(Uninterrupted.start(host, "writer", () -> writeFiles(writer, 20)));
+          }
+          writers.forEach(CompletableFuture::join);
+          assertThat(commands).isBetween(20, 24);
+          assertThat(other.readdir("/d")).hasSize(1 + 8 * 20);
+        });
+  }
+
+  private boolean writeFiles(int writer, int count) throws IOException {
+    for (int i = 0; i < count; i++) {
+      Waits.sleep(host.clock(), Duration.ofNanos(20_000L * (1 + writer)));
+      try (SandFile file = mount.create(writer + "-" + i, 0644)) {
+        file.write(ByteBuffer.allocate(40_000), 0);
+      }
+    }
+    return true;
   }
 
   @Test

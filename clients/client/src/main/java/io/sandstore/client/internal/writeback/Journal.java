@@ -90,7 +90,10 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private int callerChanges;
 
   @GuardedBy("this")
-  private long awaitedThrough;
+  private final Waiters waiters;
+
+  @GuardedBy("this")
+  private long hurriedThrough;
 
   /** When the changes that are not in flight become due. */
   @GuardedBy("this")
@@ -138,6 +141,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     super(host);
     this.deferral = deferral;
     this.collectUntil = host.clock().deadline(deferral.delay);
+    this.waiters = new Waiters(host.clock());
     this.sender = sender;
     this.store = store;
     this.callers = callers;
@@ -336,7 +340,8 @@ public final class Journal extends CommitQueue<Journal.Entry> {
   private boolean isDue() {
     return recovering
         || collectUntil.passed()
-        || awaitedThrough > record.settled()
+        || hurriedThrough > record.settled()
+        || waiters.areReady()
         || queue.size() >= CompoundPacker.STEPS_MAX
         || bytes >= BATCH_BYTES;
   }
@@ -375,15 +380,21 @@ public final class Journal extends CommitQueue<Journal.Entry> {
 
   /** Starts to commit all changes now, because a caller is about to wait for them. */
   synchronized void hurry() {
-    awaitedThrough = record.appended();
+    hurriedThrough = record.appended();
     resume();
   }
 
   /** As {@link #drain}, up to the change with this number. */
   void awaitThrough(long through) throws IOException {
+    synchronized (this) {
+      if (record.settled() < through) {
+        waiters.add(through);
+      }
+    }
     // Counts short waits, so that the time during which this process sleeps is not included.
     for (Duration waited = Duration.ZERO; ; ) {
       CompletableFuture<Boolean> next;
+      Duration pause;
       synchronized (this) {
         if (record.settled() >= through) {
           return;
@@ -395,11 +406,11 @@ public final class Journal extends CommitQueue<Journal.Entry> {
               "%d written-back changes are still pending: the cluster has not accepted them"
                   .formatted(queue.size()));
         }
-        awaitedThrough = Math.max(awaitedThrough, through);
+        pause = waiters.pause(RETRY);
         resume();
         next = progress;
       }
-      waited = await(next, RETRY) ? Duration.ZERO : waited.plus(RETRY);
+      waited = await(next, pause) ? Duration.ZERO : waited.plus(pause);
     }
   }
 
@@ -460,6 +471,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
       return List.of();
     }
     synchronized (this) {
+      waiters.sending();
       List<Entry> batch = take(sender.stepsAhead().orElse(stepsMax));
       if (batch.size() == queue.size()) {
         collectUntil = host.clock().deadline(deferral.delay);
@@ -546,6 +558,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     record.settleThrough(through);
     store.settle(through, queue.isEmpty());
     overlay.removeThrough(through);
+    waiters.settledThrough(through);
     wakeWaiters();
   }
 
