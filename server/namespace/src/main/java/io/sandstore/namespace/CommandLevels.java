@@ -54,7 +54,7 @@ public final class CommandLevels {
       case CREATE_UNNAMED, MAKE_NODE, LINK, EXCHANGE, ALLOCATE, COPY_RANGE, SET_XATTR -> POSIX;
       case KEEP_SESSION, LOCK_FILE, CANCEL_LOCK, EXPIRE_LOCKS -> LOCKS;
       case EVICT -> CACHE;
-      case PUBLISH -> OBJECTS;
+      case PUBLISH -> command.getPublish().getExtentsCount() > 0 ? RELEASE_0_6 : OBJECTS;
       case COPY_TREE -> TREE_COPIES;
       case SET_ACCOUNT -> ACCOUNTS;
       case CREATE_SNAPSHOT, SET_QUOTA, RESERVE_INODES, MOVE_HOLDER, COMPACT -> RELEASE_0_3;

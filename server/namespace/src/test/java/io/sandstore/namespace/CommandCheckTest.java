@@ -208,6 +208,12 @@ class CommandCheckTest {
             .setPublish(Publish.newBuilder().setTo(at("/d/f")).setInode(FILE))
             .build(),
         Command.newBuilder()
+            .setPublish(
+                Publish.newBuilder()
+                    .setTo(at("/d/f"))
+                    .addExtents(NewExtent.newBuilder().setBlock(5).setLength(12).setWhere(1)))
+            .build(),
+        Command.newBuilder()
             .setSession(1)
             .setSequence(1)
             .setLockFile(

@@ -147,9 +147,11 @@ class LoginsTest {
           String read = annsRead();
           String attach =
               "mutate { command { write { inode: 9 extents { block: 9 length: 1 where: 1 } } } }";
+          String publish = attach.replace("write { inode: 9", "publish { to { path: '/all/eves' }");
           for (String node : SimCluster.NAMES) {
             assertThat(call(link(ann, node, ""), read).hasReadBlockReply()).isTrue();
-            for (String theft : List.of(read, read.replaceAll("capability.*", "}"), attach)) {
+            for (String theft :
+                List.of(read, read.replaceAll("capability.*", "}"), attach, publish)) {
               assertThatThrownBy(() -> call(link(eve, node, ""), theft))
                   .hasMessageContaining("no capability");
             }

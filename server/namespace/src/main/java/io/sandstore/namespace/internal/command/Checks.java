@@ -11,7 +11,9 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.NewExtent;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /** Validates fields that several commands have. Each method throws {@link Refused}. */
 public final class Checks {
@@ -51,6 +53,16 @@ public final class Checks {
     checkRange(extent.getOffset(), extent.getLength());
     if (extent.getWhere() == 0) {
       throw new Refused(Errno.EINVAL, Reason.BLOCK_UNREPLICATED, extent.getBlock());
+    }
+  }
+
+  static void checkExtents(List<NewExtent> extents) {
+    Set<Long> blocks = new HashSet<>();
+    for (NewExtent extent : extents) {
+      checkExtent(extent);
+      if (!blocks.add(extent.getBlock())) {
+        throw new Refused(Errno.EINVAL, Reason.BLOCK_LISTED_TWICE, extent.getBlock());
+      }
     }
   }
 

@@ -68,6 +68,7 @@ final class CompoundOp extends Operation<Compound> {
       throw new Refused(Errno.EINVAL, Reason.STEP_NOT_EXCLUSIVE);
     }
     checkCount("extents of a step", step.getWrite().getExtentsCount(), 0, 0);
+    checkCount("extents of a step", step.getPublish().getExtentsCount(), 0, 0);
     checkCount("ranges of a step", step.getWrite().getInlineRangesCount(), 0, 0);
     checkLimit("time of a step's write", step.getWrite().getTimeMs(), 0);
     boolean lacksData =

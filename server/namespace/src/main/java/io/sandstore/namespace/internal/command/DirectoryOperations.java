@@ -1,11 +1,14 @@
 package io.sandstore.namespace.internal.command;
 
+import static io.sandstore.namespace.internal.command.Checks.checkExtents;
 import static io.sandstore.namespace.internal.command.Checks.checkFile;
 import static io.sandstore.namespace.internal.command.Checks.checkId;
+import static io.sandstore.namespace.internal.command.Checks.checkLimit;
 import static io.sandstore.namespace.internal.command.Checks.checkLocation;
 import static io.sandstore.namespace.internal.table.Limits.checkCount;
 
 import io.sandstore.namespace.internal.auth.Confined;
+import io.sandstore.namespace.internal.effect.Names;
 import io.sandstore.namespace.internal.effect.PartialUploads;
 import io.sandstore.namespace.internal.fault.Reason;
 import io.sandstore.namespace.internal.fault.Refused;
@@ -24,6 +27,7 @@ import io.sandstore.wire.Link;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.MakeNode;
 import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Publish;
 import io.sandstore.wire.Rename;
@@ -31,6 +35,7 @@ import io.sandstore.wire.Rmdir;
 import io.sandstore.wire.Symlink;
 import io.sandstore.wire.Unlink;
 import io.sandstore.wire.Xattr;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.List;
@@ -251,7 +256,8 @@ final class DirectoryOperations {
 
   static final class PublishOp extends Operation<Publish> {
     PublishOp(Command command, Publish op) {
-      Charge cost = grows((long) XATTR_BYTES * op.getXattrsCount());
+      long extentBytes = (long) FileOperations.WriteOp.WRITTEN_BYTES * op.getExtentsCount();
+      Charge cost = grows((long) XATTR_BYTES * op.getXattrsCount() + extentBytes);
       super(command, op, WRITERS, cost);
     }
 
@@ -263,6 +269,13 @@ final class DirectoryOperations {
       if (op.getInode() != 0) {
         checkId("inode", op.getInode());
         checkCount("inline bytes for an existing file", op.getData().size(), 0, 0);
+      }
+      boolean lacksData = op.getInode() == 0 && op.getData().isEmpty();
+      checkCount("extents", op.getExtentsCount(), 0, lacksData ? Limits.PUBLISHED_EXTENTS_MAX : 0);
+      checkExtents(op.getExtentsList());
+      for (NewExtent extent : op.getExtentsList()) {
+        checkLimit("offset of a published block", extent.getOffset(), 0);
+        checkCount("ranges of a published block", extent.getRangesCount(), 0, 0);
       }
       checkCount("attributes", op.getXattrsCount(), 0, Limits.PUBLISHED_XATTRS_MAX);
       Set<String> names = new HashSet<>();
@@ -313,10 +326,24 @@ final class DirectoryOperations {
     @Override
     void forecast(QuotaForecast quotas, long sharedBytes) {
       if (op.getInode() == 0) {
-        quotas.named(op.getTo(), sharedBytes + inlineBytes());
+        quotas.named(op.getTo(), sharedBytes + Names.size(op));
       } else {
         quotas.moved(op.getInode(), op.getTo());
       }
+    }
+
+    @Override
+    public boolean hasNewBlocks() {
+      return op.getExtentsCount() > 0;
+    }
+
+    @Override
+    public Command withReplicas(Replicator replicator) throws IOException, InterruptedException {
+      Publish.Builder updated = op.toBuilder();
+      for (NewExtent.Builder extent : updated.getExtentsBuilderList()) {
+        extent.setWhere(replicator.topUp(extent.getBlock(), extent.getLength(), extent.getWhere()));
+      }
+      return command.toBuilder().setPublish(updated).build();
     }
   }
 

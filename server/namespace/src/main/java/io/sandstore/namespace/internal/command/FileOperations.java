@@ -1,6 +1,6 @@
 package io.sandstore.namespace.internal.command;
 
-import static io.sandstore.namespace.internal.command.Checks.checkExtent;
+import static io.sandstore.namespace.internal.command.Checks.checkExtents;
 import static io.sandstore.namespace.internal.command.Checks.checkFile;
 import static io.sandstore.namespace.internal.command.Checks.checkId;
 import static io.sandstore.namespace.internal.table.Limits.checkCount;
@@ -30,9 +30,7 @@ import io.sandstore.wire.SetAttributes;
 import io.sandstore.wire.SetXattr;
 import io.sandstore.wire.Write;
 import java.io.IOException;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 
 /** The commands that change a file's data or attributes. */
 final class FileOperations {
@@ -71,7 +69,7 @@ final class FileOperations {
      * An extent, its block, a bitmap of spent blocks, and the remainder of an extent that it
      * splits.
      */
-    private static final int WRITTEN_BYTES = 296;
+    static final int WRITTEN_BYTES = 296;
 
     WriteOp(Command command, Write op) {
       super(command, op, op.getInode(), grows((long) WRITTEN_BYTES * extents(op)));
@@ -89,14 +87,9 @@ final class FileOperations {
     public void validate() {
       checkId("inode", op.getInode());
       checkCount("extents", extents(op), 0, EXTENTS_MAX);
-      Set<Long> blocks = new HashSet<>();
-      for (NewExtent extent : op.getExtentsList()) {
-        checkExtent(extent);
-        checkRanges(extent.getRangesList(), extent.getLength());
-        if (!blocks.add(extent.getBlock())) {
-          throw new Refused(Errno.EINVAL, Reason.BLOCK_LISTED_TWICE, extent.getBlock());
-        }
-      }
+      checkExtents(op.getExtentsList());
+      op.getExtentsList()
+          .forEach(extent -> checkRanges(extent.getRangesList(), extent.getLength()));
       checkCount("inline bytes", op.getInlineData().size(), 0, Limits.INLINE_BYTES_MAX);
       checkRange(op.getInlineOffset(), op.getInlineData().size());
       checkRanges(op.getInlineRangesList(), op.getInlineData().size());

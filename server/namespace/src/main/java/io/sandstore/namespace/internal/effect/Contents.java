@@ -253,11 +253,7 @@ public final class Contents {
     requireWrite(inode, size, op.getExtentsList());
 
     for (NewExtent block : op.getExtentsList()) {
-      namespace.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
-      insertBlock(inode.id(), base, block.getBlock(), WriteRanges.ofBlock(block));
-      if (namespace.caller instanceof Confined) {
-        namespace.blocks.spent.add(block.getBlock());
-      }
+      insertUploaded(inode.id(), base, block);
     }
     if (!op.getInlineData().isEmpty()) {
       insertBlock(inode.id(), base, newBlock(op.getInlineData()), WriteRanges.ofInlineData(op));
@@ -268,6 +264,14 @@ public final class Contents {
 
   private static void checkRanges(long base, List<FileRange> ranges) {
     ranges.forEach(range -> Limits.checkRange(base + range.getOffset(), range.getLength()));
+  }
+
+  private void insertUploaded(long inode, long base, NewExtent block) {
+    namespace.blocks.add(block.getBlock(), block.getLength(), block.getWhere());
+    insertBlock(inode, base, block.getBlock(), WriteRanges.ofBlock(block));
+    if (namespace.caller instanceof Confined) {
+      namespace.blocks.spent.add(block.getBlock());
+    }
   }
 
   /** Spreads a new block, which has one reference, over ranges of a file. */
@@ -335,6 +339,16 @@ public final class Contents {
     namespace.blocks.reference(data.block());
     namespace.extents.runs.put(new Keys.Offset(made.id(), 0), data);
     return made.withContent(data.length(), namespace.time.dateMs());
+  }
+
+  /** Fills a new file with uploaded blocks that have been checked, one after the other. */
+  Inode begin(Inode made, List<NewExtent> uploaded) {
+    long size = 0;
+    for (NewExtent block : uploaded) {
+      insertUploaded(made.id(), size, block);
+      size += block.getLength();
+    }
+    return made.withContent(size, namespace.time.dateMs());
   }
 
   /** The first bytes of a file that was just made. */

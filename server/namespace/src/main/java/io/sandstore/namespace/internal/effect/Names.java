@@ -21,6 +21,7 @@ import io.sandstore.wire.Link;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.MakeNode;
 import io.sandstore.wire.Mkdir;
+import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Publish;
 import io.sandstore.wire.Rename;
@@ -269,7 +270,29 @@ public final class Names {
    * A whole file gets a name; nobody sees it without its attributes, or the name without a file.
    */
   public Outcome publish(Publish op) {
-    return publish(op, op.getData().size(), made -> contents.begin(made, op.getData()));
+    List<NewExtent> uploaded = op.getExtentsList();
+    if (uploaded.isEmpty()) {
+      return publish(op, size(op), made -> contents.begin(made, op.getData()));
+    }
+    uploaded.forEach(block -> namespace.blocks.checkNew(block.getBlock(), block.getWhere()));
+    try {
+      return publish(op, size(op), made -> contents.begin(made, uploaded));
+    } catch (Refused refused) {
+      if (refused.coded().getErrno()
+          == Errno.EDQUOT) { // A writer at its quota must not fill the disks.
+        uploaded.forEach(namespace.blocks::discard);
+      }
+      throw refused;
+    }
+  }
+
+  /** Returns the number of bytes that a valid command brings for a new file. */
+  public static int size(Publish op) {
+    int size = op.getData().size();
+    for (NewExtent block : op.getExtentsList()) {
+      size += block.getLength();
+    }
+    return size;
   }
 
   /**

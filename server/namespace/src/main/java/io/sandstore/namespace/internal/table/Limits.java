@@ -39,6 +39,9 @@ public final class Limits {
   /** Extended attributes that one {@code Publish} may bring. */
   public static final int PUBLISHED_XATTRS_MAX = 16;
 
+  /** The blocks of a published file. Their total length fits in an int. */
+  public static final int PUBLISHED_EXTENTS_MAX = 256;
+
   /** Steps of one {@code Compound}. */
   public static final int STEPS_MAX = 512;
 

@@ -26,12 +26,14 @@ import io.sandstore.wire.GetLock;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.InodeState;
 import io.sandstore.wire.Mutate;
+import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.ReadBlock;
 import io.sandstore.wire.ReadRanges;
 import io.sandstore.wire.WriteBlockReply;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -79,6 +81,18 @@ public final class FileRequests {
     this.spaceHolders = new SpaceHolders(clock, ask -> namespace.ask(ask));
   }
 
+  private static List<NewExtent.Builder> uploadedBlocks(Command.Builder command) {
+    return switch (command.getOpCase()) {
+      case WRITE -> command.getWriteBuilder().getExtentsBuilderList();
+      case PUBLISH -> command.getPublishBuilder().getExtentsBuilderList();
+      case COMPOUND ->
+          command.getCompound().hasBlock()
+              ? List.of(command.getCompoundBuilder().getBlockBuilder())
+              : List.of();
+      default -> List.of();
+    };
+  }
+
   /** Validates a command and has the primary apply it. */
   Reply mutate(Principal principal, Mutate mutate, Deadline deadline)
       throws IOException, InterruptedException {
@@ -94,16 +108,10 @@ public final class FileRequests {
     Mutate.Builder effective = mutate.toBuilder();
     effectiveCredentials(principal.caller(), mutate.hasCredentials(), mutate.getCredentials())
         .ifPresent(effective::setCredentials);
-    if (command.getWrite().getExtentsCount() > 0 && principal.capabilityKey().isPresent()) {
-      Capabilities capabilities = capabilities(principal).orElseThrow();
-      for (var extent : effective.getCommandBuilder().getWriteBuilder().getExtentsBuilderList()) {
-        capabilities.check(extent);
+    if (principal.capabilityKey().isPresent()) {
+      for (NewExtent.Builder block : uploadedBlocks(effective.getCommandBuilder())) {
+        capabilities(principal).orElseThrow().check(block);
       }
-    }
-    if (command.getCompound().hasBlock() && principal.capabilityKey().isPresent()) {
-      capabilities(principal)
-          .orElseThrow()
-          .check(effective.getCommandBuilder().getCompoundBuilder().getBlockBuilder());
     }
     evictor.makeRoomInQuotas(effective, deadline);
     try {
