@@ -105,7 +105,7 @@ public final class SandstoreClient implements Closeable {
   /** One permit for each chunk that a reader keeps on the heap between two reads. */
   final Semaphore readCopyPermits;
 
-  private final ClientConfig config;
+  final ClientConfig config;
   private final @Nullable HandoverState handover;
   private final ClusterWatch watch;
   final Session session;

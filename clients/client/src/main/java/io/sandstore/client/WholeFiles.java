@@ -8,6 +8,7 @@ import io.sandstore.client.internal.commit.CompoundPacker;
 import io.sandstore.client.internal.commit.GroupCommit;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.client.internal.metadata.Subtree;
+import io.sandstore.client.internal.transport.ClusterLevel;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
@@ -29,6 +30,7 @@ import io.sandstore.wire.Rename;
 import io.sandstore.wire.Unlink;
 import io.sandstore.wire.Xattr;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -343,6 +345,33 @@ public final class WholeFiles {
   }
 
   /**
+   * Starts the contents of a new file. Not a stable API.
+   *
+   * @param memory the draft uses its remaining bytes until it is closed
+   * @return empty if the cluster is below feature level 13
+   */
+  public Optional<FileDraft> draft(ByteBuffer memory) throws IOException {
+    return client.level.includes(ClusterLevel.RELEASE_0_6)
+        ? Optional.of(
+            new FileDraft(client.host, client.cluster, client.config.blockBytes(), memory))
+        : Optional.empty();
+  }
+
+  /**
+   * Like the method for an array, with a commit of its own. After a rejection other than EDQUOT,
+   * the draft can be published again. Not a stable API.
+   */
+  public FileStat publish(
+      String path, FileDraft draft, int mode, Map<String, byte[]> xattrs, Condition condition)
+      throws IOException {
+    Publish.Builder op =
+        Publish.newBuilder()
+            .addAllExtents(draft.finish())
+            .setMode(client.metadata().applyUmask(mode));
+    return publish(op, MetadataClient.location(path), xattrs, condition);
+  }
+
+  /**
    * Gives an open file a name, as {@link #publish(String, byte[], int, Map, Condition)} does; what
    * was written to the handle is durable first. One that has attributes already gets no others.
    */
@@ -375,7 +404,7 @@ public final class WholeFiles {
   }
 
   private Outcome send(Publish.Builder op) throws IOException {
-    return op.getInode() == 0
+    return op.getInode() == 0 && op.getExtentsCount() == 0
         ? client.groupCommit.publish(client.metadata(), op.build())
         : client.metadata().mutate(Command.newBuilder().setPublish(op));
   }

@@ -26,8 +26,13 @@ public final class Uninterrupted {
   }
 
   public static <T> T run(Host host, IoCall<T> action) throws IOException {
+    return join(start(host, "uninterrupted", action));
+  }
+
+  /** Waits for an action from {@link #start}, and throws what it has thrown. */
+  public static <T> T join(CompletableFuture<T> started) throws IOException {
     try {
-      return start(host, "uninterrupted", action).join();
+      return started.join();
     } catch (CompletionException e) {
       switch (e.getCause()) {
         case IOException refused -> throw refused;
