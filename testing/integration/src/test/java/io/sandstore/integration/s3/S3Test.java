@@ -146,6 +146,24 @@ class S3Test {
   }
 
   @Test
+  void objectOfSeveralBlocksTakesOneCommit() throws Exception {
+    s3.createBucket(request -> request.bucket("one-commit"));
+    byte[] content = TestCluster.content(3, (4 << 20) + 1);
+    put("one-commit", "new/prefix", content);
+    String primary = door.nodes.awaitAll();
+    int puts = 10;
+
+    long before = TestCluster.status(door.client, primary).getLastIndex();
+    for (int i = 0; i < puts; i++) {
+      put("one-commit", "new/prefix", content);
+    }
+
+    long commits = TestCluster.status(door.client, primary).getLastIndex() - before;
+    assertThat(commits).as("with the nodes' own").isLessThan(2L * puts);
+    assertThat(get("one-commit", "new/prefix")).isEqualTo(content);
+  }
+
+  @Test
   void httpsGatewayServesClientsOfItsCaAndReloadsItsCertificate() throws Exception {
     s3.createBucket(request -> request.bucket("over-https"));
     try (Gateway https = door.startHttps();

@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.object;
 
+import io.sandstore.client.FileDraft;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.host.BufferPool;
 import io.sandstore.s3.internal.protocol.Documents;
@@ -21,9 +22,12 @@ public final class ObjectBuffers {
   /** The total of the bodies that are held whole. The client library copies each once more. */
   static final int BODY_BYTES_MAX = 32 << 20;
 
+  static final int DRAFT_BUFFERS = 4;
+
   // Direct buffers, which the socket takes without another copy.
   private final BufferPool large = new BufferPool(LARGE_BUFFERS, LARGE_BYTES);
   private final BufferPool small = new BufferPool(SMALL_BUFFERS, SMALL_BYTES);
+  private final BufferPool drafts = BufferPool.paged(DRAFT_BUFFERS, FileDraft.BYTES_MAX);
 
   private final Semaphore bodyBytes = new Semaphore(BODY_BYTES_MAX);
 
@@ -45,5 +49,10 @@ public final class ObjectBuffers {
     return length <= WholeFiles.SHARED_BYTES_MAX && bodyBytes.tryAcquire((int) length)
         ? Optional.of(() -> bodyBytes.release((int) length))
         : Optional.empty();
+  }
+
+  /** Returns memory for a {@link FileDraft}, or empty if the body must be streamed to a file. */
+  Optional<BufferPool.Lease> forDraft(long length) {
+    return length <= FileDraft.BYTES_MAX ? drafts.tryTake((int) length) : Optional.empty();
   }
 }

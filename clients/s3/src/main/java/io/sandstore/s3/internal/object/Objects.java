@@ -1,5 +1,6 @@
 package io.sandstore.s3.internal.object;
 
+import io.sandstore.client.FileDraft;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.host.BufferPool;
@@ -309,26 +310,47 @@ public record Objects(
     if (!conditions.isEmptyForWrites()) { // before the bytes are sent for nothing
       conditions.requireToWrite(store.find(exchange.bucket(), exchange.key()));
     }
-    Body body = exchange.body();
-    body.compute(Sum.MD5);
-    Optional<Documents.Room> room = buffers.forBody(body.length().orElse(Long.MAX_VALUE));
-    StoredObject made;
-    if (room.isPresent()) {
-      try (var _ = room.get()) {
-        byte[] bytes = body.readAll(WholeFiles.SHARED_BYTES_MAX);
-        attributes = attributes.withSums(body.verified());
-        made = store.put(exchange.bucket(), exchange.key(), bytes, attributes, conditions);
-      }
-    } else {
-      try (SandFile file = new Staging(store, exchange.bucket(), exchange.key()).file()) {
-        attributes = attributes.withSums(receive(body, file));
-        made = store.put(exchange.bucket(), exchange.key(), file, attributes, conditions);
-      }
-    }
+    exchange.body().compute(Sum.MD5);
+    StoredObject made = store(exchange, attributes, conditions);
     exchange.set("ETag", '"' + made.etag() + '"');
-    attributes.checksums().setWithType(exchange);
+    made.attributes().checksums().setWithType(exchange);
     expiration.accept(exchange, made);
     return made;
+  }
+
+  /** Takes one commit for a body that fits in memory, and streams any other to an unnamed file. */
+  private StoredObject store(Exchange exchange, Attributes attributes, Conditions conditions)
+      throws IOException {
+    String bucket = exchange.bucket();
+    String key = exchange.key();
+    Body body = exchange.body();
+    long length = body.length().orElse(Long.MAX_VALUE);
+    try (Documents.Room room = buffers.forBody(length).orElse(null)) {
+      if (room != null) {
+        byte[] bytes = body.readAll(WholeFiles.SHARED_BYTES_MAX);
+        return store.put(bucket, key, bytes, attributes.withSums(body.verified()), conditions);
+      }
+    }
+    Staging staging = new Staging(store, bucket, key);
+    try (BufferPool.Lease memory = buffers.forDraft(length).orElse(null);
+        FileDraft draft =
+            memory == null ? null : store.files().draft(memory.buffer()).orElse(null)) {
+      if (draft != null) {
+        staging.requireAccess();
+        return store.put(bucket, key, draft, attributes.withSums(receive(body, draft)), conditions);
+      }
+    }
+    try (SandFile file = staging.file()) {
+      return store.put(bucket, key, file, attributes.withSums(receive(body, file)), conditions);
+    }
+  }
+
+  private static Map<Sum, byte[]> receive(Body body, FileDraft draft) throws IOException {
+    byte[] buffer = new byte[RECEIVED_BYTES];
+    for (int count; (count = body.readFully(buffer)) > 0; ) {
+      draft.write(ByteBuffer.wrap(buffer, 0, count));
+    }
+    return body.verified();
   }
 
   /** Writes a body to a file; its sums, which are right. */

@@ -2,6 +2,7 @@ package io.sandstore.s3.internal.store;
 
 import io.sandstore.client.AttributeChange;
 import io.sandstore.client.DefaultMode;
+import io.sandstore.client.FileDraft;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -231,6 +232,20 @@ public record ObjectStore(
         0777,
         (target, path, condition) ->
             target.publish(path, bytes, FILE_MODE, attributes.xattrs(), condition));
+  }
+
+  /** Stores a draft that is not empty. */
+  public StoredObject put(
+      String bucket, String key, FileDraft draft, Attributes attributes, Conditions conditions)
+      throws IOException {
+    return publish(
+        bucket,
+        key,
+        attributes,
+        conditions,
+        0777,
+        (target, path, condition) ->
+            target.publish(path, draft, FILE_MODE, attributes.xattrs(), condition));
   }
 
   public StoredObject put(

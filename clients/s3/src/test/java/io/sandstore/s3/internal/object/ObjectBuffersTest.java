@@ -2,6 +2,7 @@ package io.sandstore.s3.internal.object;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.client.FileDraft;
 import io.sandstore.client.WholeFiles;
 import io.sandstore.host.BufferPool;
 import io.sandstore.s3.internal.protocol.Documents;
@@ -25,6 +26,20 @@ class ObjectBuffersTest {
     leases.getFirst().buffer().putInt(0, 42);
     leases.getFirst().close();
     assertThat(buffers.forResponse(1 << 30).buffer().getInt(0)).as("the same memory").isEqualTo(42);
+  }
+
+  @Test
+  void draftsShareBoundedMemoryAndNeverWait() {
+    assertThat(buffers.forDraft(FileDraft.BYTES_MAX + 1)).isEmpty();
+    int half = FileDraft.BYTES_MAX / 2;
+    List<BufferPool.Lease> held =
+        Stream.generate(() -> buffers.forDraft(half).orElseThrow())
+            .limit(2L * ObjectBuffers.DRAFT_BUFFERS)
+            .toList();
+
+    assertThat(buffers.forDraft(half)).isEmpty();
+    held.getFirst().close();
+    assertThat(buffers.forDraft(half)).isPresent();
   }
 
   @Test
