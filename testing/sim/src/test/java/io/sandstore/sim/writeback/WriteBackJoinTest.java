@@ -46,7 +46,7 @@ class WriteBackJoinTest extends WriteBackFixture {
           mount.create("log", 0644, "");
           writeRecords("a", 0, 10);
           ByteString applied = ByteString.copyFrom(disk.contentOf(JournalFile.NAME));
-          sync();
+          sleep(1);
           int header = disk.contentOf(JournalFile.NAME).remaining();
           writeRecords("b", 10, 30);
           ByteString rest = ByteString.copyFrom(disk.contentOf(JournalFile.NAME)).substring(header);

@@ -78,6 +78,28 @@ class WriteBackJournalTest extends WriteBackFixture {
         });
   }
 
+  private int journalBytes() {
+    return disk.contentOf(JournalFile.NAME).remaining();
+  }
+
+  @Test
+  void journalIsTruncatedWhenItIsIdleAndNotAtEverySync() throws Exception {
+    run(
+        () -> {
+          mount.create("log", 0644, "");
+          sleep(1);
+          int header = journalBytes();
+          for (int i = 0; i < 3; i++) {
+            mount.write("log", -1, "record");
+            sync();
+            assertThat(pending()).isZero();
+            assertThat(journalBytes()).isGreaterThan(header);
+          }
+          sleep(1);
+          assertThat(journalBytes()).isEqualTo(header);
+        });
+  }
+
   @Test
   void successorShowsThePendingChangesInItsFirstResponse() throws Exception {
     run(
@@ -96,7 +118,7 @@ class WriteBackJournalTest extends WriteBackFixture {
         () -> {
           save();
           ByteString before = ByteString.copyFrom(disk.contentOf(JournalFile.NAME));
-          sync();
+          sleep(1);
           cluster.end("mount");
           disk.open(JournalFile.NAME, false).write(before.asReadOnlyByteBuffer(), 0);
           assertThat(pending()).isEqualTo(5);

@@ -425,6 +425,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     }
   }
 
+  /** Syncs the changes that stay pending, and trims the file once there are none. */
   private void syncWhilePending() {
     try {
       long attempted = 0;
@@ -433,6 +434,9 @@ public final class Journal extends CommitQueue<Journal.Entry> {
         synchronized (this) {
           syncing = !queue.isEmpty() && !stopped;
           if (!syncing) {
+            if (!stopped) {
+              store.trim();
+            }
             return;
           }
           seen = record.appended();

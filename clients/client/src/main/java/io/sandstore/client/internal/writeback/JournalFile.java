@@ -14,8 +14,8 @@ import java.nio.file.NoSuchFileException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The local copy of a {@link Journal}: an append-only file that is cut back to its header whenever
- * nothing is pending. Thread-safe.
+ * The local copy of a {@link Journal}: an append-only file that is cut back to its header only
+ * while nothing is pending. Thread-safe.
  *
  * <p>The file starts with a magic number, a version and a random salt. Each {@link JournalRecord}
  * follows its length, the length's complement and a CRC32C. The salt is part of each checksum, so
@@ -162,6 +162,11 @@ public final class JournalFile {
   synchronized void clear() throws IOException {
     end = headerEnd;
     change(out -> out.truncate(end));
+  }
+
+  /** Returns the size of the records after the header. */
+  synchronized long recordBytes() {
+    return end - headerEnd;
   }
 
   synchronized boolean isFull() {

@@ -24,6 +24,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class JournalStore {
 
+  /**
+   * Fewer committed bytes stay in the file until the journal is idle. A truncation costs more than
+   * a record, and slows down the next fsync of any file on that disk.
+   */
+  private static final int SETTLED_BYTES_MAX = 1 << 20;
+
   private record Rescue(
       String id, List<RescuedFile> files, List<JournalEntry> changes, String reason) {}
 
@@ -126,13 +132,21 @@ public final class JournalStore {
     var _ =
         succeeds(
             file -> {
-              if (all) {
+              if (all
+                  && (undecided || file.hasFailed() || file.recordBytes() >= SETTLED_BYTES_MAX)) {
                 file.clear();
                 unmark(file);
               } else {
                 file.append(JournalRecord.newBuilder().setSettled(through).build());
               }
             });
+  }
+
+  /** Drops the records of committed changes. Nothing may be pending. */
+  void trim() {
+    if (file != null && file.recordBytes() > 0 && !hasPostponed()) {
+      var _ = succeeds(JournalFile::clear);
+    }
   }
 
   boolean isFull() {
