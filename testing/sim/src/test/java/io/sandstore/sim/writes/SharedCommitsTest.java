@@ -11,6 +11,7 @@ import io.sandstore.client.OpenFlag;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.CalmCluster;
@@ -20,13 +21,16 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Which durable operations of a caching client share a block, a commit or a request. */
@@ -41,6 +45,7 @@ class SharedCommitsTest {
   private int commands;
   private int blocks;
   private int reads;
+  private int queries;
 
   private interface Action {
     void run() throws Exception;
@@ -62,6 +67,7 @@ class SharedCommitsTest {
                 if (sent.from().name.equals("mount")) {
                   commands += sent.header().hasMutate() ? 1 : 0;
                   reads += sent.header().hasReadBlock() ? 1 : 0;
+                  queries += sent.header().hasAsk() ? 1 : 0;
                   blocks += sent.header().hasWriteBlock() ? 1 : 0;
                 }
               });
@@ -186,6 +192,49 @@ class SharedCommitsTest {
             written(other, 0, 100).close();
             assertReadsAsOthersDo(file);
             assertThat(reads).isOne();
+          }
+        });
+  }
+
+  private static byte[] read(SandFile file, long offset, int length) throws IOException {
+    ByteBuffer into = ByteBuffer.allocate(length);
+    return Arrays.copyOf(into.array(), Math.max(0, file.read(into, offset)));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"overwrite, false", "overwrite, true", "truncate, false", "regrow, true"})
+  void lastWriteToAFragmentedFileIsReadWithoutARequestUntilTheFileChanges(
+      String change, boolean writesBack) throws Exception {
+    run(
+        () -> {
+          if (writesBack) {
+            var _ = WriteBack.enable(client, WriteBack.Storage.of(Optional.empty()), _ -> {});
+          }
+          try (SandFile file = cached(OpenFlag.O_RDWR)) {
+            assertThat(file.flock(false, Duration.ZERO)).isTrue();
+            for (int i = 1; i <= 10; i++) {
+              file.write(ByteBuffer.wrap(content(i, 100)), 1000L * i);
+              file.write(ByteBuffer.wrap(content(-i, 100)), 0);
+              file.flush();
+            }
+            queries = 0;
+            assertThat(read(file, 0, 16)).isEqualTo(content(-10, 16));
+            assertThat(read(file, 10_020, 80))
+                .isEqualTo(Arrays.copyOfRange(content(10, 100), 20, 100));
+            assertThat(queries + reads).isZero();
+            assertThat(read(file, 0, 101)).isEqualTo(Arrays.copyOf(content(-10, 100), 101));
+
+            if (change.equals("overwrite")) {
+              written(other, 0, 100).close();
+            } else {
+              other.inode(file.inode()).setattr(AttributeChange.NONE, 8);
+            }
+            if (change.equals("regrow")) {
+              other.inode(file.inode()).setattr(AttributeChange.NONE, 10_100);
+            }
+            byte[] now = other.readAll("/d/0");
+            assertThat(file.stat().size()).isEqualTo(now.length);
+            assertThat(read(file, 0, 16)).isEqualTo(Arrays.copyOf(now, Math.min(16, now.length)));
           }
         });
   }

@@ -1,5 +1,6 @@
 package io.sandstore.client.internal.io;
 
+import com.google.protobuf.ByteString;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.Clock;
@@ -123,6 +124,10 @@ public final class HandleReader {
       contents = null;
       cached.close();
     }
+    int length = into.remaining();
+    if (readLastWrite(into, offset)) {
+      return length;
+    }
     try {
       return readExtents(into, offset);
     } finally {
@@ -130,6 +135,18 @@ public final class HandleReader {
         readAhead.clear();
       }
     }
+  }
+
+  /** Fills the buffer without a layout, as when a database reads the header that it has written. */
+  private boolean readLastWrite(ByteBuffer into, long offset) {
+    ReadPieces cache = smallReadCache;
+    Optional<LastWrite> last = cache == null ? Optional.empty() : layouts.lastWrite(cache);
+    Optional<ByteString> data = last.flatMap(write -> write.find(offset, into.remaining()));
+    if (data.isPresent()) {
+      lastSize = last.orElseThrow().file().getSize();
+      data.get().copyTo(into);
+    }
+    return data.isPresent();
   }
 
   private int readExtents(ByteBuffer into, long offset) throws IOException {

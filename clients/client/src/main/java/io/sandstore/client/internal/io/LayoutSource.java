@@ -254,6 +254,16 @@ public final class LayoutSource {
         .orElse(false);
   }
 
+  /** Returns the file's last write if a lease shows that it is the last. Sends no request. */
+  Optional<LastWrite> lastWrite(ReadPieces written) {
+    return written
+        .lastWrite(inode)
+        .filter(
+            write ->
+                pinned == null
+                    && cacheEntry().filter(now -> write.isCurrent(now.attributes())).isPresent());
+  }
+
   Optional<Credentials> caller() {
     return metadata.credentials();
   }

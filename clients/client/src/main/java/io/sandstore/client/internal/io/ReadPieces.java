@@ -8,6 +8,7 @@ import io.sandstore.wire.Extent;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashSet;
+import java.util.Optional;
 
 /**
  * Pieces of blocks that readers of a few bytes at a time came back to, of all files of a client.
@@ -36,8 +37,20 @@ public final class ReadPieces {
 
   private static final long BYTES_MAX = 64 << 20;
 
+  /** Enough for the last transactions of a few hundred databases. */
+  private static final int LAST_WRITES_BYTES_MAX = 2 << 20;
+
+  /** An estimate of the heap that a range of a write takes. */
+  private static final int RANGE_BYTES = 64;
+
   private final ClusterClient cluster;
   private final LruMap<Piece, byte[]> pieces;
+
+  /** By inode, the writes whose blocks are not known. */
+  private final LruMap<Long, LastWrite> lastWrites =
+      new LruMap<>(
+          LAST_WRITES_BYTES_MAX,
+          write -> PIECE_BYTES_MIN + write.data().size() + RANGE_BYTES * write.ranges().size());
 
   /** What was read from once and is not kept. */
   private final LinkedHashSet<Piece> touched = new LinkedHashSet<>();
@@ -94,6 +107,15 @@ public final class ReadPieces {
           content.substring(at - first, to - first).toByteArray());
       at = to;
     }
+  }
+
+  void putLastWrite(LastWrite write) {
+    lastWrites.put(write.file().getInode(), write);
+  }
+
+  /** Returns a recent write to a file, which may have changed since. */
+  Optional<LastWrite> lastWrite(long inode) {
+    return lastWrites.get(inode);
   }
 
   /** Returns true if the start of an extent is cached. Does not count as a use. */

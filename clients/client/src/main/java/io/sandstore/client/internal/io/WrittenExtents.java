@@ -3,7 +3,6 @@ package io.sandstore.client.internal.io;
 import io.sandstore.client.internal.metadata.MetadataClient;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Answer;
-import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Extent;
 import io.sandstore.wire.FileRange;
 import io.sandstore.wire.Outcome;
@@ -14,36 +13,27 @@ import java.util.Optional;
 /**
  * Puts the inline data of committed writes into the small-read cache, because programs read what
  * they have just written. It uses the layout that arrives with the outcome of a small file's write,
- * and sends no request.
+ * and sends no request. Of a file with a longer layout, it caches only the last write.
  */
 record WrittenExtents(MetadataClient metadata, ReadPieces cache) {
 
   void committed(Write write, Outcome outcome) throws PosixException {
+    if (!metadata.acceptsCompounds()) { // Such a cluster does not count overwrites.
+      return;
+    }
+    var last =
+        new LastWrite(outcome.getAttributes(), ranges(write, outcome), write.getInlineData());
     Optional<Answer> layout =
         metadata
             .cached(MetadataClient.wholeLayoutQuery(write.getInode()).build())
-            .filter(found -> hasSameBytes(found.getAttributes(), outcome.getAttributes()));
-    if (layout.isEmpty() || !metadata.combinesCommands()) {
+            .filter(found -> last.isCurrent(found.getAttributes()));
+    if (layout.isEmpty()) {
+      cache.putLastWrite(last);
       return;
     }
-    int position = 0;
-    for (FileRange range : ranges(write, outcome)) {
-      for (Extent extent : layout.get().getExtentsList()) {
-        long within = extent.getOffset() - range.getOffset();
-        if (within >= 0 && within + extent.getLength() <= range.getLength()) {
-          int from = position + (int) within;
-          cache.put(extent, write.getInlineData().substring(from, from + extent.getLength()));
-        }
-      }
-      position += range.getLength();
+    for (Extent extent : layout.get().getExtentsList()) {
+      last.find(extent.getOffset(), extent.getLength()).ifPresent(data -> cache.put(extent, data));
     }
-  }
-
-  /** Every change of the bytes changes the size or the overwrite count. */
-  private static boolean hasSameBytes(Attributes now, Attributes written) {
-    return now.getSize() == written.getSize()
-        && now.getOverwrites() == written.getOverwrites()
-        && now.getRevivals() == written.getRevivals();
   }
 
   private static List<FileRange> ranges(Write write, Outcome outcome) {

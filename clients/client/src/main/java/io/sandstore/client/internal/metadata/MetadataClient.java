@@ -354,9 +354,14 @@ public final class MetadataClient implements Requester, ListingPrefetcher.Source
 
   // --- Commands ---
 
+  /** See {@link CacheSession#acceptsCompounds}. */
+  public boolean acceptsCompounds() {
+    return cache.acceptsCompounds();
+  }
+
   /** Returns true if durable commands may be combined. With write-back, the journal does that. */
   public boolean combinesCommands() {
-    return cache.acceptsCompounds() && !writesBack();
+    return acceptsCompounds() && !writesBack();
   }
 
   /** Returns the fences of the calling thread. */
