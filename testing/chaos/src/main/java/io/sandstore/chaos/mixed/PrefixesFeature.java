@@ -35,10 +35,15 @@ final class PrefixesFeature implements Feature {
     ann.put(TOP + "/log", contents);
     bob.put(TOP + "/log/0", contents);
     ann.put(TOP + "/day/", ByteString.EMPTY);
+    // Large enough for blocks of its own, which one commit publishes.
+    ByteString large = world.bytes((1 << 20) + world.random.nextInt(4 << 20));
+    bob.put(TOP + "/log/1/large", large);
     bob.put(TOP + "/day/part", contents);
     admin.mkdirShared(TOP + "/files");
     admin.put(TOP + "/files/part", contents);
     ann.unlink(TOP + "/log/0");
+    world.journal.check(ann.read(TOP + "/log/1/large").equals(large), "a large object differs");
+    ann.unlink(TOP + "/log/1/large");
 
     for (Client mount : world.clients.mounts()) {
       world.journal.check(
