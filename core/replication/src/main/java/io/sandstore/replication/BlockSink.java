@@ -22,7 +22,7 @@ public interface BlockSink {
   }
 
   /**
-   * Writes what was staged to disk. What there is no room for stays staged: the log has it, and no
+   * Writes what was staged to disk, now or later. The log has whatever stays staged, and no
    * snapshot takes its place before {@link #force} returned.
    */
   void writeStaged() throws IOException;

@@ -210,7 +210,7 @@ public interface BlockStore extends BlockSink {
 
   void delete(long id) throws IOException;
 
-  /** Wins back what removed blocks took, a part at a time; called about every second. */
+  /** Does a part of the store's background work; called at least every second. */
   default void tidy() throws IOException {}
 
   /**

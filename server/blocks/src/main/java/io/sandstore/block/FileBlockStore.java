@@ -1,6 +1,7 @@
 package io.sandstore.block;
 
 import io.sandstore.component.BlockCodec;
+import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskFile;
 import io.sandstore.host.Host;
@@ -8,12 +9,14 @@ import io.sandstore.host.NoRoomException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
@@ -30,11 +33,20 @@ public final class FileBlockStore extends DiskBlockStore {
   private static final String DIRECTORY = "blocks";
   private static final HexFormat HEX = HexFormat.of();
 
+  // Of the small blocks from the log that may wait in memory.
+  private static final int DEFERRED_BYTES_MAX = 4 << 20;
+  private static final int DEFERRED_BLOCKS_MAX = 2048;
+
+  /** The collector calls {@link #tidy} after every release, which may be after every command. */
+  private static final Duration TIDY_PAUSE = Duration.ofMillis(500);
+
   private final AtomicLong count = new AtomicLong();
   private final ReentrantLock deleting = new ReentrantLock();
 
   /** Ids of the blocks that were here at the start, in order, until somebody takes them. */
   private final AtomicReference<long[]> found;
+
+  private Deadline nextTidy;
 
   /**
    * Looks what is there.
@@ -49,6 +61,7 @@ public final class FileBlockStore extends DiskBlockStore {
   public FileBlockStore(Host host, Disk disk, long reserveBytes, Optional<BlockCodec> codec)
       throws IOException {
     super(host, disk, reserveBytes, codec);
+    this.nextTidy = host.clock().deadline(Duration.ZERO);
     LongStream.Builder all = LongStream.builder();
     for (int shard = 0; shard < 256; shard++) {
       kept(shard).forEach(all::add);
@@ -151,15 +164,31 @@ public final class FileBlockStore extends DiskBlockStore {
 
   // --- Small blocks from the log ---
 
+  /** Leaves them to {@link #tidy} if it keeps up, because the next command waits for the caller. */
   @Override
   public void writeStaged() throws IOException {
-    staged.write(
-        1,
-        blocks -> {
-          for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
-            writeSmall(block.getKey(), block.getValue());
-          }
-        });
+    if (staged.waitsForRoom() || !reserve.leaves(DEFERRED_BYTES_MAX, DEFERRED_BLOCKS_MAX)) {
+      staged.write(1, this::writeSmall);
+    } else {
+      staged.writeWhile(
+          () -> staged.bytes() > DEFERRED_BYTES_MAX || staged.count() > DEFERRED_BLOCKS_MAX,
+          this::writeSmall);
+    }
+  }
+
+  @Override
+  public void tidy() throws IOException {
+    if (nextTidy.passed()) {
+      nextTidy = host.clock().deadline(TIDY_PAUSE);
+      AtomicInteger left = new AtomicInteger(staged.count()); // More may arrive all the time.
+      staged.writeWhile(() -> left.getAndDecrement() > 0, this::writeSmall);
+    }
+  }
+
+  private void writeSmall(Map<Long, byte[]> blocks) throws IOException {
+    for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
+      writeSmall(block.getKey(), block.getValue());
+    }
   }
 
   /**
@@ -174,7 +203,7 @@ public final class FileBlockStore extends DiskBlockStore {
 
   @Override
   public void force() throws IOException {
-    writeStaged();
+    staged.write(1, this::writeSmall);
     staged.requireNone(this::has);
     disk.forceAll();
   }

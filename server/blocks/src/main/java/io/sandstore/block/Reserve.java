@@ -54,17 +54,28 @@ final class Reserve {
     return disk.withheldBytes() > 0 && disk.freeBytes() == 0;
   }
 
+  /** Returns true if a moment ago, this much was free beyond it. */
+  boolean leaves(long moreBytes, long moreFiles) throws IOException {
+    Free known = sample();
+    return known.bytes - moreBytes >= bytes && known.files - moreFiles > BlockStore.RESERVE_FILES;
+  }
+
   /** As {@link BlockStore#lacks}: half of it is for commands that were taken already. */
   String lacks(long moreBytes) throws IOException {
+    Free known = sample();
+    if (known.bytes - moreBytes < bytes / 2) {
+      return "no space left";
+    }
+    return known.files < BlockStore.RESERVE_FILES / 2 ? "no inodes left" : "";
+  }
+
+  private Free sample() throws IOException {
     long now = clock.nanos();
     Free known = free;
     if (known.atNanos == 0 || now - known.atNanos > SAMPLE_NANOS) {
       known = new Free(now, disk.freeBytes(), disk.freeFiles());
       free = known;
     }
-    if (known.bytes - moreBytes < bytes / 2) {
-      return "no space left";
-    }
-    return known.files < BlockStore.RESERVE_FILES / 2 ? "no inodes left" : "";
+    return known;
   }
 }

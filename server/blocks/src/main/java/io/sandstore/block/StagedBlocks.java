@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,8 +48,8 @@ final class StagedBlocks {
 
   private final AtomicLong bytes = new AtomicLong();
 
-  /** Whoever applies and whoever repairs write, one at a time. */
-  private final ReentrantLock writing = new ReentrantLock();
+  /** Fair, so that whoever applies the log does not wait for a series of background writes. */
+  private final ReentrantLock writing = new ReentrantLock(true);
 
   /** Why blocks wait for room; empty if none do. */
   private volatile String waiting = "";
@@ -147,6 +149,33 @@ final class StagedBlocks {
             owed.size());
       }
       waiting = why;
+    } finally {
+      writing.unlock();
+    }
+  }
+
+  /** Has them written one at a time, so that another writer waits for only one. */
+  void writeWhile(BooleanSupplier wanted, Writing to) throws IOException {
+    for (boolean more = true; more && wanted.getAsBoolean(); ) {
+      more = writeOne(to);
+    }
+  }
+
+  /** Returns false if there is no block, or no room. */
+  private boolean writeOne(Writing to) throws IOException {
+    writing.lock();
+    try {
+      Iterator<Map.Entry<Long, byte[]>> blocks = staged.entrySet().iterator();
+      if (waitsForRoom() || !blocks.hasNext()) {
+        return false;
+      }
+      Map<Long, byte[]> one = Map.ofEntries(blocks.next());
+      to.write(one);
+      one.forEach(this::unstage);
+      return true;
+    } catch (NoRoomException e) {
+      write(1, to); // Records that they wait.
+      return false;
     } finally {
       writing.unlock();
     }

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Blocks on a real disk. */
@@ -261,11 +262,35 @@ class BlockStoreTest {
     store.stage(7, data);
     assertThat(read(7, 10, 20)).isEqualTo(Arrays.copyOfRange(data, 10, 30));
     store.writeStaged();
+    assertThat(file(7)).doesNotExist();
+    store.tidy();
+    assertThat(store.isStaged(7)).isFalse();
     assertThat(read(7, 10, 20)).isEqualTo(Arrays.copyOfRange(data, 10, 30));
     store.force();
     store.delete(7);
     assertThat(store.has(7)).isFalse();
     assertThat(store.count()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"32768, 128", "10, 2048"})
+  void onlyALimitedNumberOfSmallBlocksWaitsForTheBackground(int size, int limit)
+      throws IOException {
+    for (int id = 1; id <= limit + 10; id++) {
+      store.stage(id, content(id, size));
+      store.writeStaged();
+    }
+    assertThat(store.count()).isEqualTo(10);
+    store.force();
+    assertThat(store.count()).isEqualTo(limit + 10);
+  }
+
+  @Test
+  void smallBlockDoesNotWaitOnANearlyFullDisk() throws IOException {
+    store = new FileBlockStore(host, new FileDisk(directory), Long.MAX_VALUE);
+    store.stage(7, content(3, 1000));
+    store.writeStaged();
+    assertThat(file(7)).exists();
   }
 
   @Test

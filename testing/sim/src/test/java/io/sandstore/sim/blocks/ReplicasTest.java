@@ -197,12 +197,18 @@ class ReplicasTest {
 
           List<Finding> findings = fsck();
           assertThat(findings)
-              .isNotEmpty()
               .hasSizeLessThanOrEqualTo((int) held)
-              .allMatch(found -> found.code().equals(CheckReport.LOST_DATA));
+              .anyMatch(found -> found.code().equals(CheckReport.LOST_DATA));
           for (Finding found : findings) {
-            assertThatThrownBy(() -> cluster.client.readAll(found.path()))
-                .hasMessageContaining("replica");
+            if (found.code().equals(CheckReport.LOST_DATA)) {
+              assertThatThrownBy(() -> cluster.client.readAll(found.path()))
+                  .hasMessageContaining("replica");
+            } else { // The log gives a small block to the new member, which is not its holder.
+              assertThat(found.code()).isEqualTo("at-risk");
+              assertThat(cluster.client.readAll(found.path()))
+                  .hasSize(100)
+                  .isEqualTo(content(Integer.parseInt(found.path().substring(1))));
+            }
             cluster.client.unlink(found.path());
           }
           for (int i = 0; i < FILES; i++) {

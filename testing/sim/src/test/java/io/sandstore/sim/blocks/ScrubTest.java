@@ -118,6 +118,8 @@ class ScrubTest {
   void aStepChecksManySmallBlocks() {
     writeSmallBlocks(300);
     cluster.awaitWhole();
+    cluster.world.run(
+        STEP.multipliedBy(10).toNanos(), () -> inspect().blocks().health().blocks() == 300);
     inspect().namespace().blocksAfter(0, 300).forEach(this::corrupt);
     cluster.world.run(STEP.multipliedBy(140).toNanos(), () -> corruptFound() == 300);
     assertThat(corruptFound()).isEqualTo(300);
