@@ -123,8 +123,10 @@ def test_private_object_is_replaced_within_the_quota(cluster, client, agent_keys
     agent.put("agents", f"{home}/a", b"")
     cluster.run("chmod", "600", f"/agents/{home}/a")
     agent.put("agents", f"{home}/a", bytes(2 * MIB))
+    agent.put("agents", f"{home}/a", b"x" * (2 * MIB))
     with pytest.raises(QuotaExceeded):
-        agent.put("agents", f"{home}/a", bytes(2 * MIB))
+        agent.put("agents", f"{home}/a", bytes(4 * MIB))
+    assert agent.get("agents", f"{home}/a") == b"x" * (2 * MIB)
     assert usage(client, f"agents/{home}") == (2 * MIB, 2)
 
 
