@@ -7,6 +7,7 @@ import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.MemberStatus;
 import io.sandstore.wire.NodeStatus;
+import io.sandstore.wire.StatusRequest;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
@@ -58,7 +59,15 @@ public final class ClusterMembers {
    * before 0.4.0 report none, and do not request those of the others. Operators may call this too.
    */
   public ClusterStatus settings() throws IOException {
-    return admin.status(true);
+    return admin.status(StatusRequest.newBuilder().setSettings(true));
+  }
+
+  /**
+   * Returns the status of each node with its metrics in the Prometheus text format. Nodes up to
+   * release 0.5.0 report none. Operators may call this too.
+   */
+  public ClusterStatus metrics() throws IOException {
+    return admin.status(StatusRequest.newBuilder().setMetrics(true));
   }
 
   /** Starts to move the blocks and votes of these members to the others. They remain members. */

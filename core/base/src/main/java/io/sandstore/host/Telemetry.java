@@ -1,6 +1,9 @@
 package io.sandstore.host;
 
+import io.sandstore.wire.Header;
+import io.sandstore.wire.StageTotals;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.IntSupplier;
 
 /**
@@ -25,6 +28,19 @@ public interface Telemetry {
    * @param outcome {@code ok} or the name of the refusal
    */
   default void request(String operation, boolean client, String outcome, long nanos) {}
+
+  /**
+   * A client's request was answered, and spent its time in this node as the timer shows.
+   *
+   * @param fromClient false if another node forwarded it, and so has counted it
+   */
+  default void staged(String operation, boolean fromClient, RequestTimer timer) {}
+
+  /** This process received the response to a request, so long after it started to send it. */
+  default void called(Header.BodyCase request, long nanos) {}
+
+  /** The calling thread waited for another process, other than through the {@link Clock}. */
+  default void blocked(long nanos) {}
 
   /** Bytes went over a link. */
   default void network(long sent, long received) {}
@@ -73,6 +89,16 @@ public interface Telemetry {
 
   default NetworkBytes networkBytes() {
     return new NetworkBytes(0, 0);
+  }
+
+  /** Returns the sums of all {@link #staged} requests, if they are recorded. */
+  default Optional<StageTotals> stages() {
+    return Optional.empty();
+  }
+
+  /** Returns all metrics in the Prometheus text format; empty if none are recorded. */
+  default String exposition() {
+    return "";
   }
 
   default Rates rates() {

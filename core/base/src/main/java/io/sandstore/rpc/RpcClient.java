@@ -461,8 +461,12 @@ public final class RpcClient implements Closeable {
     private final long id;
     private final Deadline deadline;
     private final CompletableFuture<Frame> answer = new CompletableFuture<>();
+    private final Header.BodyCase kind;
+    private final long sentAt = host.clock().nanos();
+    private volatile long arrivedAt;
 
-    private Call(Connection connection, long id, Deadline deadline) {
+    private Call(Connection connection, long id, Header.BodyCase kind, Deadline deadline) {
+      this.kind = kind;
       this.connection = connection;
       this.id = id;
       this.deadline = deadline;
@@ -471,8 +475,11 @@ public final class RpcClient implements Closeable {
     /** Waits for the answer, once, until the request's deadline. Fails as {@link #call} does. */
     public Frame await() throws IOException, InterruptedException {
       try {
+        boolean early = answer.isDone();
         Frame frame = host.clock().await(answer, deadline.left());
-        health.answered(host.clock().nanos());
+        long now = host.clock().nanos();
+        health.answered(now);
+        host.telemetry().called(kind, (early ? arrivedAt : now) - sentAt);
         return checked(new Frame(frame.header(), frame.payload(), frame.release()));
       } catch (ExecutionException e) {
         throw new LostException("connection to " + address + " lost: " + reason(e), e);
@@ -498,6 +505,11 @@ public final class RpcClient implements Closeable {
     public void giveUp() {
       connection.pending.remove(id);
       discard();
+    }
+
+    private boolean complete(Frame frame, long now) {
+      arrivedAt = now;
+      return answer.complete(frame);
     }
 
     private Frame checked(Frame frame) throws IOException {
@@ -527,7 +539,7 @@ public final class RpcClient implements Closeable {
     HelloReply greeting = HelloReply.getDefaultInstance();
     private final Lane lane;
     private final CompletableFuture<Connection> ready;
-    final ConcurrentHashMap<Long, CompletableFuture<Frame>> pending = new ConcurrentHashMap<>();
+    final ConcurrentHashMap<Long, Call> pending = new ConcurrentHashMap<>();
     private final AtomicLong nextId = new AtomicLong();
     private volatile @Nullable IOException broken;
     private volatile long heardAt = host.clock().nanos();
@@ -540,8 +552,8 @@ public final class RpcClient implements Closeable {
 
     Call begin(Header.Builder request, ByteBuffer payload, Deadline deadline)
         throws LostException, InterruptedException {
-      Call call = new Call(this, nextId.incrementAndGet(), deadline);
-      pending.put(call.id, call.answer);
+      Call call = new Call(this, nextId.incrementAndGet(), request.getBodyCase(), deadline);
+      pending.put(call.id, call);
       try {
         IOException gone = broken;
         if (gone != null) {
@@ -551,6 +563,7 @@ public final class RpcClient implements Closeable {
         request.setId(call.id).setDeadlineMs((int) Math.min(Integer.MAX_VALUE, leftMs));
         Header sealed = Payloads.seal(request, payload, host.telemetry()).build();
         watchdog.send(link, Frame.of(sealed, payload), deadline);
+        host.telemetry().blocked(host.clock().nanos() - call.sentAt);
         return call;
       } catch (IOException e) {
         call.giveUp();
@@ -578,8 +591,8 @@ public final class RpcClient implements Closeable {
         while ((frame = link.receive()) != null) {
           heardAt = host.clock().nanos();
           crowded = frame.header().getCrowded();
-          CompletableFuture<Frame> waiting = pending.get(frame.header().getId());
-          if (waiting == null || !waiting.complete(frame)) {
+          Call waiting = pending.get(frame.header().getId());
+          if (waiting == null || !waiting.complete(frame, heardAt)) {
             frame.close();
           }
         }
@@ -658,8 +671,8 @@ public final class RpcClient implements Closeable {
     private void end(IOException cause) {
       broken = cause;
       lane.fail(ready, cause);
-      for (CompletableFuture<Frame> waiting : pending.values()) {
-        waiting.completeExceptionally(cause);
+      for (Call waiting : pending.values()) {
+        waiting.answer.completeExceptionally(cause);
       }
     }
   }

@@ -8,6 +8,7 @@ import io.sandstore.host.Link;
 import io.sandstore.host.LogLimit;
 import io.sandstore.host.Logs;
 import io.sandstore.host.Network;
+import io.sandstore.host.RequestTimer;
 import io.sandstore.host.Subject;
 import io.sandstore.rpc.Admission.Kind;
 import io.sandstore.wire.Errno;
@@ -469,6 +470,7 @@ public final class RpcServer implements Closeable {
         frame.close();
         continue;
       }
+      RequestTimer timer = new RequestTimer(host.clock().nanos());
       Runnable done = share.awaitRequest(frame.header());
       answering.incrementAndGet();
       if (draining) {
@@ -490,7 +492,7 @@ public final class RpcServer implements Closeable {
               "request",
               () -> {
                 try {
-                  answer(guest, request, requests);
+                  timer.run(() -> answer(guest, request, requests), host.telemetry());
                 } finally {
                   guest.answering.decrementAndGet();
                   answering.decrementAndGet();

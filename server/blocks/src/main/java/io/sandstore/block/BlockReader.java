@@ -7,6 +7,8 @@ import io.sandstore.host.Crc32c;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.host.RequestTimer;
+import io.sandstore.host.Stage;
 import io.sandstore.host.Telemetry;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
@@ -85,6 +87,15 @@ public final class BlockReader {
    */
   public Reply read(ReadBlock request, Deadline deadline) throws IOException, InterruptedException {
     long begin = clock.nanos();
+    try {
+      return read(request, deadline, begin);
+    } finally {
+      RequestTimer.current().charge(Stage.READ, clock.nanos() - begin);
+    }
+  }
+
+  private Reply read(ReadBlock request, Deadline deadline, long begin)
+      throws IOException, InterruptedException {
     try {
       if (inDoubt.test(request.getBlock())) {
         throw new PosixException(

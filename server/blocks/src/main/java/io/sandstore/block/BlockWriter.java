@@ -4,7 +4,10 @@ import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
+import io.sandstore.host.Frame;
 import io.sandstore.host.Host;
+import io.sandstore.host.RequestTimer;
+import io.sandstore.host.Stage;
 import io.sandstore.replication.Catalog;
 import io.sandstore.replication.Cluster;
 import io.sandstore.rpc.LostException;
@@ -31,6 +34,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -99,8 +103,21 @@ public final class BlockWriter {
     boolean full;
   }
 
-  /** A block on its way to its holders. */
-  private record Block(long id, ByteBuffer data, ChunkSums sums, boolean compacted) {}
+  /**
+   * A block on its way to its holders.
+   *
+   * @param storeNanos the longest time that a holder took to store it
+   */
+  private record Block(
+      long id, ByteBuffer data, ChunkSums sums, boolean compacted, AtomicLong storeNanos) {
+    Block(long id, ByteBuffer data, ChunkSums sums, boolean compacted) {
+      this(id, data, sums, compacted, new AtomicLong());
+    }
+
+    void storedIn(long nanos) {
+      storeNanos.accumulateAndGet(nanos, Math::max);
+    }
+  }
 
   /**
    * Stores a new block on a majority of its holders at least.
@@ -143,7 +160,12 @@ public final class BlockWriter {
     Block block = new Block(id, data, sums, compacted);
     long stored =
         local.usesTopology() ? writeToAny(block, deadline) : writeToFixed(block, deadline);
-    host.telemetry().blockWritten(named - begin, clock.nanos() - named);
+    long copying = clock.nanos() - named;
+    host.telemetry().blockWritten(named - begin, copying);
+    long storing = Math.min(copying, block.storeNanos.get());
+    RequestTimer timer = RequestTimer.current();
+    timer.charge(store.isInMemory(id) ? Stage.APPLY : Stage.FSYNC, storing);
+    timer.charge(Stage.REPLICATION, copying - storing);
     return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored);
   }
 
@@ -306,6 +328,7 @@ public final class BlockWriter {
       throws IOException, InterruptedException {
     List<String> order = CopyChain.order(cluster.self(), asked);
     StoredBlock stored = down.store(block.id, block.data, block.sums, order);
+    block.storedIn(stored.getStoreNanos());
     List<Member> having =
         asked.stream().filter(member -> stored.getOnList().contains(member.getName())).toList();
     if (having.size() < asked.size()) {
@@ -370,8 +393,8 @@ public final class BlockWriter {
         int lane = peer.bulkLane();
         RpcClient.Call sent = peer.begin(lane, request, block.data.duplicate(), limit);
         copy.sent.set(true);
-        try {
-          sent.await().close();
+        try (Frame answer = sent.await()) {
+          block.storedIn(StoredBlock.parseFrom(answer.header().getBlockCall()).getStoreNanos());
         } catch (LostException e) {
           if (limit.passed()) {
             peer.drop(lane); // Its other end may be gone.
@@ -381,7 +404,9 @@ public final class BlockWriter {
       } else if (block.compacted) {
         store.putCompacted(block.id, block.data.duplicate(), block.sums);
       } else {
+        long begin = clock.nanos();
         store.put(block.id, block.data.duplicate(), block.sums);
+        block.storedIn(clock.nanos() - begin);
       }
       copy.stored.complete(true);
     } catch (IOException | RuntimeException e) {

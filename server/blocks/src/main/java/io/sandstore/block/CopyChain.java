@@ -98,17 +98,25 @@ final class CopyChain {
   StoredBlock keep(long id, ByteBuffer data, ChunkSums sums, List<String> then)
       throws IOException, InterruptedException {
     if (then.isEmpty()) {
-      store.put(id, data.duplicate(), sums);
-      return StoredBlock.getDefaultInstance();
+      return StoredBlock.newBuilder().setStoreNanos(put(id, data, sums)).build();
     }
     CompletableFuture<StoredBlock> rest =
         Waits.start(host, "copy to " + then.getFirst(), () -> store(id, data, sums, then));
+    long nanos;
     try {
-      store.put(id, data.duplicate(), sums);
+      nanos = put(id, data, sums);
     } finally {
       end(rest, then);
     }
-    return rest.join();
+    StoredBlock others = rest.join();
+    return others.toBuilder().setStoreNanos(Math.max(nanos, others.getStoreNanos())).build();
+  }
+
+  /** Returns the nanoseconds that it took. */
+  private long put(long id, ByteBuffer data, ChunkSums sums) throws IOException {
+    long begin = clock.nanos();
+    store.put(id, data.duplicate(), sums);
+    return clock.nanos() - begin;
   }
 
   /** The caller takes the data's memory back: nothing may still be reading it. */

@@ -6,6 +6,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
+import io.sandstore.host.RequestTimer;
 import io.sandstore.host.internal.Suspends;
 import io.sandstore.replication.CommandLog;
 import io.sandstore.replication.Configurations;
@@ -435,7 +436,9 @@ public final class ChainLog implements CommandLog {
   public Outcome propose(Command command, Deadline deadline)
       throws IOException, InterruptedException {
     CompletableFuture<Outcome> outcome = new CompletableFuture<>();
-    enqueue(new Proposed(new Proposals.Proposal(command, outcome, clock.nanos())));
+    enqueue(
+        new Proposed(
+            new Proposals.Proposal(command, outcome, clock.nanos(), RequestTimer.current())));
     return await(outcome, deadline);
   }
 

@@ -1,6 +1,8 @@
 package io.sandstore.chain;
 
 import io.sandstore.host.Host;
+import io.sandstore.host.RequestTimer;
+import io.sandstore.host.Stage;
 import io.sandstore.replication.Elapsed;
 import io.sandstore.replication.Format;
 import io.sandstore.replication.StateMachine;
@@ -25,7 +27,8 @@ final class Proposals {
   /** Of entries that not all members have: more of them are refused. */
   private static final long PENDING_BYTES_MAX = 64L << 20;
 
-  record Proposal(Command command, CompletableFuture<Outcome> outcome, long askedNanos) {}
+  record Proposal(
+      Command command, CompletableFuture<Outcome> outcome, long askedNanos, RequestTimer timer) {}
 
   private record Pending(List<Proposal> proposals, long proposedNanos) {}
 
@@ -123,7 +126,10 @@ final class Proposals {
     Pending proposed = pending.remove(entry.index());
     if (proposed != null) {
       for (int i = 0; i < outcomes.size(); i++) {
-        proposed.proposals.get(i).outcome.complete(outcomes.get(i));
+        Proposal proposal = proposed.proposals.get(i);
+        proposal.timer.charge(Stage.REPLICATION, began - proposed.proposedNanos);
+        proposal.timer.charge(Stage.APPLY, appliedNanos - began);
+        proposal.outcome.complete(outcomes.get(i));
       }
       host.telemetry()
           .committed(

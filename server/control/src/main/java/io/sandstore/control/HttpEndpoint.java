@@ -17,7 +17,6 @@ import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.web.WebAssets;
 import io.sandstore.wire.Errno;
-import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -91,16 +90,16 @@ final class HttpEndpoint implements Closeable {
     NodeMetrics.register(node, registry);
     HttpLogin login = new HttpLogin(node, config.operations().certificates().isEmpty(), metrics);
     Dashboard dashboard = new Dashboard(node, config, settings, login);
-    PrometheusTextFormatWriter writer = PrometheusTextFormatWriter.create();
     serve("/livez", exchange -> text(exchange, 200, "ok\n"));
     serve("/readyz", exchange -> ready(exchange, node));
     serve(
         "/metrics",
-        exchange -> {
-          ByteArrayOutputStream out = new ByteArrayOutputStream();
-          writer.write(out, registry.scrape());
-          answer(exchange, 200, writer.getContentType(), out.toByteArray());
-        });
+        exchange ->
+            answer(
+                exchange,
+                200,
+                PrometheusTextFormatWriter.CONTENT_TYPE,
+                metrics.exposition().getBytes(StandardCharsets.UTF_8)));
     serve("/ui", dashboard::page);
     serve("/ui/events", dashboard::events);
     serve(WebAssets.PREFIX, _ -> true, dashboard::asset);

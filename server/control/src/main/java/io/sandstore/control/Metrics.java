@@ -9,12 +9,20 @@ import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
 import io.prometheus.metrics.core.metrics.Counter;
 import io.prometheus.metrics.core.metrics.GaugeWithCallback;
 import io.prometheus.metrics.core.metrics.Histogram;
+import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
+import io.sandstore.host.RequestTimer;
 import io.sandstore.host.Telemetry;
+import io.sandstore.wire.StageTotals;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
@@ -47,6 +55,7 @@ public final class Metrics implements Telemetry {
           "origin",
           "outcome");
   private final Map<Kind, DistributionDataPoint> kinds = new ConcurrentHashMap<>();
+  private final StageMetrics stages = new StageMetrics(registry);
   private final Histogram forces =
       histogram("log_append_duration_seconds", "Latency of log appends, including fsync");
   private final Histogram commits =
@@ -181,6 +190,27 @@ public final class Metrics implements Telemetry {
 
   private DistributionDataPoint requestsOf(Kind kind) {
     return requests.labelValues(kind.operation, kind.client ? "client" : "node", kind.outcome);
+  }
+
+  @Override
+  public void staged(String operation, boolean fromClient, RequestTimer timer) {
+    stages.add(operation, fromClient, timer);
+  }
+
+  @Override
+  public Optional<StageTotals> stages() {
+    return Optional.of(stages.totals());
+  }
+
+  @Override
+  public String exposition() {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try {
+      PrometheusTextFormatWriter.create().write(out, registry.scrape());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return out.toString(StandardCharsets.UTF_8);
   }
 
   @Override

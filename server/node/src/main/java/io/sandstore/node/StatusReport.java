@@ -86,12 +86,15 @@ public final class StatusReport {
   Header.Builder respond(StatusRequest request, Deadline deadline)
       throws IOException, InterruptedException {
     return request.getAll()
-        ? Header.newBuilder().setClusterStatus(ofAll(deadline, request.getSettings()))
-        : Header.newBuilder().setNodeStatus(ofThis(request.getSettings()));
+        ? Header.newBuilder().setClusterStatus(ofAll(deadline, request))
+        : Header.newBuilder().setNodeStatus(ofThis(request));
   }
 
-  private NodeStatus ofThis(boolean withSettings) throws IOException {
-    return withSettings ? ofThis().toBuilder().addAllSettings(settings.get()).build() : ofThis();
+  private NodeStatus ofThis(StatusRequest asked) throws IOException {
+    return ofThis().toBuilder()
+        .addAllSettings(asked.getSettings() ? settings.get() : List.of())
+        .setMetrics(asked.getMetrics() ? host.telemetry().exposition() : "")
+        .build();
   }
 
   /** This node. */
@@ -124,6 +127,7 @@ public final class StatusReport {
     status
         .setNetworkSentBytes(traffic.sentBytes())
         .setNetworkReceivedBytes(traffic.receivedBytes());
+    host.telemetry().stages().ifPresent(status::setStages);
     for (Telemetry.Event event : host.telemetry().events()) {
       status.addEventsBuilder().setTimeMs(event.timeMs()).setText(event.text());
     }
@@ -248,15 +252,15 @@ public final class StatusReport {
 
   /** Every node; those that do not answer in time have no status. */
   ClusterStatus ofAll(Deadline deadline) throws IOException, InterruptedException {
-    return ofAll(deadline, false);
+    return ofAll(deadline, StatusRequest.getDefaultInstance());
   }
 
-  private ClusterStatus ofAll(Deadline deadline, boolean withSettings)
+  private ClusterStatus ofAll(Deadline deadline, StatusRequest asked)
       throws IOException, InterruptedException {
     Map<String, String> addresses = new TreeMap<>(peers.addresses());
     addresses.putIfAbsent(config.name(), founding.description().getAddress());
     Deadline limit = host.clock().deadline(deadline.leftAtMost(ASK_LIMIT));
-    Map<String, NodeStatus> statuses = poll(addresses.keySet(), limit, withSettings);
+    Map<String, NodeStatus> statuses = poll(addresses.keySet(), limit, asked);
     ClusterStatus.Builder all = ClusterStatus.newBuilder();
     addresses.forEach(
         (name, address) -> {
@@ -277,15 +281,15 @@ public final class StatusReport {
   List<NodeStatus> ofOthers(Deadline limit) throws IOException, InterruptedException {
     List<String> names = new ArrayList<>(peers.addresses().keySet());
     names.removeIf(name -> name.equals(config.name()) || isSuspect(name));
-    return List.copyOf(poll(names, limit, false).values());
+    return List.copyOf(poll(names, limit, StatusRequest.getDefaultInstance()).values());
   }
 
   /** Queries nodes concurrently, and returns the status of those that respond in time. */
-  private Map<String, NodeStatus> poll(Iterable<String> names, Deadline limit, boolean withSettings)
+  private Map<String, NodeStatus> poll(Iterable<String> names, Deadline limit, StatusRequest asked)
       throws IOException, InterruptedException {
     Map<String, CompletableFuture<NodeStatus>> answers = new TreeMap<>();
     for (String name : names) {
-      answers.put(name, ask(name, limit, withSettings));
+      answers.put(name, ask(name, limit, asked));
     }
     Map<String, NodeStatus> statuses = new TreeMap<>();
     for (var answer : answers.entrySet()) {
@@ -303,13 +307,12 @@ public final class StatusReport {
     }
   }
 
-  private CompletableFuture<NodeStatus> ask(String name, Deadline limit, boolean withSettings)
+  private CompletableFuture<NodeStatus> ask(String name, Deadline limit, StatusRequest asked)
       throws IOException {
     if (name.equals(config.name())) {
-      return CompletableFuture.completedFuture(ofThis(withSettings));
+      return CompletableFuture.completedFuture(ofThis(asked));
     }
-    Header.Builder request =
-        Header.newBuilder().setStatusRequest(StatusRequest.newBuilder().setSettings(withSettings));
+    Header.Builder request = Header.newBuilder().setStatusRequest(asked.toBuilder().clearAll());
     return Waits.start(
         host, "status of " + name, () -> peers.call(name, request, limit).getNodeStatus());
   }

@@ -496,14 +496,18 @@ final class Applier {
   }
 
   private void respond(Pending proposed, List<Outcome> outcomes, long beganNanos) {
+    CommitTimeline timeline = proposed.timeline();
+    long now = host.clock().nanos();
     for (int i = 0; i < outcomes.size(); i++) {
-      proposed.outcomes().get(i).complete(outcomes.get(i));
+      RaftInbox.Proposal proposal = proposed.proposals().get(i);
+      timeline.charge(proposal.timer(), proposal.asked(), now);
+      proposal.outcome().complete(outcomes.get(i));
     }
     host.telemetry()
         .committed(
             outcomes.size(),
-            proposed.proposedNanos() - proposed.askedNanos(),
-            beganNanos - proposed.proposedNanos(),
+            timeline.proposedNanos() - proposed.proposals().getFirst().asked().nanos(),
+            beganNanos - timeline.proposedNanos(),
             host.clock().nanos() - beganNanos);
   }
 

@@ -25,16 +25,17 @@ public final class MessageCodec {
    * frame.
    */
   public static ByteString encode(Message message, String fromName) {
-    return encode(message, fromName, DiskState.UNREPORTED);
+    return encode(message, fromName, DiskState.UNREPORTED, 0);
   }
 
-  static ByteString encode(Message message, String fromName, DiskState disk) {
+  static ByteString encode(Message message, String fromName, DiskState disk, long syncNanos) {
     RaftMessage.Builder wire =
         RaftMessage.newBuilder()
             .setFrom(message.from())
             .setTo(message.to())
             .setTerm(message.term())
             .setDisk(disk)
+            .setSyncNanos(syncNanos)
             .setFromName(fromName);
     switch (message) {
       case Message.PreVote m ->

@@ -2,6 +2,7 @@ package io.sandstore.raft;
 
 import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
+import io.sandstore.host.RequestTimer;
 import io.sandstore.raft.RaftInbox.Proposal;
 import io.sandstore.replication.Elapsed;
 import io.sandstore.replication.Format;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /**
  * Admits commands and packs those that arrive together into one log entry. {@link #propose} is
@@ -29,6 +31,7 @@ final class ProposalBatcher {
   private static final int BATCH_BYTES_MAX = 1 << 20;
 
   private final Clock clock;
+  private final BusyClock busy;
   private final RaftInbox inbox;
   private final RaftCore core;
   private final Applier applier;
@@ -46,12 +49,14 @@ final class ProposalBatcher {
    */
   ProposalBatcher(
       Clock clock,
+      BusyClock busy,
       RaftInbox inbox,
       RaftCore core,
       Applier applier,
       StateMachine machine,
       Map<Long, Pending> pending) {
     this.clock = clock;
+    this.busy = busy;
     this.inbox = inbox;
     this.core = core;
     this.applier = applier;
@@ -67,7 +72,7 @@ final class ProposalBatcher {
       if (bytes > 0 && inlineBytes.addAndGet(bytes) > machine.room()) {
         throw RaftInbox.busy("too many small writes are in flight");
       }
-      inbox.submit(new Proposal(command, outcome, clock.nanos()));
+      inbox.submit(new Proposal(command, outcome, busy.now(), RequestTimer.current()));
       return inbox.await(outcome, deadline);
     } finally {
       outcome.cancel(false); // If it is still queued during a stall, it can be dropped.
@@ -93,26 +98,24 @@ final class ProposalBatcher {
                   .completeExceptionally(stalled ? disksStalled() : RaftInbox.notLeader()));
       return;
     }
-    List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
+    List<Proposal> packed = new ArrayList<>();
     Batch.Builder batch = Batch.newBuilder();
     int bytes = 0;
-    long asked = proposals.isEmpty() ? at : proposals.getFirst().askedNanos();
     for (Proposal proposal : proposals) {
       int size = proposal.command().getSerializedSize();
-      if (!outcomes.isEmpty()
-          && (outcomes.size() >= BATCH_COMMANDS_MAX || bytes + size > BATCH_BYTES_MAX)) {
-        appendEntry(batch, outcomes, asked, at);
-        asked = proposal.askedNanos();
-        outcomes = new ArrayList<>();
+      if (!packed.isEmpty()
+          && (packed.size() >= BATCH_COMMANDS_MAX || bytes + size > BATCH_BYTES_MAX)) {
+        appendEntry(batch, packed, at);
+        packed = new ArrayList<>();
         batch = Batch.newBuilder();
         bytes = 0;
       }
       batch.addCommands(proposal.command());
-      outcomes.add(proposal.outcome());
+      packed.add(proposal);
       bytes += size;
     }
-    if (!outcomes.isEmpty()) {
-      appendEntry(batch, outcomes, asked, at);
+    if (!packed.isEmpty()) {
+      appendEntry(batch, packed, at);
     }
   }
 
@@ -121,8 +124,7 @@ final class ProposalBatcher {
         Errno.NOT_PRIMARY, "a majority of the voters is down or has stalled disks");
   }
 
-  private void appendEntry(
-      Batch.Builder batch, List<CompletableFuture<Outcome>> outcomes, long askedNanos, long at) {
+  private void appendEntry(Batch.Builder batch, List<Proposal> packed, long at) {
     long sinceLast = elapsed.millis(core.term(), applier.appliedBatchNanos(), at);
     if (Format.ELAPSED_TIME.isAllowedAt(machine.featureLevel())) {
       batch.setElapsedMs(sinceLast);
@@ -132,10 +134,28 @@ final class ProposalBatcher {
     }
     byte[] data = batch.setTimeMs(clock.millis()).build().toByteArray();
     long index = core.propose(List.of(data), at);
+    Pending proposed = new Pending(core.term(), packed, new CommitTimeline(busy.now()));
     if (index == 0) {
-      outcomes.forEach(outcome -> outcome.completeExceptionally(RaftInbox.notLeader()));
+      proposed.fail(RaftInbox.notLeader());
     } else {
-      pending.put(index, new Pending(core.term(), outcomes, askedNanos, at));
+      pending.put(index, proposed);
+    }
+  }
+
+  /** Records a step of those entries in an inclusive range that this member proposed. */
+  void record(long first, long last, Consumer<CommitTimeline> step) {
+    for (long index = first; index <= last && !pending.isEmpty(); index++) {
+      Pending proposed = pending.get(index);
+      if (proposed != null) {
+        step.accept(proposed.timeline());
+      }
+    }
+  }
+
+  /** Likewise, for consecutive entries. */
+  void record(List<Entry> entries, Consumer<CommitTimeline> step) {
+    if (!entries.isEmpty()) {
+      record(entries.getFirst().index(), entries.getLast().index(), step);
     }
   }
 

@@ -169,6 +169,7 @@ public final class RaftDriver implements CommandLog {
   }
 
   private final DiskTasks diskTasks;
+  private final BusyClock busy;
   private final LogStore store;
   private final Applier applier;
   private final RaftStatus status;
@@ -198,6 +199,7 @@ public final class RaftDriver implements CommandLog {
       throws IOException {
     MembershipChanges.requireNotRemoved(disk);
     Clock clock = host.clock();
+    this.busy = new BusyClock(clock);
     this.diskTasks = new DiskTasks(clock);
     SnapshotStore snapshots = new SnapshotStore(disk);
     snapshots.removeUnfinished();
@@ -235,7 +237,7 @@ public final class RaftDriver implements CommandLog {
     host.telemetry().queue("log requests", inbox::size);
     host.telemetry().queue("apply", applier::waiting);
     this.status = new RaftStatus(host, timing, self, core, applier);
-    this.proposals = new ProposalBatcher(clock, inbox, core, applier, machine, pending);
+    this.proposals = new ProposalBatcher(clock, busy, inbox, core, applier, machine, pending);
     this.reads = new LeaseReads(clock, timing, self, transport, inbox, core, applier);
     this.membership =
         new MembershipChanges(host, reserve, inbox, core, status, reads, applier, proposals);
@@ -257,6 +259,7 @@ public final class RaftDriver implements CommandLog {
     this.loop =
         new RaftEventLoop(
             host,
+            busy,
             timing,
             transport,
             inbox,
@@ -432,12 +435,12 @@ public final class RaftDriver implements CommandLog {
 
   /** Accepts a message from another member, or drops it if the queue is full. */
   public void receive(Message message, String fromName) {
-    enqueue(new Received(message, DiskState.UNREPORTED), fromName);
+    enqueue(new Received(message, DiskState.UNREPORTED, 0, busy.now()), fromName);
   }
 
-  private static Received decode(ByteString bytes) {
+  private Received decode(ByteString bytes) {
     RaftMessage wire = MessageCodec.parse(bytes);
-    return new Received(MessageCodec.decode(wire), wire.getDisk());
+    return new Received(MessageCodec.decode(wire), wire.getDisk(), wire.getSyncNanos(), busy.now());
   }
 
   private void enqueue(Received received, String fromName) {

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
+import io.sandstore.host.Stage;
 import io.sandstore.raft.RaftInbox.Barrier;
 import io.sandstore.raft.RaftInbox.Event;
 import io.sandstore.raft.RaftInbox.Install;
@@ -12,7 +13,6 @@ import io.sandstore.raft.RaftInbox.Received;
 import io.sandstore.raft.RaftInbox.Task;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.Member;
-import io.sandstore.wire.RaftMessage.DiskState;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -51,6 +51,7 @@ final class RaftEventLoop {
 
   private final Host host;
   private final Clock clock;
+  private final BusyClock busy;
   private final Transport transport;
   private final RaftInbox inbox;
   private final RaftCore core;
@@ -83,11 +84,15 @@ final class RaftEventLoop {
   /** Committed entries that this round applies after its write. They are already durable here. */
   private List<Entry> toApply = List.of();
 
+  /** The arrival of this round's first append, if it has one. */
+  private BusyClock.@Nullable Mark appendArrival;
+
   /** Names of senders by member id. A new member must reply before it has a configuration. */
   private final Map<Long, String> senders = new ConcurrentHashMap<>();
 
   RaftEventLoop(
       Host host,
+      BusyClock busy,
       Timing timing,
       Transport transport,
       RaftInbox inbox,
@@ -104,6 +109,7 @@ final class RaftEventLoop {
       DiskProbe probe) {
     this.host = host;
     this.clock = host.clock();
+    this.busy = busy;
     this.transport = transport;
     this.inbox = inbox;
     this.core = core;
@@ -249,11 +255,12 @@ final class RaftEventLoop {
   private void round(List<Event> events) throws IOException {
     assert lock.isHeldByCurrentThread();
     long at = clock.nanos();
+    appendArrival = null;
     List<Proposal> proposed = new ArrayList<>();
     for (Event event : events) {
       switch (event) {
         case Proposal proposal -> proposed.add(proposal);
-        case Received(Message message, DiskState disk) -> core.receive(message, disk, at);
+        case Received received -> step(received, at);
         case Barrier(long id) -> reads.requestReadIndex(id, at);
         case Install install -> {
           install(install);
@@ -284,6 +291,20 @@ final class RaftEventLoop {
     status.publish();
   }
 
+  private void step(Received received, long at) {
+    if (appendArrival == null && received.message() instanceof Message.Append) {
+      appendArrival = received.arrival();
+    }
+    long committed = core.commit();
+    core.receive(received.message(), received.disk(), at);
+    if (received.message() instanceof Message.AppendReply) {
+      proposals.record(
+          committed + 1,
+          core.commit(),
+          entry -> entry.acknowledged(received.arrival(), received.syncNanos()));
+    }
+  }
+
   private void install(Install install) throws IOException {
     while (core.hasReady(true)) {
       process(core.ready(true));
@@ -298,21 +319,25 @@ final class RaftEventLoop {
     ready.snapshotsFor().forEach(streams::start); // Before a stall can change the term.
     toApply = ready.committed();
     if (ready.mustSync()) {
-      long before = clock.nanos();
+      long before = busy.enter(Stage.FSYNC).nanos();
       watch.run(
           () -> {
             compactor.removeSegments(); // The append may need their space.
             store.append(ready.hardState(), ready.append());
           });
+      long nanos = busy.enter(Stage.QUEUE).nanos() - before;
+      proposals.record(ready.append(), entry -> entry.synced(nanos));
       long bytes = ready.append().stream().mapToLong(Entry::bytes).sum();
-      host.telemetry().logged(ready.append().size(), bytes, clock.nanos() - before);
+      host.telemetry().logged(ready.append().size(), bytes, nanos);
     }
     proposals.failOverwritten(ready.append());
     core.synced(clock.nanos());
     ready.afterSync().forEach(this::send);
     List<Entry> committed = takeToApply();
     if (!committed.isEmpty()) {
+      busy.enter(Stage.APPLY);
       watch.run(() -> applier.apply(committed)); // It may write small blocks.
+      busy.enter(Stage.QUEUE);
     }
     if (ready.removed()) {
       membership.haltRemoved();
@@ -322,6 +347,7 @@ final class RaftEventLoop {
   private List<Entry> takeToApply() {
     List<Entry> taken = toApply;
     toApply = List.of();
+    proposals.record(taken, entry -> entry.committed(busy.now()));
     return taken;
   }
 
@@ -335,7 +361,17 @@ final class RaftEventLoop {
     Configurations.byId(core.configuration(), message.to())
         .map(Member::getName)
         .or(() -> Optional.ofNullable(senders.get(message.to())))
-        .ifPresent(name -> transport.send(name, message, core.reportDisk(message, clock.nanos())));
+        .ifPresent(
+            name ->
+                transport.send(
+                    name, message, core.reportDisk(message, clock.nanos()), syncNanos(message)));
+  }
+
+  /** Returns how long the append that a message answers has waited for this member's disk. */
+  private long syncNanos(Message message) {
+    return message instanceof Message.AppendReply && appendArrival != null
+        ? busy.now().syncing() - appendArrival.syncing()
+        : 0;
   }
 
   /** The part of a round that needs no disk. */
@@ -360,7 +396,7 @@ final class RaftEventLoop {
       long at = clock.nanos(); // After the events arrived: leases rest on it.
       for (Event event : events) {
         switch (event) {
-          case Received(Message message, DiskState disk) -> core.receive(message, disk, at);
+          case Received received -> core.receive(received.message(), received.disk(), at);
           case Barrier(long id) -> reads.requestReadIndex(id, at);
           default -> throw new IllegalStateException("unexpected event during a stall: " + event);
         }

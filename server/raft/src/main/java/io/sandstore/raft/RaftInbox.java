@@ -4,6 +4,7 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.Mailbox;
+import io.sandstore.host.RequestTimer;
 import io.sandstore.rpc.LostException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Command;
@@ -35,14 +36,20 @@ final class RaftInbox {
   sealed interface Event {}
 
   /** A command to append to the log. */
-  record Proposal(Command command, CompletableFuture<Outcome> outcome, long askedNanos)
+  record Proposal(
+      Command command, CompletableFuture<Outcome> outcome, BusyClock.Mark asked, RequestTimer timer)
       implements Event {}
 
   /** A read barrier. */
   record Barrier(long id) implements Event {}
 
-  /** A message from another member. */
-  record Received(Message message, DiskState disk) implements Event {}
+  /**
+   * A message from another member.
+   *
+   * @param syncNanos of an append's reply: how long the append waited for the sender's disk
+   */
+  record Received(Message message, DiskState disk, long syncNanos, BusyClock.Mark arrival)
+      implements Event {}
 
   /**
    * A complete snapshot from the leader, ready to replace the log.
@@ -124,7 +131,7 @@ final class RaftInbox {
 
   private static boolean isUrgent(Event event) {
     return event instanceof Barrier
-        || (event instanceof Received(Message message, _) && RaftCore.acceptsWhileStalled(message));
+        || (event instanceof Received received && RaftCore.acceptsWhileStalled(received.message()));
   }
 
   void setStalled(boolean is) {

@@ -17,12 +17,12 @@ public record TrafficTransport(String self, Traffic traffic) implements Transpor
 
   @Override
   public void send(String toName, Message message) {
-    send(toName, message, DiskState.UNREPORTED);
+    send(toName, message, DiskState.UNREPORTED, 0);
   }
 
   @Override
-  public void send(String toName, Message message, DiskState disk) {
-    traffic.cast(toName, MessageCodec.encode(message, self, disk));
+  public void send(String toName, Message message, DiskState disk, long syncNanos) {
+    traffic.cast(toName, MessageCodec.encode(message, self, disk, syncNanos));
   }
 
   @Override

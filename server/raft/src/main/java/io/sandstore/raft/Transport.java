@@ -14,8 +14,10 @@ public interface Transport {
   /**
    * Sends a message with the state of the sender's disk. If a transport omits that state, a stall
    * of all disks causes an election.
+   *
+   * @param syncNanos of an append's reply: how long the append waited for that disk
    */
-  default void send(String toName, Message message, DiskState disk) {
+  default void send(String toName, Message message, DiskState disk, long syncNanos) {
     send(toName, message);
   }
 

@@ -3,6 +3,7 @@ package io.sandstore.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.host.Host;
+import io.sandstore.host.RequestTimer;
 import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.wire.AllocateBlocks;
@@ -270,7 +271,11 @@ class ApplierTest {
               }
             });
     if (own) {
-      pending.put(1L, new Pending(entry(1).term(), List.of(new CompletableFuture<>()), 0, 0));
+      BusyClock.Mark start = new BusyClock.Mark(0, 0, 0);
+      var proposal =
+          new RaftInbox.Proposal(
+              Command.getDefaultInstance(), new CompletableFuture<>(), start, new RequestTimer(0));
+      pending.put(1L, new Pending(entry(1).term(), List.of(proposal), new CommitTimeline(start)));
     }
     applier.start();
     applier.apply(List.of(entry(1)));

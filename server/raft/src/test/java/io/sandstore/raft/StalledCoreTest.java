@@ -164,10 +164,15 @@ class StalledCoreTest extends CoreFixture {
   void appendsCannotJoinAStalledWriteAndTheirQueueIsBounded() {
     RaftInbox inbox = new RaftInbox(JvmHost.create(2));
     Entry quarter = new Entry(1, 1, Entry.Kind.COMMANDS, new byte[RaftInbox.APPEND_BYTES_MAX / 4]);
+    BusyClock.Mark arrival = new BusyClock.Mark(0, 0, 0);
     var append =
         new RaftInbox.Received(
-            new Message.Append(2, 1, 1, 0, 0, List.of(quarter), 0, 1, 1), DiskState.UNREPORTED);
-    var heartbeat = new RaftInbox.Received(new Message.Heartbeat(2, 1, 1, 0, 1), DiskState.WORKING);
+            new Message.Append(2, 1, 1, 0, 0, List.of(quarter), 0, 1, 1),
+            DiskState.UNREPORTED,
+            0,
+            arrival);
+    var heartbeat =
+        new RaftInbox.Received(new Message.Heartbeat(2, 1, 1, 0, 1), DiskState.WORKING, 0, arrival);
     inbox.setStalled(true);
     for (int i = 0; i < 5; i++) {
       inbox.deliver(append);

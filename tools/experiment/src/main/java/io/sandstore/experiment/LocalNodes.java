@@ -3,7 +3,6 @@ package io.sandstore.experiment;
 import io.sandstore.bench.internal.load.Load;
 import io.sandstore.bench.internal.load.LoadResult;
 import io.sandstore.bench.internal.load.Shell;
-import io.sandstore.client.SandstoreClient;
 import io.sandstore.devcluster.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -50,9 +49,8 @@ final class LocalNodes implements Nodes {
               .orElseThrow(() -> new IOException(name + " is no longer running"))
               .pid());
     }
-    try (SandstoreClient client = cluster.client()) {
-      return new Load(plan.load(), client, Shell.HERE, disk.placement(processes)).run();
-    }
+    return Load.run(
+        plan.load(), cluster.host(32), cluster.seeds(), Shell.HERE, disk.placement(processes));
   }
 
   @Override

@@ -9,6 +9,8 @@ import io.sandstore.host.FileRegion;
 import io.sandstore.host.Frame;
 import io.sandstore.host.Link;
 import io.sandstore.host.Proof;
+import io.sandstore.host.RequestTimer;
+import io.sandstore.host.Stage;
 import io.sandstore.host.Subject;
 import io.sandstore.host.Telemetry;
 import io.sandstore.wire.Header;
@@ -349,7 +351,9 @@ final class TcpLink implements Link {
   private void transfer(FileRegion region) throws IOException {
     long end = region.position() + region.length();
     for (long at = region.position(); at < end; ) {
+      long begin = System.nanoTime();
       long moved = transfer(region.file(), at, end - at);
+      RequestTimer.current().charge(Stage.READ, System.nanoTime() - begin);
       if (moved > 0) {
         telemetry.network(moved, 0);
         sentAt = System.nanoTime();
@@ -365,7 +369,9 @@ final class TcpLink implements Link {
         direct.isPresent() ? new BufferPool.Lease(out, () -> {}) : TlsChannel.LARGE.takeOr(out)) {
       ByteBuffer piece = lease.buffer();
       piece.limit((int) Math.min(count, Math.min(piece.capacity(), TlsChannel.PIECE_BYTES)));
+      long begin = System.nanoTime();
       region.readInto(piece, position);
+      RequestTimer.current().charge(Stage.READ, System.nanoTime() - begin);
       writeFully(piece.flip(), Frame.NO_PAYLOAD);
       return piece.limit();
     } finally {

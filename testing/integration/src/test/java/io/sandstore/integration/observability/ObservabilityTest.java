@@ -2,7 +2,9 @@ package io.sandstore.integration.observability;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sandstore.bench.StageTimes;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Stage;
 import io.sandstore.integration.Browser;
 import io.sandstore.integration.TestCluster;
 import java.net.Socket;
@@ -88,6 +90,38 @@ class ObservabilityTest {
         .containsPattern("sandstore_log_commit_duration_seconds_count\\{stage=\"replicate\"} [1-9]")
         .containsPattern("sandstore_network_bytes_total\\{direction=\"received\"} [1-9]")
         .containsPattern("sandstore_log_member_lag_entries\\{member=\"sandstore-[012]\"} [0-9]");
+  }
+
+  @Test
+  void stagesOfARequestAreCountedOnceAndExported() throws Exception {
+    String primary = cluster.awaitAll();
+    String follower =
+        cluster.nodes.names().stream()
+            .filter(name -> !name.equals(primary))
+            .findFirst()
+            .orElseThrow();
+    try (SandstoreClient client = SandstoreClient.connect(cluster.nodes.address(follower))) {
+      StageTimes before = StageTimes.of(client.status());
+      client.symlink("target", "/staged");
+      // A node reports a request after it has sent the response.
+      TestCluster.await(
+          () -> {
+            StageTimes.Spent spent =
+                StageTimes.of(client.status())
+                    .since(before)
+                    .getOrDefault("symlink", StageTimes.Spent.NONE);
+            return spent.requests() == 1
+                && spent.nanos(Stage.FSYNC) > 0
+                && spent.nanos(Stage.APPLY) > 0;
+          });
+      assertThat(client.members().metrics().getNodesList())
+          .hasSize(3)
+          .anySatisfy(
+              node ->
+                  assertThat(node.getStatus().getMetrics())
+                      .contains(
+                          "sandstore_request_stage_seconds_total{operation=\"symlink\",stage=\"fsync\"}"));
+    }
   }
 
   /** The port asks nobody who he is. Together they send more than a node's heap holds. */

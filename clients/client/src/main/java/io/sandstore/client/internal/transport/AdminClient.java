@@ -35,16 +35,18 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
   private static final Duration CHANGE_RETRY = Duration.ofMillis(100);
 
   public ClusterStatus status() throws IOException {
-    return status(false);
+    return status(StatusRequest.newBuilder());
   }
 
   /**
    * Queries all nodes through the first that responds.
    *
-   * @throws PosixException EACCES if the caller may not read the settings that it requests
+   * @throws PosixException EACCES if the caller may not read the settings or metrics that it
+   *     requests
    */
-  public ClusterStatus status(boolean withSettings) throws IOException {
-    StatusRequest all = StatusRequest.newBuilder().setAll(true).setSettings(withSettings).build();
+  public ClusterStatus status(StatusRequest.Builder asked) throws IOException {
+    StatusRequest all = asked.setAll(true).build();
+    boolean restricted = all.getSettings() || all.getMetrics();
     ClusterStatus.Builder unresponsive = ClusterStatus.newBuilder();
     for (RpcClient peer : cluster.peers()) {
       Header.Builder request = Header.newBuilder().setStatusRequest(all);
@@ -54,7 +56,7 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
       } catch (InterruptedException e) {
         throw interrupted(e);
       } catch (IOException e) {
-        if (withSettings && e instanceof PosixException denial && denial.errno() == Errno.EACCES) {
+        if (restricted && e instanceof PosixException denial && denial.errno() == Errno.EACCES) {
           throw e;
         }
         unresponsive.addNodesBuilder().setName("?").setAddress(peer.address());

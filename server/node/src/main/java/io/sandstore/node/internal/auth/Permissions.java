@@ -62,7 +62,10 @@ public final class Permissions {
   private static Set<Role> may(Header request) {
     return switch (request.getBodyCase()) {
       case PING -> EVERYBODY;
-      case STATUS_REQUEST -> request.getStatusRequest().getSettings() ? WHO_INSPECTS : EVERYBODY;
+      case STATUS_REQUEST ->
+          request.getStatusRequest().getSettings() || request.getStatusRequest().getMetrics()
+              ? WHO_INSPECTS
+              : EVERYBODY;
       case ASK -> request.getAsk().getForwarded() ? NODES : may(request.getAsk().getQuery());
       case READ_BLOCK -> request.getReadBlock().getLocal() ? NODES : WHO_READS;
       case READ_RANGES, KEEP_LEASES, DOOR -> WHO_READS;

@@ -3,6 +3,7 @@ package io.sandstore.node.internal.request;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;
+import io.sandstore.host.RequestTimer;
 import io.sandstore.node.internal.auth.AuditLog;
 import io.sandstore.node.internal.auth.Login;
 import io.sandstore.node.internal.auth.Login.Principal;
@@ -172,7 +173,19 @@ public final class RequestHandler implements RpcServer.Handler {
       } finally {
         if (clientWork) {
           background.endClientRequest();
+          markHandled(request);
         }
+      }
+    }
+
+    /** Has the stages of a request reported, unless it waits for a lock. */
+    private void markHandled(Header request) {
+      if (request.getAsk().getQuery().getGetLock().getWaitMs() == 0) {
+        RequestTimer.current()
+            .handled(
+                RequestLabels.operation(request),
+                RequestLabels.isFromClient(caller, request),
+                host.clock().nanos());
       }
     }
 

@@ -4,6 +4,8 @@ import io.sandstore.host.Clock;
 import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Frame;
+import io.sandstore.host.RequestTimer;
+import io.sandstore.host.Stage;
 import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Touched;
@@ -228,8 +230,11 @@ public final class Router implements Cluster {
           }
           case Route.At(String name) -> {
             Deadline limit = clock.deadline(deadline.leftAtMost(FORWARD_LIMIT));
+            long sent = clock.nanos();
             try (Frame answer = peers.get(name).call(forward.get(), limit)) {
               return answer.header().toBuilder();
+            } finally {
+              charge(Stage.NETWORK, sent); // Not exported: the other node reports its stages.
             }
           }
           case Route.Nobody(String reason) -> why = reason;
@@ -321,7 +326,9 @@ public final class Router implements Cluster {
     if (ask.getQuery().hasWatch()) {
       return Header.newBuilder().setAnswer(watch(ask, deadline));
     }
+    long begin = clock.nanos();
     log.readBarrier(deadline);
+    charge(Stage.REPLICATION, begin);
     caches.prepare(ask, deadline);
     if (ask.getQuery().hasLayout()) {
       uses.read(ask.getQuery().getLayout().getInode());
@@ -338,11 +345,17 @@ public final class Router implements Cluster {
   }
 
   private Answer answer(Ask ask) {
+    long begin = clock.nanos();
     Answer answer = namespace.ask(ask);
+    charge(Stage.APPLY, begin);
     for (Answer file : answer.getFilesList()) {
       uses.read(file.getAttributes().getInode());
     }
     return explained(answer);
+  }
+
+  private void charge(Stage stage, long sinceNanos) {
+    RequestTimer.current().charge(stage, clock.nanos() - sinceNanos);
   }
 
   private Answer explained(Answer answer) {

@@ -259,6 +259,13 @@ class PermissionsTest {
   }
 
   @Test
+  void metricsInAStatusAreHiddenFromUsersAndReaders() {
+    assertPermitted(
+        Header.newBuilder().setStatusRequest(StatusRequest.newBuilder().setMetrics(true)).build(),
+        List.of(NODE, ADMIN, ADMINS_TOOL, OPERATOR, OPERATORS_TOOL));
+  }
+
+  @Test
   void aRefusalSaysWhoMay() {
     assertThatThrownBy(() -> Permissions.check(READER, requests().get("mutate.create")))
         .hasMessage("reader 'rob' may not request 'create': allowed roles are node, admin, user");

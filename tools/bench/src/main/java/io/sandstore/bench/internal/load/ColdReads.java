@@ -29,7 +29,8 @@ import org.HdrHistogram.SynchronizedHistogram;
  * Reads a file from the device, in passes. Each pass evicts the substrate's pages, which is not
  * timed, and then reads each block of the file at most once.
  */
-record ColdReads(SandstoreClient client, String path, Shell machine, Placement placement) {
+record ColdReads(
+    SandstoreClient client, StageMeter meter, String path, Shell machine, Placement placement) {
 
   /**
    * With these flags dd only calls posix_fadvise(DONTNEED). A file may be deleted meanwhile and
@@ -101,17 +102,22 @@ record ColdReads(SandstoreClient client, String path, Shell machine, Placement p
         if (block == null) {
           return true;
         }
-        buffer.clear();
-        while (buffer.hasRemaining()) {
-          long offset = block * Load.BLOCK_BYTES + buffer.position();
-          if (file.read(buffer, offset) <= 0) {
-            throw new IOException("unexpected end of " + path + " at offset " + offset);
-          }
-        }
+        meter.time(() -> readBlock(file, block, buffer));
         micros.recordValue((System.nanoTime() - start) / 1000);
       }
     }
     return false;
+  }
+
+  private long readBlock(SandFile file, long block, ByteBuffer buffer) throws IOException {
+    buffer.clear();
+    while (buffer.hasRemaining()) {
+      long offset = block * Load.BLOCK_BYTES + buffer.position();
+      if (file.read(buffer, offset) <= 0) {
+        throw new IOException("unexpected end of " + path + " at offset " + offset);
+      }
+    }
+    return buffer.position();
   }
 
   private static <T> void runConcurrently(int threads, Callable<T> task)

@@ -8,11 +8,13 @@ import java.util.concurrent.atomic.LongAdder;
 final class CountingSubject implements Bench.Subject {
 
   private final Bench.Subject subject;
+  private final StageMeter meter;
   private final LongAdder operations = new LongAdder();
   private final LongAdder bytes = new LongAdder();
 
-  CountingSubject(Bench.Subject subject) {
+  CountingSubject(Bench.Subject subject, StageMeter meter) {
     this.subject = subject;
+    this.meter = meter;
   }
 
   @Override
@@ -24,7 +26,7 @@ final class CountingSubject implements Bench.Subject {
   public Bench.Operation operation(Bench.Phase phase) throws IOException {
     Bench.Operation operation = subject.operation(phase);
     return () -> {
-      long moved = operation.run();
+      long moved = meter.time(operation);
       operations.increment();
       bytes.add(moved);
       return moved;

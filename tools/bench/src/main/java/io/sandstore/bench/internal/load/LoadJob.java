@@ -1,8 +1,7 @@
 package io.sandstore.bench.internal.load;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.sandstore.client.ClientConfig;
-import io.sandstore.client.SandstoreClient;
+import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.host.jvm.Certificates;
 import io.sandstore.host.jvm.JvmHost;
@@ -21,12 +20,8 @@ public record LoadJob(LoadPlan plan, Placement placement, String seeds, String c
 
   /** Runs the load from this process against the nodes on a machine. */
   public LoadResult run(Shell machine) throws IOException, InterruptedException {
-    try (SandstoreClient client =
-        new SandstoreClient(
-            JvmHost.create(16, Telemetry.NONE, Certificates.in(certificates)),
-            ClientConfig.of(seeds))) {
-      return new Load(plan, client, machine, placement).run();
-    }
+    Host host = JvmHost.create(16, Telemetry.NONE, Certificates.in(certificates));
+    return Load.run(plan, host, seeds, machine, placement);
   }
 
   public static void main(String[] args) throws InterruptedException {

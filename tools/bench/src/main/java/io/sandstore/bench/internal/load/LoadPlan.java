@@ -1,5 +1,6 @@
 package io.sandstore.bench.internal.load;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.sandstore.bench.Bench;
 import java.util.List;
 
@@ -10,6 +11,7 @@ import java.util.List;
  * @param warmUpSeconds of all phases together
  * @param files empty files to create first
  * @param coldReads true to add the phases of {@link ColdReads}
+ * @param recorded true to run Flight Recorder in the nodes during the phases
  */
 public record LoadPlan(
     List<Bench.Phase> phases,
@@ -17,4 +19,15 @@ public record LoadPlan(
     int seconds,
     int warmUpSeconds,
     long files,
-    boolean coldReads) {}
+    boolean coldReads,
+    @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean recorded) {
+  public LoadPlan(
+      List<Bench.Phase> phases,
+      List<Integer> concurrencies,
+      int seconds,
+      int warmUpSeconds,
+      long files,
+      boolean coldReads) {
+    this(phases, concurrencies, seconds, warmUpSeconds, files, coldReads, false);
+  }
+}

@@ -13,6 +13,7 @@ import java.util.Objects;
  * @param processorMicros CPU time of all nodes per operation
  * @param stolenPercent CPU steal of the nodes' machine
  * @param usage unknown in results of 0.4.0 and earlier
+ * @param stages unknown in results of 0.5.0 and earlier, and for nodes of those releases
  */
 public record PhaseResult(
     String name,
@@ -31,19 +32,66 @@ public record PhaseResult(
     long flushes,
     double processorMicros,
     double stolenPercent,
-    Usage usage) {
+    Usage usage,
+    Stages stages) {
 
   static final String COLD = "cold-";
 
   public PhaseResult {
     usage = Objects.requireNonNullElse(usage, Usage.UNKNOWN);
+    stages = Objects.requireNonNullElse(stages, Stages.UNKNOWN);
+  }
+
+  public PhaseResult(
+      String name,
+      int concurrency,
+      double rate,
+      double megabytes,
+      double p50,
+      double p95,
+      double p99,
+      double p999,
+      long errors,
+      long operations,
+      long userBytes,
+      long writtenBytes,
+      long readBytes,
+      long flushes,
+      double processorMicros,
+      double stolenPercent,
+      Usage usage) {
+    this(
+        name,
+        concurrency,
+        rate,
+        megabytes,
+        p50,
+        p95,
+        p99,
+        p999,
+        errors,
+        operations,
+        userBytes,
+        writtenBytes,
+        readBytes,
+        flushes,
+        processorMicros,
+        stolenPercent,
+        usage,
+        Stages.UNKNOWN);
   }
 
   /**
    * @param spent the counters' increase during {@code operations}
    */
   static PhaseResult of(
-      String name, BenchResult timed, long operations, long bytes, Counters spent, Usage usage) {
+      String name,
+      BenchResult timed,
+      long operations,
+      long bytes,
+      Counters spent,
+      Usage usage,
+      Stages stages) {
     long divisor = Math.max(1, operations);
     return new PhaseResult(
         name + " x" + timed.concurrency(),
@@ -62,7 +110,8 @@ public record PhaseResult(
         spent.get("flushes"),
         1e3 * spent.get("node-cpu-millis") / divisor,
         100.0 * spent.get("cpu-steal") / Math.max(1, spent.get("cpu-all")),
-        usage);
+        usage,
+        stages);
   }
 
   /** Returns the bytes written to the device per file byte, including all replicas. */
