@@ -41,11 +41,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** One member of three on a real disk and threads; the test is the other two. */
+@Timeout(120)
 class RaftDriverAloneTest {
 
   private static final Configuration THREE =
@@ -166,8 +168,9 @@ class RaftDriverAloneTest {
   }
 
   private <T extends Message> T next(Class<T> kind) throws InterruptedException {
+    Deadline deadline = clock.deadline(Duration.ofSeconds(20));
     while (true) {
-      Message message = sent.poll(20, TimeUnit.SECONDS);
+      Message message = sent.poll(deadline.left().toMillis(), TimeUnit.MILLISECONDS);
       assertThat(message).as("a " + kind.getSimpleName()).isNotNull();
       if (kind.isInstance(message)) {
         return kind.cast(message);
@@ -176,11 +179,17 @@ class RaftDriverAloneTest {
   }
 
   private void lead() throws InterruptedException {
-    long term = next(Message.PreVote.class).term();
-    driver.receive(new Message.PreVoteReply(2, 1, term, true), "b");
-    next(Message.Vote.class);
-    driver.receive(new Message.VoteReply(2, 1, term, true), "b");
-    Message.Append first = next(Message.Append.class);
+    Message message = next(Message.PreVote.class);
+    // On a busy machine, an election times out before its votes arrive, and starts again.
+    while (!(message instanceof Message.Append first)) {
+      if (message instanceof Message.PreVote request) {
+        driver.receive(new Message.PreVoteReply(2, 1, request.term(), true), "b");
+      } else if (message instanceof Message.Vote request) {
+        driver.receive(new Message.VoteReply(2, 1, request.term(), true), "b");
+      }
+      message = next(Message.class);
+    }
+    long term = first.term();
     driver.receive(new Message.AppendReply(2, 1, term, true, 1, 0, 0, 1, first.sequence()), "b");
     driver.receive(new Message.HeartbeatReply(2, 1, term, 1, 7, 0), "b");
   }
