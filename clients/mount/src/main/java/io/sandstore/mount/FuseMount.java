@@ -5,6 +5,7 @@ import io.sandstore.client.WriteBack;
 import io.sandstore.client.internal.ClusterTracker;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Failures;
+import io.sandstore.mount.internal.activity.CallMeter;
 import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.files.Owners;
 import java.io.Closeable;
@@ -65,7 +66,8 @@ public final class FuseMount implements Closeable {
   }
 
   /** Passes the kernel's requests to the operations of the current cluster. */
-  private record Requests(ClusterTracker<Operations> cluster) implements FuseSession.Handler {
+  private record Requests(ClusterTracker<Operations> cluster, CallMeter meter)
+      implements FuseSession.Handler {
 
     /**
      * Each cluster has its own generation of node IDs, so the kernel's old IDs fail with ESTALE.
@@ -99,12 +101,14 @@ public final class FuseMount implements Closeable {
               old -> {
                 saveGeneration.accept(generation.incrementAndGet());
                 old.closeAll();
-              }));
+              }),
+          FuseCalls.newMeter());
     }
 
     @Override
     public ByteBuffer handle(FuseRequest request) throws IOException {
-      return cluster.call(operations -> operations.handle(request.rewind()));
+      return FuseCalls.measure(
+          meter, request, () -> cluster.call(operations -> operations.handle(request.rewind())));
     }
 
     @Override
@@ -349,6 +353,10 @@ public final class FuseMount implements Closeable {
     if (result < 0) {
       throw new IOException("cannot mount on %s: errno %d".formatted(directory, -result));
     }
+  }
+
+  public CallMeter meter() {
+    return operations.meter();
   }
 
   /** Waits until somebody unmounts it, and what was written is in the cluster. */

@@ -23,13 +23,15 @@ final class Processes {
 
   private static final class Task {
     final long readNanos = System.nanoTime();
+    final String name;
     final int process;
     final int parent;
     final boolean exited;
     final boolean nfsServer;
     volatile @Nullable Set<Long> openInodes;
 
-    Task(int process, int parent, boolean exited, boolean nfsServer) {
+    Task(String name, int process, int parent, boolean exited, boolean nfsServer) {
+      this.name = name;
       this.nfsServer = nfsServer;
       this.exited = exited;
       this.process = process;
@@ -42,6 +44,12 @@ final class Processes {
   /** Returns a thread's process. All threads outside this PID namespace count as process 0. */
   int of(int thread) {
     return task(thread).process;
+  }
+
+  /** Returns the first 15 bytes of a process's name. */
+  String name(int process) {
+    byte[] bytes = task(process).name.getBytes(StandardCharsets.ISO_8859_1);
+    return new String(bytes, StandardCharsets.UTF_8);
   }
 
   /** Returns true for a thread of the kernel's NFS server. */
@@ -113,6 +121,7 @@ final class Processes {
       List<String> status = lines(thread + "/status");
       task =
           new Task(
+              status.isEmpty() ? "?" : status.getFirst().replaceFirst("^Name:\t", ""),
               (int) field(status, "Tgid:", thread),
               (int) field(status, "PPid:", 0),
               status.isEmpty(),

@@ -37,6 +37,7 @@ import io.sandstore.cli.internal.serve.McpCommand;
 import io.sandstore.cli.internal.serve.MountCommand;
 import io.sandstore.cli.internal.serve.S3Command;
 import io.sandstore.cli.internal.serve.UmountCommand;
+import io.sandstore.cli.internal.top.TopCommand;
 import io.sandstore.cli.internal.transfer.BackupCommand;
 import io.sandstore.cli.internal.transfer.CopyCommands;
 import io.sandstore.cli.internal.transfer.ImportCommands;
@@ -110,6 +111,11 @@ final class Commands {
                   "sandstore node remove node2"),
               new Entry(
                   "status", "Show the cluster's health and its nodes.", "sandstore status --watch"),
+              new Entry(
+                  "top",
+                  "Show live where the time of a cluster or a mount goes.",
+                  "sandstore top",
+                  "sandstore top /mnt/sandstore"),
               new Entry(
                   "fsck",
                   "Check metadata and replicas, and list damaged files.",
@@ -422,6 +428,7 @@ final class Commands {
       case "umount" -> new UmountCommand();
       case "df" -> new FileCommands.Df();
       case "status" -> new StatusCommand();
+      case "top" -> new TopCommand();
       case "smoke" -> new SmokeCommand();
       case "bench" -> new BenchCommand();
       case "ratios" -> new RatiosCommand();

@@ -26,7 +26,7 @@ public final class Uninterrupted {
   }
 
   public static <T> T run(Host host, IoCall<T> action) throws IOException {
-    return join(start(host, "uninterrupted", action));
+    return join(start(host, "uninterrupted", ClusterWaits.onBehalf(action)));
   }
 
   /** Waits for an action from {@link #start}, and throws what it has thrown. */

@@ -71,6 +71,10 @@ final class MountClient implements Client.Xattrs {
     return deployment.start(server, options);
   }
 
+  Path point() {
+    return point;
+  }
+
   void awaitReady() throws Exception {
     deployment.journal.await(
         kind() + " is ready", () -> server.isReady() && Files.exists(local(Tree.ROOT)));

@@ -39,6 +39,7 @@ record Plan(long seed, String profile, List<Feature> features, boolean desk) {
         new PrefixesFeature(),
         new ShardsFeature(),
         new LocksFeature(),
+        new TopFeature(),
         new CodecFeature(),
         new ScalingFeature(),
         new ProfileChangeFeature(),

@@ -3,6 +3,7 @@ package io.sandstore.client.internal.cache;
 import io.sandstore.host.Clock;
 import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.FileType;
 import io.sandstore.wire.ReadTree;
@@ -90,6 +91,7 @@ public final class ListingPrefetcher {
     synchronized (this) {
       page = inFlight;
     }
+    ClusterWaits.noteUnlessDone(page, ClusterWaits.Kind.QUERY);
     return !page.isDone() && Waits.interruptibly(() -> Waits.succeeds(clock, page, WAIT_LIMIT));
   }
 

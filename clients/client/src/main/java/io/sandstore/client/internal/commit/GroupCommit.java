@@ -6,6 +6,7 @@ import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
@@ -95,6 +96,7 @@ public final class GroupCommit {
       lane = lanes.computeIfAbsent(id, _ -> new Lane(host));
       lane.callers++;
     }
+    ClusterWaits.note(ClusterWaits.Kind.COMMIT);
     try {
       Outcome outcome =
           lane.await(new Waiting(new CompoundPacker.Item(caller, step), new CompletableFuture<>()));

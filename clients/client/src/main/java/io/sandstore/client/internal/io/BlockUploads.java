@@ -7,6 +7,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileRange;
@@ -132,6 +133,7 @@ public final class BlockUploads {
     Deadline deadline = cluster.deadline();
     try {
       while (!ticket.isDone() && !deadline.passed()) {
+        ClusterWaits.note(ClusterWaits.Kind.DATA);
         reclaimer.reclaimWriteBuffer();
         try {
           host.clock().await(ticket, deadline.leftAtMost(RECLAIM_INTERVAL));
@@ -258,6 +260,7 @@ public final class BlockUploads {
 
   private void await(CompletableFuture<NewExtent.Builder> reply) throws IOException {
     Duration timeout = cluster.timeout().multipliedBy(2);
+    ClusterWaits.noteUnlessDone(reply, ClusterWaits.Kind.DATA);
     try {
       cluster.uploads().await(reply, timeout);
     } catch (ExecutionException e) {

@@ -9,6 +9,7 @@ import io.sandstore.client.internal.cache.Neighbors;
 import io.sandstore.client.internal.transport.ClusterClient;
 import io.sandstore.host.Host;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Extent;
@@ -137,6 +138,7 @@ public final class FilePrefetcher {
     }
     Duration left = WAIT_LIMIT.minusNanos(host.clock().nanos() - file.requestedNanos);
     if (!file.arrived.isDone() && left.isPositive()) {
+      ClusterWaits.note(ClusterWaits.Kind.DATA);
       Waits.interruptibly(() -> Waits.succeeds(host.clock(), file.arrived, left));
     }
     if (!file.arrived.getNow(false)) {

@@ -10,6 +10,7 @@ import io.sandstore.host.internal.ScopedLock;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Responses;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.CloseSession;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
@@ -259,6 +260,7 @@ public final class Session {
 
   private Outcome send(Mutate.Builder request, Deadline deadline)
       throws IOException, InterruptedException {
+    ClusterWaits.note(ClusterWaits.Kind.COMMIT);
     return cache.call(Header.newBuilder().setMutate(request), deadline).getOutcome();
   }
 

@@ -12,6 +12,7 @@ import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.host.internal.Digests;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.HelloReply;
 import io.sandstore.wire.ReadBlock;
@@ -115,6 +116,7 @@ public final class CachedReads {
 
   /** Waits for a read. After a failure, the read needs no {@link PendingRead#giveUp}. */
   Frame await(Background read) throws IOException, InterruptedException {
+    ClusterWaits.noteUnlessDone(read.result, ClusterWaits.Kind.DATA);
     try {
       Frame reply = cluster.downloads().await(read.result, cluster.timeout());
       if (read.claimed.getAndSet(true)) {

@@ -21,6 +21,7 @@ import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Extent;
@@ -545,6 +546,7 @@ public final class ClusterClient implements Closeable {
   Frame call(
       Header.Builder request, ByteBuffer payload, Deadline deadline, RpcClient first, boolean bulk)
       throws IOException, InterruptedException {
+    ClusterWaits.note(bulk ? ClusterWaits.Kind.DATA : ClusterWaits.Kind.QUERY);
     if (request.hasPing() || request.hasStatusRequest()) {
       routes.meet(deadline);
     } else {

@@ -11,6 +11,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.Transfers;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import java.io.IOException;
@@ -65,6 +66,7 @@ public final class HedgedRead implements PendingRead {
       throws IOException, InterruptedException {
     List<Attempt> attempts = new ArrayList<>(List.of(first));
     @Nullable Attempt winner = null;
+    ClusterWaits.noteUnlessDone(first.arrival, ClusterWaits.Kind.DATA);
     try {
       if (Waits.succeeds(host.clock(), first.arrival, untilHedge())) {
         winner = first;

@@ -8,6 +8,7 @@ import io.sandstore.host.Host;
 import io.sandstore.rpc.DamagedException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Transfers;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
 import io.sandstore.wire.HeaderOrBuilder;
@@ -78,6 +79,7 @@ final class ReplicaReads {
       throws IOException, InterruptedException {
     long begin = clock.nanos();
     try {
+      ClusterWaits.note(ClusterWaits.Kind.DATA);
       return cluster.await(begin(read, first, deadline), holders);
     } catch (PosixException e) {
       throw ClusterClient.isTransient(e.errno())

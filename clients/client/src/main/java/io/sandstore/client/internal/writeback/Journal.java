@@ -12,6 +12,7 @@ import io.sandstore.host.Host;
 import io.sandstore.host.Logs;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Credentials;
 import io.sandstore.wire.Errno;
@@ -389,6 +390,7 @@ public final class Journal extends CommitQueue<Journal.Entry> {
     synchronized (this) {
       if (record.settled() < through) {
         waiters.add(through);
+        ClusterWaits.note(ClusterWaits.Kind.COMMIT);
       }
     }
     // Counts short waits, so that the time during which this process sleeps is not included.

@@ -9,6 +9,8 @@ import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.LogLimit;
 import io.sandstore.host.internal.ScopedLock;
+import io.sandstore.mount.internal.activity.CallMeter;
+import io.sandstore.mount.internal.activity.Caller;
 import io.sandstore.mount.internal.files.Owners;
 import io.sandstore.mount.internal.rpc.RpcCall;
 import io.sandstore.mount.internal.rpc.RpcReplies;
@@ -29,6 +31,11 @@ import org.slf4j.LoggerFactory;
 final class Backend implements Closeable {
 
   private static final Logger LOG = LoggerFactory.getLogger(Backend.class);
+
+  /** NFS does not tell which process has made a call. */
+  private static final Caller EVERYONE = new Caller(0, "all programs");
+
+  final CallMeter meter;
 
   private final Host host;
   private final FileHandles handles;
@@ -87,6 +94,7 @@ final class Backend implements Closeable {
       NfsOptions options,
       Optional<WriteBack.Storage> journal) {
     this.host = host;
+    this.meter = new CallMeter(host.clock()::nanos, _ -> EVERYONE, _ -> false);
     this.handles = handles;
     this.options = options;
     this.journal = journal;
@@ -101,7 +109,11 @@ final class Backend implements Closeable {
     try {
       cluster.call(Connection::procedures);
       started = true;
-      return cluster.call(connection -> connection.procedures().run(procedure, call));
+      return meter.measure(
+          0,
+          procedure.label,
+          !procedure.writes(),
+          () -> cluster.call(connection -> connection.procedures().run(procedure, call)));
     } catch (XdrException e) {
       return RpcReplies.garbage(call.xid());
     } catch (IOException e) {

@@ -3,6 +3,7 @@ package io.sandstore.mount.internal.nfs;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
+import io.sandstore.mount.internal.activity.CallMeter;
 import io.sandstore.mount.internal.files.MountRoot;
 import io.sandstore.mount.internal.rpc.RpcListener;
 import java.io.Closeable;
@@ -164,6 +165,10 @@ public final class NfsMount implements Closeable {
 
   private static int id(String option) throws IOException {
     return Integer.parseUnsignedInt(SystemCommand.run(List.of("id", option)));
+  }
+
+  public CallMeter meter() {
+    return service.meter();
   }
 
   /** Waits until the directory is unmounted and no program uses it any more. */

@@ -4,6 +4,7 @@ import io.sandstore.client.InodeCache;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.WriteBack;
 import io.sandstore.host.Host;
+import io.sandstore.mount.internal.activity.CallMeter;
 import io.sandstore.mount.internal.rpc.ReplyCache;
 import io.sandstore.mount.internal.rpc.RpcCall;
 import io.sandstore.mount.internal.rpc.RpcReplies;
@@ -78,6 +79,10 @@ public final class NfsService implements RpcService, Closeable {
   public void confirmMount() {
     mountProgram.close();
     confirmed.complete(true);
+  }
+
+  CallMeter meter() {
+    return backend.meter;
   }
 
   boolean isConfirmed() {

@@ -4,6 +4,7 @@ import io.sandstore.mount.internal.rpc.RpcReplies;
 import io.sandstore.mount.internal.rpc.XdrWriter;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 
 /** The procedures of NFSv3, in the order of their numbers. */
@@ -47,6 +48,7 @@ enum Procedure {
   private static final List<Procedure> BY_NUMBER = List.of(values());
 
   final Kind kind;
+  final String label = name().toLowerCase(Locale.ROOT);
 
   /** The number of optional attribute fields in the reply to a failed call. */
   private final int failureFields;

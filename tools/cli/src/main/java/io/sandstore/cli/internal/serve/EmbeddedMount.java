@@ -68,7 +68,7 @@ public final class EmbeddedMount implements Closeable {
     MountRoot root = MountRoot.find(client, path);
     if (nfs) {
       Optional<WriteBack.Storage> storage = disk.map(d -> WriteBack.Storage.of(Optional.of(d)));
-      parts.push(
+      NfsMount mount =
           NfsMount.start(
               client.parts().host(),
               client,
@@ -77,12 +77,15 @@ public final class EmbeddedMount implements Closeable {
               false,
               nfsTcp,
               Optional.empty(),
-              storage));
+              storage);
+      parts.push(mount);
+      parts.push(ActivitySocket.serve(MountPoint.of(directory).directory(), mount.meter()));
     } else {
       var options = new FuseMount.Options("sandstore", false, false, false, false);
-      parts.push(
-          FuseMount.mountAsLocalUser(client, root, MountPoint.of(directory), options, disk)
-              ::closeAndFlush);
+      MountPoint point = MountPoint.of(directory);
+      FuseMount mount = FuseMount.mountAsLocalUser(client, root, point, options, disk);
+      parts.push(mount::closeAndFlush);
+      parts.push(ActivitySocket.serve(point.directory(), mount.meter()));
     }
     Doors.show(client, "mount", directory, () -> 1);
   }

@@ -331,7 +331,9 @@ public final class MountCommand implements Callable<Integer> {
               nfsJournal(keeps))) {
         mounted.complete(mount);
         Doors.show(client, "mount", point, () -> 1);
-        mount.awaitUnmount();
+        try (var _ = ActivitySocket.serve(point, mount.meter())) {
+          mount.awaitUnmount();
+        }
       } finally {
         mounted.cancel(false);
       }
@@ -379,7 +381,9 @@ public final class MountCommand implements Callable<Integer> {
         mounted.cancel(false);
       }
       Doors.show(client, "mount", point.directory(), () -> 1);
-      mount.awaitEnd();
+      try (var _ = ActivitySocket.serve(point.directory(), mount.meter())) {
+        mount.awaitEnd();
+      }
     }
   }
 
