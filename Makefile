@@ -233,10 +233,10 @@ programs: build ## benchmark Lucene, git, sftp, zip and javac on a cluster and o
 	@$(MVN) -q -Pprograms -pl testing/compare/programs -am -DskipTests package > target/build.log 2>&1 || { tail -30 target/build.log; exit 1; }
 	@bin/programs --profile '$(PROFILE)' $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(DOCUMENTS),--documents $(DOCUMENTS)) $(if $(ONLY),--only '$(ONLY)')
 
-experiment: build ## benchmark profiles on local file systems and write a report: PROFILES=raft,flash SUBSTRATES=ext4,xfs ROUNDS=3, SWEEP=replicas=1,2,3, WORKLOAD=training,checkpoint,model-load,kvcache, RESUME=ID; WHERE=k8s LOAD=pod with REGISTRY_URL=...
+experiment: build ## benchmark profiles on local file systems and write a report: PROFILES=raft,flash SUBSTRATES=ext4,xfs, VERSIONS=HEAD, ROUNDS=3, SWEEP=replicas=1,2,3, WORKLOAD=training,checkpoint,model-load,kvcache, RESUME=ID; WHERE=k8s LOAD=pod with REGISTRY_URL=...
 	@bin/experiment run $(if $(RESUME),--resume $(RESUME),--profiles '$(or $(PROFILES),raft)' --substrates '$(or $(SUBSTRATES),plain)' $(if $(WORKLOAD),--workloads '$(WORKLOAD)')) \
 	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(WHERE),--where $(WHERE)) $(if $(LOAD),--load '$(LOAD)') \
-	  $(if $(SWEEP),--sweep '$(subst ','\'',$(SWEEP))') $(EXPERIMENT_FLAGS)
+	  $(if $(VERSIONS),--versions '$(subst ','\'',$(VERSIONS))') $(if $(SWEEP),--sweep '$(subst ','\'',$(SWEEP))') $(EXPERIMENT_FLAGS)
 
 format: | jdk tools ## format all sources
 	@$(MVN) -q spotless:apply

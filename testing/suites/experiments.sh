@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs short experiments on ext4 through to their reports: the file phases, a sweep with cold reads, and the four machine learning workloads.
-# Needs: root losetup mkfs.ext4 fio micromamba etcd
+# Runs short experiments on ext4 through to their reports: the file phases, a sweep with cold reads, two versions, and the four machine learning workloads.
+# Needs: root losetup mkfs.ext4 fio micromamba etcd git tar
 . testing/suites/lib.sh
 
 make experiment SUBSTRATES=ext4 ROUNDS=1 EXPERIMENT_FLAGS="--duration 1 --warm-up 0 --disk-size 5"
@@ -12,6 +12,14 @@ make experiment SUBSTRATES=ext4 ROUNDS=1 SWEEP=blocks=files,segments \
 cat $out/*/report.md
 grep -q 'cold-read x8, MB/s, by blocks</text>' $out/*/report.html || { echo "the report has no plot of the sweep" >&2 && exit 1; }
 if grep 'may have measured a cache' $out/*/report.md; then exit 1; fi
+
+out=target/experiments-versions
+rm -rf $out
+make experiment SUBSTRATES=ext4 ROUNDS=1 VERSIONS="${PREVIOUS_RELEASE#*=}" \
+  EXPERIMENT_FLAGS="--phases create --duration 1 --warm-up 0 --disk-size 5 --out $out"
+cat $out/*/report.md
+grep -q "| raft on ext4 at ${PREVIOUS_RELEASE#*=}.* | raft on ext4 at working tree |" $out/*/report.md ||
+  { echo "the report lacks a version" >&2 && exit 1; }
 
 out=target/experiments-workloads
 sizes="-W samples=300 -W batch-size=16 -W checkpoint-mib=8 -W model-mib=8 -W value-mib=4 -W lookups=100"

@@ -36,12 +36,9 @@ build_release() {
   }
   echo "building release $1"
   rm -rf "$build"
-  mkdir -p "$build/result"
-  git archive "$2" | tar -x -C "$build"
+  tools/build-tree.sh "$2" "$build"
+  mkdir "$build/result"
   [ -d "$build/$cli" ] || cli=tools/cli
-  # Release 0.1.0 has no option that skips Error Prone, which takes most of its build.
-  [ "$1" != 0.1.0 ] || perl -ni -e 'print unless /-Xplugin:ErrorProne/' "$build/pom.xml"
-  (cd "$build" && mvn -B -ntp -q -Dquick -Dmaven.test.skip=true -Dspotless.check.skip -pl "$cli" -am package)
   if [ "$1=$2" = "$PREVIOUS_RELEASE" ]; then
     "$build/tools/create-aot-caches.sh" 0
     find "$build/$cli/target" -maxdepth 1 \( -name servers.aot -o -name '*.native' \) -exec mv {} "$build/result" ';'

@@ -15,6 +15,7 @@
     <dependency><groupId>io.sandstore</groupId><artifactId>sandstore-client</artifactId><version>${project.version}</version></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
+    <dependency><groupId>org.hipparchus</groupId><artifactId>hipparchus-stat</artifactId><version>4.1</version></dependency>
     <!-- Draws the report's plots in the reader's browser; its script is put into the report. -->
     <dependency><groupId>org.webjars</groupId><artifactId>echarts</artifactId><version>5.5.0</version><scope>runtime</scope></dependency>
   </dependencies>
@@ -38,7 +39,7 @@
             <goals><goal>copy-dependencies</goal></goals>
             <configuration>
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
-              <includeArtifactIds>echarts</includeArtifactIds>
+              <includeArtifactIds>echarts,hipparchus-core,hipparchus-stat</includeArtifactIds>
             </configuration>
           </execution>
         </executions>

@@ -78,6 +78,7 @@ public final class LocalCluster {
   private final boolean pages;
   private final boolean withEtcd;
   private final List<String> options;
+  private final Optional<Path> launcher;
 
   /** A node's process, and the length of its log before it started. */
   private record Launch(Process process, long logOffset) {
@@ -98,7 +99,7 @@ public final class LocalCluster {
    * @param environment variables of the nodes beside those that every node needs
    */
   public LocalCluster(Path directory, int basePort, Map<String, String> environment) {
-    this(directory, basePort, environment, false, false, List.of());
+    this(directory, basePort, environment, false, false, List.of(), Optional.empty());
   }
 
   private LocalCluster(
@@ -107,13 +108,15 @@ public final class LocalCluster {
       Map<String, String> environment,
       boolean pages,
       boolean withEtcd,
-      List<String> options) {
+      List<String> options,
+      Optional<Path> launcher) {
     this.directory = directory;
     this.basePort = basePort;
     this.environment = environment;
     this.pages = pages;
     this.withEtcd = withEtcd;
     this.options = options;
+    this.launcher = launcher;
   }
 
   /**
@@ -127,12 +130,19 @@ public final class LocalCluster {
 
   /** The same, with probes, metrics and the dashboard ten ports above each node's. */
   public LocalCluster withPages() {
-    return new LocalCluster(directory, basePort, environment, true, withEtcd, options);
+    return new LocalCluster(directory, basePort, environment, true, withEtcd, options, launcher);
   }
 
   /** The same, with more options for the JVM of each node. */
   public LocalCluster withOptions(String... more) {
-    return new LocalCluster(directory, basePort, environment, pages, withEtcd, List.of(more));
+    return new LocalCluster(
+        directory, basePort, environment, pages, withEtcd, List.of(more), launcher);
+  }
+
+  /** Returns the same cluster with nodes that another build's {@code bin/sandstore} starts. */
+  public LocalCluster withLauncher(Path program) {
+    return new LocalCluster(
+        directory, basePort, environment, pages, withEtcd, options, Optional.of(program));
   }
 
   /**
@@ -143,7 +153,8 @@ public final class LocalCluster {
    */
   public LocalCluster withEtcd(boolean needed) {
     boolean named = !environment.getOrDefault(ETCD, "").isEmpty();
-    return new LocalCluster(directory, basePort, environment, pages, needed && !named, options);
+    return new LocalCluster(
+        directory, basePort, environment, pages, needed && !named, options, launcher);
   }
 
   private LocalEtcd etcd() {
@@ -285,13 +296,8 @@ public final class LocalCluster {
     }
     requireFree(name);
     Files.createDirectories(data(name));
-    List<String> more = new ArrayList<>(options);
-    more.addAll(NodeMemory.options(environment));
-    ProcessBuilder builder = new ProcessBuilder(command(more.toArray(String[]::new)));
+    ProcessBuilder builder = nodeCommand();
     Map<String, String> env = builder.environment();
-    env.keySet().removeIf(key -> key.startsWith("SANDSTORE_"));
-    env.putAll(environment);
-    env.remove(NodeMemory.HEAP);
     env.put("SANDSTORE_NAME", name);
     env.put("SANDSTORE_LISTEN", address(name));
     env.put("SANDSTORE_DATA_DIR", data(name).toString());
@@ -320,6 +326,23 @@ public final class LocalCluster {
     Process process = builder.start();
     launches.put(name, new Launch(process, logOffset));
     processFile(name).write(process.toHandle());
+  }
+
+  private ProcessBuilder nodeCommand() {
+    ProcessBuilder builder = new ProcessBuilder();
+    Map<String, String> env = builder.environment();
+    env.keySet().removeIf(key -> key.startsWith("SANDSTORE_"));
+    env.putAll(environment);
+    if (launcher.isPresent()) {
+      for (String option : options) {
+        env.merge("JDK_JAVA_OPTIONS", '"' + option + '"', (first, next) -> first + " " + next);
+      }
+      return builder.command(launcher.get().toString(), "node");
+    }
+    List<String> more = new ArrayList<>(options);
+    more.addAll(NodeMemory.options(environment));
+    env.remove(NodeMemory.HEAP);
+    return builder.command(command(more.toArray(String[]::new)));
   }
 
   /**

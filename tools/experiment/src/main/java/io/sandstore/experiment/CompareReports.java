@@ -59,22 +59,23 @@ final class CompareReports implements Callable<Integer> {
           continue;
         }
         any = true;
-        boolean apart = after.least() > before.greatest() || after.greatest() < before.least();
         System.out.printf(
             Locale.ROOT,
-            "%-14s %-28s %,22.1f %,22.1f %7.2f%s%n",
+            "%-14s %-28s %,22.1f %,22.1f %7.2f%n",
             phase,
             pair,
             before.median(),
             after.median(),
-            after.median() / before.median(),
-            apart ? "" : "  within the spread");
+            after.median() / before.median());
       }
     }
     if (!any) {
       throw new IllegalArgumentException(
           "cannot compare: the experiments have no profile, substrate and operation in common");
     }
+    System.out.println(
+        "These runs did not alternate, so a ratio includes the machine's drift. "
+            + "To establish a difference, use 'make experiment VERSIONS=A,B'.");
     return 0;
   }
 }

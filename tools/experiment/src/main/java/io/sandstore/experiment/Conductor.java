@@ -9,7 +9,8 @@ import java.util.List;
 
 /**
  * Performs the runs of a plan that have no result yet. It stores each result before it cleans up,
- * and repeats a run that an outage has affected.
+ * and repeats a run that an outage or other programs have affected. It adds rounds until the
+ * comparisons are decided.
  */
 final class Conductor {
 
@@ -44,6 +45,9 @@ final class Conductor {
   private final OutageWatch watch;
   private final Cleanup cleanup;
 
+  /** Set if all attempts at the last run were disturbed, so that repeating is futile. */
+  private boolean machineStaysBusy;
+
   Conductor(Plan plan, Path directory, Attempts attempts, OutageWatch watch, Cleanup cleanup) {
     this.plan = plan;
     this.directory = directory;
@@ -56,12 +60,17 @@ final class Conductor {
    * @throws IOException if the site stays unreachable, or a run cannot be cleaned up
    */
   void run() throws IOException, InterruptedException {
-    List<Runner.Slot<Turn.Pair>> slots = Runner.schedule(plan.rounds(), plan.pairs());
+    List<Runner.Slot<Turn.Pair>> slots = Runner.schedule(plan.maxRounds(), plan.pairs());
+    String total = (plan.maxRounds() > plan.rounds() ? "at most " : "") + slots.size();
     for (int i = 0; i < slots.size(); i++) {
       int round = slots.get(i).index() + 1;
       Turn.Pair pair = slots.get(i).peer();
+      if (i % plan.pairs().size() == 0
+          && !new Comparisons(new Results(plan, Plan.turns(directory))).needs(round)) {
+        return;
+      }
       if (!Plan.isFinished(directory, round, pair)) {
-        System.out.printf("run %d of %d: %s%n", i + 1, slots.size(), pair);
+        System.out.printf("run %d of %s: %s%n", i + 1, total, pair);
         run(round, pair);
       }
     }
@@ -80,10 +89,13 @@ final class Conductor {
         }
         // A load in a pod does not depend on this computer.
         if ((plan.loadInPod() && turn.problem().isEmpty()) || watch.outages() == outages) {
-          store(turn);
-          return;
-        }
-        if (number == ATTEMPTS) {
+          if (!turn.wasDisturbed() || machineStaysBusy || number == ATTEMPTS) {
+            machineStaysBusy = turn.wasDisturbed();
+            store(turn);
+            return;
+          }
+          System.out.println("  " + disturbance(turn) + "; repeating the run");
+        } else if (number == ATTEMPTS) {
           store(Turn.without(round, pair, OUTAGE + " in all " + ATTEMPTS + " attempts", false));
         } else {
           System.out.println("  " + OUTAGE + "; repeating the run");
@@ -100,6 +112,14 @@ final class Conductor {
     Plan.keep(directory, turn);
     Report.write(directory);
     System.out.println("  " + summary(turn));
+    if (turn.wasDisturbed()) {
+      System.out.println("  " + disturbance(turn) + ", so this run supports no claim");
+    }
+  }
+
+  private static String disturbance(Turn turn) {
+    return "other programs took %d %% of the CPU"
+        .formatted(Math.round(turn.conditions().othersPercent()));
   }
 
   private void close(Attempt attempt) throws IOException, InterruptedException {

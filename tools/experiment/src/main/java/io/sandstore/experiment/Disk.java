@@ -9,6 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * A fresh substrate, mounted: an image on the disk behind a loop device with direct I/O, or a whole
@@ -16,12 +18,21 @@ import java.util.Optional;
  */
 final class Disk implements AutoCloseable {
 
+  /** Mount options by type, against background work that would punch holes into an image. */
+  private static final Map<String, String> KEEP_RESERVATION =
+      Map.of("ext4", "noinit_itable", "btrfs", "nodiscard", "f2fs", "nodiscard");
+
   private final Shell shell;
   private final Path home;
   private final Path mount;
   private final Substrate substrate;
   private String device = "";
   private String below = "";
+
+  /** The names in /sys/class/block of the image's loop device and of the drive, or empty. */
+  private String loopName = "";
+
+  private String driveName = "";
   private boolean gone;
 
   /**
@@ -49,21 +60,33 @@ final class Disk implements AutoCloseable {
     remove();
     shell.run("mkdir", "-p", mount.toString());
     below = new Machine(shell).device(home);
+    driveName = BlockDevice.drive(shell, below, new Machine(shell).deviceNumber(home));
     if (substrate.isPlain()) {
       return;
     }
+    LoopDevice loop = new LoopDevice(shell, home.resolve("image"));
     if (whole.isPresent()) {
       device = whole.get().name();
       below = device;
+      driveName = BlockDevice.drive(shell, device, "");
       whole.get().erase(shell);
     } else {
-      LoopDevice loop = new LoopDevice(shell, home.resolve("image"));
       device = loop.attach(bytes, LoopDevice.Mode.PREALLOCATED);
+      loopName = device.substring("/dev/".length());
     }
     mkfs.format(substrate, device);
+    if (whole.isEmpty()) {
+      loop.reserve(bytes); // Formatting discards the device, which punches holes into its image.
+    }
     List<String> command = new ArrayList<>(List.of("mount", "-t", substrate.type()));
-    if (!substrate.options().isEmpty()) {
-      command.addAll(List.of("-o", substrate.options()));
+    // The substrate's own options come last, and so take precedence.
+    String first = whole.isEmpty() ? KEEP_RESERVATION.getOrDefault(substrate.type(), "") : "";
+    String options =
+        Stream.of(first, substrate.options())
+            .filter(option -> !option.isEmpty())
+            .collect(Collectors.joining(","));
+    if (!options.isEmpty()) {
+      command.addAll(List.of("-o", options));
     }
     command.addAll(List.of(device, mount.toString()));
     shell.run(command);
@@ -79,14 +102,28 @@ final class Disk implements AutoCloseable {
     return shell;
   }
 
-  /** Locates nodes on it. A plain substrate has the counters of the device that it shares. */
-  Placement placement(Map<String, Long> processes) throws IOException {
-    String counted = device.isEmpty() ? below : device;
-    String name =
-        counted.startsWith("/dev/")
-            ? shell.ask("readlink", "-f", counted).replaceFirst(".*/", "")
-            : "";
-    return new Placement(home.toString(), mount.toString(), name, processes);
+  /** Locates nodes on it. The counters are those of the drive, or else of the loop device. */
+  Placement placement(Map<String, Long> processes) {
+    String counted = driveName.isEmpty() ? loopName : driveName;
+    return new Placement(home.toString(), mount.toString(), counted, processes);
+  }
+
+  /** Describes the device whose counters the results have. */
+  String counted() {
+    if (!driveName.isEmpty()) {
+      return "the drive " + driveName + ", including other programs' use of it";
+    }
+    return loopName.isEmpty() ? "none" : "the loop device, because no drive was found below it";
+  }
+
+  /** Syncs, and returns the counters of the image and the drive; none unless it has both. */
+  List<Conditions.Writes> writesOfImageAndDrive() throws IOException {
+    if (loopName.isEmpty() || driveName.isEmpty()) {
+      return List.of();
+    }
+    shell.run("sync", "-f", mount.toString());
+    return List.of(
+        new BlockDevice(shell, loopName).writes(), new BlockDevice(shell, driveName).writes());
   }
 
   /** Temperature and wear of the drive that it lies on; empty: not known. */

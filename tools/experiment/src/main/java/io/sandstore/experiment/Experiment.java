@@ -43,6 +43,8 @@ final class Experiment implements Callable<Integer> {
 
   private static final Path LOCAL_IMAGES = Checkout.resolve("target/experiment-disk");
 
+  private static final int DEFAULT_MAX_ROUNDS = 12;
+
   /** Of what was measured on: where it was. */
   private static final String WHERE = "file systems";
 
@@ -119,8 +121,28 @@ final class Experiment implements Callable<Integer> {
               + "(default: the profile's)")
   int memoryMebibytes;
 
-  @Option(names = "--rounds", description = "runs per combination (default: ${DEFAULT-VALUE})")
-  int rounds = 3;
+  @Option(
+      names = "--versions",
+      split = ",",
+      paramLabel = "VERSION",
+      description =
+          "compare versions of the code with the first: git commits, or . for the working tree; "
+              + "a single one, such as HEAD, is compared with the working tree")
+  List<String> versionNames = List.of();
+
+  @Option(
+      names = "--rounds",
+      description = "runs per combination (default: 3, and more until each comparison is decided)")
+  Optional<Integer> fixedRounds = Optional.empty();
+
+  @Option(
+      names = "--max-rounds",
+      description =
+          "add rounds up to this limit while a comparison is undecided (default: 12; with --rounds, add none)")
+  Optional<Integer> roundLimit = Optional.empty();
+
+  @Option(names = "--flight-recorder", description = "profile the nodes with Java Flight Recorder")
+  boolean flightRecorder;
 
   @Option(names = "--phases", split = ",", description = "phases to run: ${COMPLETION-CANDIDATES}")
   Set<Bench.Phase> phases =
@@ -302,9 +324,8 @@ final class Experiment implements Callable<Integer> {
   /**
    * Opens the site. Returns what must be the same for all turns, or they say nothing of each other.
    */
-  private Map<String, String> enter(Site site, List<String> names, String owner)
-      throws IOException {
-    Map<String, String> facts = new LinkedHashMap<>(site.open(names, owner));
+  private Map<String, String> enter(Site site, Site.Setup setup) throws IOException {
+    Map<String, String> facts = new LinkedHashMap<>(site.open(setup));
     String place = device.map(name -> "on " + name).orElse("in " + site.directory());
     facts.put(WHERE, where == Where.K8S ? place + " of the node" : place);
     if (device.isPresent()) {
@@ -316,7 +337,10 @@ final class Experiment implements Callable<Integer> {
 
   private void requireSameSetup(Site site, Plan plan) throws IOException {
     checkWorkloads(plan.workloads());
-    for (Map.Entry<String, String> now : enter(site, plan.profiles(), plan.owner()).entrySet()) {
+    Site.Setup setup =
+        new Site.Setup(
+            plan.owner(), plan.profiles(), plan.versions(), plan.workloads(), plan.machine());
+    for (Map.Entry<String, String> now : enter(site, setup).entrySet()) {
       String before = plan.machine().getOrDefault(now.getKey(), now.getValue());
       if (!before.equals(now.getValue())) {
         throw new IllegalArgumentException(
@@ -331,6 +355,12 @@ final class Experiment implements Callable<Integer> {
     WorkloadPlan workloadPlan = WorkloadPlan.of(workloads, workloadOptions, memoryMebibytes);
     checkWorkloads(workloadPlan);
     int diskGibibytes = diskSize.orElse(workloads.isEmpty() ? 12 : 20);
+    int rounds = fixedRounds.orElse(Comparison.FEWEST_ROUNDS);
+    int maxRounds = roundLimit.or(() -> fixedRounds).orElse(DEFAULT_MAX_ROUNDS);
+    if (maxRounds < rounds) {
+      throw new IllegalArgumentException(
+          "--max-rounds must be at least %d, not %d".formatted(rounds, maxRounds));
+    }
     if (rounds < 1 || seconds < 1 || warmUpSeconds < 0 || diskGibibytes < 4 || files < 0) {
       throw new IllegalArgumentException(
           "--rounds and --duration must be at least 1, --disk-size at least 4, and "
@@ -355,7 +385,6 @@ final class Experiment implements Callable<Integer> {
     }
     List<String> labels =
         sweep.isPresent() ? swept.variants().stream().map(Sweep.Variant::label).toList() : profiles;
-    List<Turn.Pair> pairs = new ArrayList<>();
     List<Substrate> described = new ArrayList<>();
     for (String substrate : substrates) {
       Substrate read = Substrate.read(SiteAttempts.SUBSTRATES, substrate);
@@ -366,10 +395,17 @@ final class Experiment implements Callable<Integer> {
                 + substrate
                 + ", which is the host's own file system");
       }
-      labels.forEach(label -> pairs.add(new Turn.Pair(label, read.name())));
     }
     String owner = UUID.randomUUID().toString();
-    Map<String, String> machine = enter(site, profiles.stream().distinct().toList(), owner);
+    if (!versionNames.isEmpty() && !workloads.isEmpty()) {
+      throw new IllegalArgumentException("--versions compares phases, which --workloads replaces");
+    }
+    List<Version> versions = Sides.versions(versionNames, site);
+    Map<String, String> machine =
+        enter(
+            site,
+            new Site.Setup(
+                owner, profiles.stream().distinct().toList(), versions, workloadPlan, Map.of()));
     if (where == Where.K8S) {
       machine.put(
           "load",
@@ -377,8 +413,14 @@ final class Experiment implements Callable<Integer> {
               ? "from a pod on the nodes' machine, with TLS"
               : "from the workstation through the NodePort, with TLS");
     }
-    machine.putAll(
-        new Machine(site.shell()).describe("below the images", site.directory(), profiles));
+    versions.forEach(
+        version -> machine.putIfAbsent("version " + version.label(), version.description()));
+    new Machine(site.shell())
+        .describe("below the images", site.directory(), profiles)
+        .forEach(machine::putIfAbsent);
+    if (!versions.isEmpty()) {
+      machine.remove("commit"); // No side runs the checkout's build.
+    }
     for (Substrate read : described) {
       machine.put("substrate " + read.name(), read.description() + ": " + read.mkfs());
     }
@@ -389,6 +431,7 @@ final class Experiment implements Callable<Integer> {
         question.isEmpty()
             ? "%s on %s".formatted(String.join(", ", profiles), String.join(", ", substrates))
                 + (sweep.isPresent() ? ", by " + swept.key() : "")
+                + (versions.isEmpty() ? "" : ", by version")
             : question;
     String id =
         LocalDateTime.now(ZoneId.systemDefault())
@@ -396,7 +439,7 @@ final class Experiment implements Callable<Integer> {
     return new Plan(
         id,
         title,
-        pairs,
+        Sides.of(labels, described, versions),
         described,
         rounds,
         List.copyOf(phases),
@@ -411,7 +454,10 @@ final class Experiment implements Callable<Integer> {
         swept,
         coldReads,
         load == LoadPlace.POD,
-        owner);
+        owner,
+        maxRounds,
+        versions,
+        flightRecorder);
   }
 
   private void checkWorkloads(WorkloadPlan plan) throws IOException {

@@ -1,26 +1,15 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.PhaseResult;
-import io.sandstore.experiment.internal.runner.Range;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 
-/**
- * What an experiment shows, in sentences. A difference is claimed only if the same side is more
- * than 5% faster in every round.
- */
+/** States an experiment's results in sentences: first the comparisons, then the warnings. */
 final class Findings {
-
-  /**
-   * Every round must exceed this ratio. Agreement on the direction is not enough: equal subjects
-   * agree in one of four experiments with three rounds.
-   */
-  private static final double SMALLEST_RATIO = 1.05;
-
-  private static final int FEWEST_ROUNDS = 3;
 
   /** The share of a cold read's bytes that the device must have delivered. */
   private static final double FROM_DEVICE = 0.9;
@@ -34,41 +23,121 @@ final class Findings {
 
   static List<String> of(Results results) {
     Findings findings = new Findings(results);
-    findings.compare();
+    List<Comparisons.Match> matches = new Comparisons(results).matches();
+    List<Comparison> rows = results.comparisons();
+    findings.compare(matches, rows);
+    findings.warnOfOtherLoad();
+    findings.explainUndecided(matches, rows);
+    matches.stream()
+        .filter(match -> !match.one().substrate().equals(match.other().substrate()))
+        .forEach(match -> findings.warnUnlessDiskLimited(match.one(), match.other()));
     findings.warnOfCachedReads();
     findings.warn();
     findings.warnOfWorkloads();
+    findings.describeOuterFileSystem();
     return List.copyOf(findings.sentences);
   }
 
-  private void compare() {
-    List<Turn.Pair> pairs = results.measured();
-    for (int i = 0; i < pairs.size(); i++) {
-      for (int j = 0; j < i; j++) {
-        Turn.Pair one = pairs.get(i);
-        Turn.Pair other = pairs.get(j);
-        if (isComparable(one, other)) {
-          compare(one, other);
-          if (!one.substrate().equals(other.substrate())) {
-            warnUnlessDiskLimited(one, other);
-          }
-        }
+  /** Adds a sentence for each match, starting with those that differ. */
+  private void compare(List<Comparisons.Match> matches, List<Comparison> rows) {
+    matches.stream()
+        .map(
+            match ->
+                rows.stream()
+                    .filter(
+                        row -> row.one().equals(match.one()) && row.other().equals(match.other()))
+                    .toList())
+        .filter(own -> !own.isEmpty())
+        .sorted(Comparator.comparing(own -> own.stream().noneMatch(Comparison::isDifferent)))
+        .forEach(this::compare);
+  }
+
+  private void compare(List<Comparison> rows) {
+    List<String> parts = new ArrayList<>();
+    for (Comparison.Verdict verdict : Comparison.Verdict.values()) {
+      List<String> texts =
+          rows.stream().filter(row -> row.verdict() == verdict).map(Comparison::text).toList();
+      if (!texts.isEmpty()) {
+        parts.add(words(verdict) + ": " + String.join(", ", texts));
       }
+    }
+    Comparison first = rows.getFirst();
+    sentences.add(
+        "%s against %s: %s.".formatted(first.one(), first.other(), String.join("; ", parts)));
+  }
+
+  private static String words(Comparison.Verdict verdict) {
+    return switch (verdict) {
+      case FASTER -> "faster";
+      case SLOWER -> "slower";
+      case EQUAL -> "equal within %d %%".formatted(Math.round(100 * (Comparison.MARGIN - 1)));
+      case UNDECIDED -> "undecided";
+    };
+  }
+
+  private void explainUndecided(List<Comparisons.Match> matches, List<Comparison> rows) {
+    Plan plan = results.plan();
+    if (matches.isEmpty()) {
+      return;
+    }
+    if (rows.isEmpty()) {
+      sentences.add(
+          "Fewer than %d rounds without failures or other load: too few to establish differences."
+              .formatted(Math.max(Comparison.FEWEST_ROUNDS, plan.rounds())));
+      return;
+    }
+    boolean open = rows.stream().anyMatch(row -> row.verdict() == Comparison.Verdict.UNDECIDED);
+    sentences.add(
+        "After %d rounds, all intervals in brackets hold together with %d %% confidence.%s"
+            .formatted(
+                results.lastRound(),
+                Math.round(100 * (1 - Comparison.ERROR_RATE)),
+                open ? " An undecided row needs more rounds or a longer --duration." : ""));
+  }
+
+  private void warnOfOtherLoad() {
+    List<Turn> disturbed = results.turns().stream().filter(Turn::wasDisturbed).toList();
+    if (!disturbed.isEmpty()) {
+      double most =
+          disturbed.stream()
+              .mapToDouble(turn -> turn.conditions().othersPercent())
+              .max()
+              .orElseThrow();
+      sentences.add(
+          ("Other programs took up to %d %% of the CPU in %d of %d runs. No comparison uses these runs, and the "
+                  + "tables show them only for a side that has no others. Stop those programs, and repeat the runs with RESUME=%s.")
+              .formatted(
+                  Math.round(most), disturbed.size(), results.turns().size(), results.plan().id()));
     }
   }
 
-  /**
-   * Returns true if exactly one of profile, swept value and substrate differs. Swept values are
-   * compared only with the first.
-   */
-  private boolean isComparable(Turn.Pair one, Turn.Pair other) {
-    Sweep sweep = results.plan().sweep();
-    boolean sameBase = sweep.base(one.profile()).equals(sweep.base(other.profile()));
-    boolean sameSubstrate = one.substrate().equals(other.substrate());
-    String value = sweep.value(other.profile());
-    return sweep.value(one.profile()).equals(value)
-        ? sameBase != sameSubstrate
-        : sameBase && sameSubstrate && value.equals(sweep.values().getFirst());
+  private void describeOuterFileSystem() {
+    List<String> parts = new ArrayList<>();
+    for (String substrate : results.turns().stream().map(Turn::substrate).distinct().toList()) {
+      Conditions.Writes image = Conditions.Writes.NONE;
+      Conditions.Writes drive = Conditions.Writes.NONE;
+      for (Turn turn : results.turns()) {
+        if (turn.substrate().equals(substrate)) {
+          image = image.plus(turn.conditions().image());
+          drive = drive.plus(turn.conditions().drive());
+        }
+      }
+      if (image.bytes() > 0 && image.flushes() > 0) {
+        parts.add(
+            String.format(
+                Locale.ROOT,
+                "%.2f times the bytes and %.2f times the flushes that %s issued",
+                (double) drive.bytes() / image.bytes(),
+                (double) drive.flushes() / image.flushes(),
+                substrate));
+      }
+    }
+    if (!parts.isEmpty()) {
+      sentences.add(
+          ("The outer file system, which holds the disk image, is part of the results: the drive received %s. "
+                  + "--device measures without it.")
+              .formatted(String.join(", and ", parts)));
+    }
   }
 
   private void warnUnlessDiskLimited(Turn.Pair one, Turn.Pair other) {
@@ -76,7 +145,7 @@ final class Findings {
     for (String operation : results.operations()) {
       Limit first = results.limit(one, operation);
       Limit second = results.limit(other, operation);
-      if (!results.ratio(one, other, operation).isEmpty()
+      if (!results.ratios(one, other, operation).isEmpty()
           && (first != Limit.DISK || second != Limit.DISK)) {
         rows.add(
             "%s (%s)".formatted(operation, first == second ? first : first + " and " + second));
@@ -107,46 +176,6 @@ final class Findings {
     }
   }
 
-  private void compare(Turn.Pair one, Turn.Pair other) {
-    List<String> faster = new ArrayList<>();
-    List<String> slower = new ArrayList<>();
-    List<String> alike = new ArrayList<>();
-    for (String phase : results.operations()) {
-      Range ratio = results.ratio(one, other, phase);
-      if (ratio.turns() < FEWEST_ROUNDS) {
-        continue;
-      }
-      String times =
-          String.format(
-              Locale.ROOT,
-              "%s %.2f times (%.2f to %.2f)",
-              phase,
-              ratio.median(),
-              ratio.least(),
-              ratio.greatest());
-      if (ratio.least() > SMALLEST_RATIO) {
-        faster.add(times);
-      } else if (ratio.greatest() < 1 / SMALLEST_RATIO) {
-        slower.add(times);
-      } else {
-        alike.add(phase);
-      }
-    }
-    List<String> parts = new ArrayList<>();
-    add(parts, "faster: ", faster);
-    add(parts, "slower: ", slower);
-    add(parts, "no difference beyond run-to-run variation: ", alike);
-    if (!parts.isEmpty()) {
-      sentences.add("%s against %s: %s.".formatted(one, other, String.join("; ", parts)));
-    }
-  }
-
-  private static void add(List<String> parts, String what, List<String> phases) {
-    if (!phases.isEmpty()) {
-      parts.add(what + String.join(", ", phases));
-    }
-  }
-
   private void warnOfWorkloads() {
     Set<String> distinct = new LinkedHashSet<>();
     for (Turn turn : results.turns()) {
@@ -162,11 +191,7 @@ final class Findings {
   }
 
   private void warn() {
-    if (results.plan().rounds() < FEWEST_ROUNDS) {
-      sentences.add(
-          "Fewer than %d rounds: too few to establish differences.".formatted(FEWEST_ROUNDS));
-    }
-    int disturbed = results.disturbed().size();
+    int disturbed = results.withSteal().size();
     if (disturbed > 0) {
       sentences.add(
           String.format(

@@ -66,7 +66,10 @@ final class History implements Callable<Integer> {
         for (Turn.Pair pair : results.measured()) {
           Range range = results.throughput(pair, phase);
           if (!range.isEmpty()) {
-            String commit = results.plan().machine().getOrDefault("commit", "");
+            String commit =
+                pair.version().isEmpty()
+                    ? results.plan().machine().getOrDefault("commit", "")
+                    : pair.version();
             lines.add(new Line(results.plan().id(), commit, pair, range));
           }
         }

@@ -56,9 +56,12 @@ final class KubernetesSite implements Site {
   }
 
   @Override
-  public synchronized Map<String, String> open(List<String> profiles, String owner)
-      throws IOException {
-    this.owner = owner;
+  public synchronized Map<String, String> open(Setup setup) throws IOException {
+    if (!setup.versions().isEmpty()) {
+      throw new IllegalArgumentException("--versions needs --where local");
+    }
+    List<String> profiles = setup.profiles();
+    owner = setup.owner();
     List<String> flow = new ArrayList<>(List.of(FLOW, owner));
     profiles.forEach(profile -> flow.add(Checkout.profileForFlows(profile)));
     mayHavePod = true;
@@ -160,7 +163,8 @@ final class KubernetesSite implements Site {
   }
 
   @Override
-  public Nodes nodes(NodeProfile profile, Disk disk, OutageWatch watch) {
+  public Nodes nodes(RunSetup run, Disk disk, OutageWatch watch) {
+    NodeProfile profile = run.profile();
     mayHaveSubstrate = true;
     String image = facts.getOrDefault("image " + profile.imageOf(), "");
     return new Pods(kubectl, profile, image, disk, new LoadPod(kubectl, node, image, watch));

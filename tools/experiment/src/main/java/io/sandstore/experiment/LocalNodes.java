@@ -1,6 +1,7 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.Load;
+import io.sandstore.bench.internal.load.LoadJob;
 import io.sandstore.bench.internal.load.LoadResult;
 import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.devcluster.LocalCluster;
@@ -11,6 +12,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /** Nodes that are processes of this machine. */
@@ -20,11 +22,20 @@ final class LocalNodes implements Nodes {
 
   private final LocalCluster cluster;
   private final Disk disk;
+  private final Optional<BuiltVersion> version;
   private boolean closed;
 
   LocalNodes(LocalCluster cluster, Disk disk) {
     this.disk = disk;
     this.cluster = cluster;
+    this.version = Optional.empty();
+  }
+
+  /** Runs the nodes and the load of another version. */
+  LocalNodes(LocalCluster cluster, Disk disk, BuiltVersion version) {
+    this.disk = disk;
+    this.cluster = cluster.withLauncher(version.launcher());
+    this.version = Optional.of(version);
   }
 
   @Override
@@ -49,8 +60,20 @@ final class LocalNodes implements Nodes {
               .orElseThrow(() -> new IOException(name + " is no longer running"))
               .pid());
     }
-    return Load.run(
-        plan.load(), cluster.host(32), cluster.seeds(), Shell.HERE, disk.placement(processes));
+    LoadJob job = new LoadJob(plan.load(), disk.placement(processes), cluster.seeds(), "");
+    if (version.isPresent()) {
+      return version.get().load(job);
+    }
+    return Load.run(job.plan(), cluster.host(32), job.seeds(), Shell.HERE, job.placement());
+  }
+
+  @Override
+  public void keep(Path directory) throws IOException {
+    for (String name : cluster.names()) {
+      if (Files.exists(cluster.log(name))) {
+        Files.copy(cluster.log(name), directory.resolve(name + ".log"));
+      }
+    }
   }
 
   @Override
@@ -69,6 +92,7 @@ final class LocalNodes implements Nodes {
   @Override
   public synchronized void close() throws IOException {
     closed = true;
+    BuiltVersion.loadProcess(disk).stop();
     cluster.stopAll();
   }
 }

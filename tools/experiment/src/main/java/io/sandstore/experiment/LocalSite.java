@@ -6,7 +6,6 @@ import io.sandstore.replication.Profile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 
 /**
@@ -17,7 +16,10 @@ import java.util.Map;
 record LocalSite(Path directory, int port) implements Site {
 
   @Override
-  public Map<String, String> open(List<String> profiles, String owner) throws IOException {
+  public Map<String, String> open(Setup setup) throws IOException {
+    for (Version version : setup.versions()) {
+      Builds.of(version);
+    }
     Files.createDirectories(directory);
     return Map.of();
   }
@@ -43,8 +45,8 @@ record LocalSite(Path directory, int port) implements Site {
   }
 
   @Override
-  public Nodes nodes(NodeProfile chosen, Disk disk, OutageWatch watch) {
-    String profile = chosen.profile();
+  public Nodes nodes(RunSetup run, Disk disk, OutageWatch watch) throws IOException {
+    String profile = run.profile().profile();
     LocalCluster cluster =
         new LocalCluster(
                 disk.directory().resolve("cluster"),
@@ -52,11 +54,14 @@ record LocalSite(Path directory, int port) implements Site {
                 Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")))
             .withEtcd(Profile.named(profile).needsViews());
     System.out.println("the nodes run without TLS");
-    return new LocalNodes(cluster, disk);
+    return run.version().isEmpty()
+        ? new LocalNodes(cluster, disk)
+        : new LocalNodes(cluster, disk, new BuiltVersion(Builds.of(run.version().get()), disk));
   }
 
   @Override
   public void stopLeftovers(Disk disk) throws IOException {
+    BuiltVersion.loadProcess(disk).stop();
     WorkloadCluster.stopLeftovers(disk);
   }
 

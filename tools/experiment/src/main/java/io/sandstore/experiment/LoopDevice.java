@@ -30,11 +30,16 @@ public record LoopDevice(Shell shell, Path image) {
    */
   public String attach(long bytes, Mode mode) throws IOException {
     if (mode == Mode.PREALLOCATED) {
-      shell.run("fallocate", "-l", Long.toString(bytes), image.toString());
+      reserve(bytes);
     } else {
       shell.run("truncate", "-s", Long.toString(bytes), image.toString());
     }
     return runScript(shell, "attach", image.toString(), mode == Mode.BUFFERED ? "off" : "on");
+  }
+
+  /** Allocates all of the image's space, and leaves its content as it is. */
+  void reserve(long bytes) throws IOException {
+    shell.run("fallocate", "-l", Long.toString(bytes), image.toString());
   }
 
   /**

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** Measures a new substrate by itself, then starts three nodes on it and runs the phases. */
-record PairTurn(Plan plan, Turn.Pair pair, Disk disk, Nodes nodes, OutageWatch watch)
+record PairTurn(RunSetup setup, Disk disk, Nodes nodes, OutageWatch watch)
     implements SiteAttempts.Work {
 
   @Override
@@ -24,13 +24,27 @@ record PairTurn(Plan plan, Turn.Pair pair, Disk disk, Nodes nodes, OutageWatch w
       } catch (IOException unreadable) {
         problems.add("cannot read the nodes' logs: " + ErrorText.of(unreadable));
       }
-      return Turn.without(round, pair, String.join("; ", problems), false);
+      return Turn.without(round, setup.pair(), String.join("; ", problems), false);
+    } finally {
+      keep();
+    }
+  }
+
+  /** Does not fail, because that would discard a finished measurement. */
+  private void keep() {
+    try {
+      nodes.keep(setup.directory());
+    } catch (IOException e) {
+      System.out.println("  cannot keep the nodes' logs: " + ErrorText.of(e));
     }
   }
 
   private Turn measure(int round) throws IOException, InterruptedException {
+    Plan plan = setup.plan();
+    Turn.Pair pair = setup.pair();
     Map<String, String> facts = new TreeMap<>();
     facts.put("mounted as", disk.mounted());
+    facts.put("device counters", disk.counted());
     if (plan.aged()) {
       facts.put("aged", Aging.age(disk.shell(), disk.directory()));
     }
@@ -39,7 +53,7 @@ record PairTurn(Plan plan, Turn.Pair pair, Disk disk, Nodes nodes, OutageWatch w
             ? Fio.measure(disk.shell(), disk.directory(), plan.seconds())
             : List.of();
     long startMillis = start();
-    LoadResult result = nodes.load(plan);
+    LoadResult result = setup.surroundings().during(() -> nodes.load(plan));
     String health = health();
     if (!health.isEmpty()) {
       facts.put("drive after %s, round %d".formatted(pair.profile(), round), health);

@@ -28,6 +28,9 @@ import java.util.stream.Stream;
  * @param workloads run instead of the phases; none in a plan of an older release
  * @param loadInPod true if the load runs on the nodes' machine in Kubernetes
  * @param owner marks what the experiment creates in Kubernetes, so that a resume can remove it
+ * @param maxRounds the limit up to which rounds are added to {@code rounds}
+ * @param versions none unless the experiment compares versions; the first is the baseline
+ * @param flightRecorder true to record a profile of each run
  */
 record Plan(
     String id,
@@ -47,19 +50,28 @@ record Plan(
     Sweep sweep,
     boolean coldReads,
     boolean loadInPod,
-    String owner) {
+    String owner,
+    int maxRounds,
+    List<Version> versions,
+    boolean flightRecorder) {
 
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String FILE = "plan.json";
 
   /** Of the plan and its runs. Releases up to 0.4.0 wrote version 1, without the field. */
-  private static final int VERSION = 2;
+  private static final int VERSION = 3;
 
   Plan {
     substrates = Objects.requireNonNullElse(substrates, List.of());
     workloads = Objects.requireNonNullElse(workloads, WorkloadPlan.NONE);
     sweep = Objects.requireNonNullElse(sweep, Sweep.NONE);
     owner = Objects.requireNonNullElseGet(owner, () -> UUID.randomUUID().toString());
+    maxRounds = Math.max(rounds, maxRounds);
+    versions = Objects.requireNonNullElse(versions, List.of());
+  }
+
+  Optional<Version> version(Turn.Pair pair) {
+    return versions.stream().filter(version -> version.label().equals(pair.version())).findFirst();
   }
 
   LoadPlan load() {
@@ -108,25 +120,35 @@ record Plan(
 
   /** Keeps a turn; a run that is killed meanwhile has it wholly or not at all. */
   static void keep(Path directory, Turn turn) throws IOException {
-    ResultFile.writeAtomically(
-        file(directory, turn.round(), new Turn.Pair(turn.profile(), turn.substrate())), turn);
+    ResultFile.writeAtomically(file(directory, turn.round(), turn.side()), turn);
   }
 
   private static Path file(Path directory, int round, Turn.Pair pair) {
-    String profile = fileName(pair.profile());
-    return directory
-        .resolve("turns")
-        .resolve("%03d-%s-%s.json".formatted(round, profile, pair.substrate()));
+    return directory.resolve("turns").resolve(runName(round, pair) + ".json");
+  }
+
+  /** Returns the directory of a run's logs, metrics and recordings. */
+  static Path runDirectory(Path directory, int round, Turn.Pair pair) {
+    return directory.resolve("runs").resolve(runName(round, pair));
+  }
+
+  private static String runName(int round, Turn.Pair pair) {
+    return "%03d-%s-%s".formatted(round, fileName(pair.profile()), pair.substrate())
+        + (pair.version().isEmpty() ? "" : "-" + fileName(pair.version()));
   }
 
   static String fileName(String text) {
     return text.replaceAll("[^A-Za-z0-9-]", "_");
   }
 
-  /** Returns true if a run has a stored result, and neither failed nor was skipped. */
+  /** Returns true if a run has a stored result, and was not failed, skipped or disturbed. */
   static boolean isFinished(Path directory, int round, Turn.Pair pair) throws IOException {
     Path file = file(directory, round, pair);
-    return Files.exists(file) && JSON.readValue(file.toFile(), Turn.class).problem().isEmpty();
+    if (!Files.exists(file)) {
+      return false;
+    }
+    Turn turn = JSON.readValue(file.toFile(), Turn.class);
+    return turn.problem().isEmpty() && !turn.wasDisturbed();
   }
 
   /** All turns that were taken, in their order. */

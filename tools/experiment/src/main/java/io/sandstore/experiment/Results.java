@@ -26,11 +26,12 @@ record Results(Plan plan, List<Turn> turns) {
     return List.copyOf(names);
   }
 
-  private List<Turn> of(Turn.Pair pair) {
-    return turns.stream()
-        .filter(turn -> turn.profile().equals(pair.profile()))
-        .filter(turn -> turn.substrate().equals(pair.substrate()))
-        .toList();
+  /** Returns the runs of a side's figures: disturbed ones only if no other has any. */
+  List<Turn> of(Turn.Pair pair) {
+    List<Turn> undisturbed = undisturbed(pair);
+    return undisturbed.stream().anyMatch(turn -> !rates(turn).isEmpty())
+        ? undisturbed
+        : turns.stream().filter(turn -> turn.side().equals(pair)).toList();
   }
 
   /** Pairs that have figures. */
@@ -168,27 +169,50 @@ record Results(Plan plan, List<Turn> turns) {
   }
 
   /**
-   * Rates of one pair as shares of another's, round by round: what drifts between rounds is in
-   * neither.
+   * Returns the rate of one side divided by that of another, for each round in which neither was
+   * disturbed. Drift between rounds cancels out.
    */
-  Range ratio(Turn.Pair one, Turn.Pair other, String phase) {
+  List<Double> ratios(Turn.Pair one, Turn.Pair other, String operation) {
     List<Double> ratios = new ArrayList<>();
-    for (Turn turn : of(one)) {
-      for (Turn against : of(other)) {
+    List<Turn> others = undisturbed(other);
+    for (Turn turn : undisturbed(one)) {
+      for (Turn against : others) {
         if (turn.round() == against.round()) {
-          Double above = rates(turn).get(phase);
-          Double below = rates(against).get(phase);
-          if (above != null && below != null && below > 0) {
+          double above = rates(turn).getOrDefault(operation, 0.0);
+          double below = rates(against).getOrDefault(operation, 0.0);
+          if (above > 0 && below > 0) {
             ratios.add(above / below);
           }
         }
       }
     }
-    return Range.of(ratios);
+    return ratios;
   }
 
-  /** Turns in which somebody else had the machine. */
-  List<Turn> disturbed() {
+  /** Returns the runs of a side that can support a claim. */
+  List<Turn> undisturbed(Turn.Pair pair) {
+    return turns.stream().filter(turn -> turn.side().equals(pair) && !turn.wasDisturbed()).toList();
+  }
+
+  List<Comparison> comparisons() {
+    return new Comparisons(this).all();
+  }
+
+  /** Returns the last round that has a stored run, or 0. */
+  int lastRound() {
+    return turns.stream().mapToInt(Turn::round).max().orElse(0);
+  }
+
+  int lastRound(Turn.Pair pair) {
+    return turns.stream()
+        .filter(turn -> turn.side().equals(pair))
+        .mapToInt(Turn::round)
+        .max()
+        .orElse(0);
+  }
+
+  /** Returns the runs with a phase in which the hypervisor took the processors away. */
+  List<Turn> withSteal() {
     return turns.stream()
         .filter(
             turn ->

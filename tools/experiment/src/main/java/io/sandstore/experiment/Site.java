@@ -10,11 +10,25 @@ import java.util.Map;
 interface Site extends AutoCloseable {
 
   /**
-   * Prepares the site, before any other call. Returns facts about the code that will run.
+   * The needs of an experiment.
    *
    * @param owner identifies the experiment; what an earlier process left under it is removed
+   * @param earlier the stored facts on a resume, and otherwise empty
    */
-  Map<String, String> open(List<String> profiles, String owner) throws IOException;
+  record Setup(
+      String owner,
+      List<String> profiles,
+      List<Version> versions,
+      WorkloadPlan workloads,
+      Map<String, String> earlier) {}
+
+  /** Resolves a name of {@code --versions}, before the site is opened. */
+  default Version version(String name) throws IOException {
+    return Version.ofGit(name);
+  }
+
+  /** Prepares the site, before the calls below. Returns facts about the code that will run. */
+  Map<String, String> open(Setup setup) throws IOException;
 
   /** Probes the connection to the site, within seconds. */
   boolean isReachable();
@@ -37,7 +51,7 @@ interface Site extends AutoCloseable {
   Path home();
 
   /** Nodes that do not run yet. */
-  Nodes nodes(NodeProfile profile, Disk disk, OutageWatch watch) throws IOException;
+  Nodes nodes(RunSetup run, Disk disk, OutageWatch watch) throws IOException;
 
   /** Stops the processes that a killed experiment left on a substrate. */
   void stopLeftovers(Disk disk) throws IOException;

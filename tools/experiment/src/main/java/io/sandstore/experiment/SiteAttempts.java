@@ -1,8 +1,10 @@
 package io.sandstore.experiment;
 
+import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.experiment.internal.runner.Checkout;
 import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 
@@ -46,10 +48,20 @@ record SiteAttempts(
     Substrate substrate = plan.substrate(pair.substrate(), SUBSTRATES);
     NodeProfile profile = plan.sweep().resolve(pair.profile(), directory);
     Disk disk = new Disk(site.shell(), site.home(), substrate);
+    Path kept = Plan.runDirectory(directory, round, pair);
+    LocalCluster.wipe(kept);
+    RunSetup run =
+        new RunSetup(
+            plan,
+            pair,
+            profile,
+            plan.version(pair),
+            Files.createDirectories(kept),
+            new Surroundings(disk));
     Work work =
         plan.hasWorkloads()
-            ? new WorkloadTurn(plan, pair, profile.profile(), disk, port)
-            : new PairTurn(plan, pair, disk, site.nodes(profile, disk, watch), watch);
+            ? new WorkloadTurn(run, disk, port)
+            : new PairTurn(run, disk, site.nodes(run, disk, watch), watch);
     cleanup.hold(work, disk, site);
     return new Conductor.Attempt() {
       @Override
@@ -64,7 +76,7 @@ record SiteAttempts(
             return Turn.without(round, pair, lacks, true);
           }
           disk.make(site.mkfs(), device, plan.diskGibibytes() * GIBIBYTE);
-          return work.run(round);
+          return work.run(round).under(pair.version(), run.surroundings().conditions());
         } catch (IOException | IllegalArgumentException e) {
           return Turn.without(round, pair, ErrorText.of(e), false);
         }

@@ -27,7 +27,8 @@ final class SweepPlots {
     for (Turn.Pair pair : results.plan().pairs()) {
       ranges
           .computeIfAbsent(
-              new Turn.Pair(sweep.base(pair.profile()), pair.substrate()), _ -> new ArrayList<>())
+              new Turn.Pair(sweep.base(pair.profile()), pair.substrate(), pair.version()),
+              _ -> new ArrayList<>())
           .add(results.throughput(pair, operation));
     }
     List<BarChart.Series> series = new ArrayList<>();

@@ -13,6 +13,7 @@ import java.util.Objects;
  * @param startMillis from no process to three nodes that serve
  * @param facts what was found out about the substrate
  * @param workloads none in a run of phases, or of an older release
+ * @param version its label; empty unless the experiment compares versions
  */
 record Turn(
     int round,
@@ -25,10 +26,70 @@ record Turn(
     List<Control> controls,
     Outage outage,
     Map<String, String> facts,
-    List<WorkloadResult> workloads) {
+    List<WorkloadResult> workloads,
+    String version,
+    Conditions conditions) {
 
   Turn {
     workloads = Objects.requireNonNullElse(workloads, List.of());
+    version = Objects.requireNonNullElse(version, "");
+    conditions = Objects.requireNonNullElse(conditions, Conditions.UNKNOWN);
+  }
+
+  /** Creates a run that {@link #under} completes. */
+  Turn(
+      int round,
+      String profile,
+      String substrate,
+      String problem,
+      boolean skipped,
+      long startMillis,
+      List<PhaseResult> phases,
+      List<Control> controls,
+      Outage outage,
+      Map<String, String> facts,
+      List<WorkloadResult> workloads) {
+    this(
+        round,
+        profile,
+        substrate,
+        problem,
+        skipped,
+        startMillis,
+        phases,
+        controls,
+        outage,
+        facts,
+        workloads,
+        "",
+        Conditions.UNKNOWN);
+  }
+
+  /** Returns this run with its version's label and its conditions. */
+  Turn under(String label, Conditions measured) {
+    return new Turn(
+        round,
+        profile,
+        substrate,
+        problem,
+        skipped,
+        startMillis,
+        phases,
+        controls,
+        outage,
+        facts,
+        workloads,
+        label,
+        measured);
+  }
+
+  /** Returns true if other programs took so much CPU time that the run supports no claim. */
+  boolean wasDisturbed() {
+    return conditions.othersPercent() > Conditions.OTHERS_PERCENT_MAX;
+  }
+
+  Pair side() {
+    return new Pair(profile, substrate, version);
   }
 
   /** What the substrate does by itself, by fio. */
@@ -44,7 +105,7 @@ record Turn(
   }
 
   String pair() {
-    return profile + " on " + substrate;
+    return side().toString();
   }
 
   static Turn without(int round, Pair pair, String problem, boolean skipped) {
@@ -59,14 +120,29 @@ record Turn(
         List.of(),
         Outage.NONE,
         Map.of(),
-        List.of());
+        List.of(),
+        pair.version(),
+        Conditions.UNKNOWN);
   }
 
-  /** Who takes a turn. */
-  record Pair(String profile, String substrate) {
+  /**
+   * One side of an experiment.
+   *
+   * @param version its label; empty unless the experiment compares versions
+   */
+  record Pair(String profile, String substrate, String version) {
+
+    Pair {
+      version = Objects.requireNonNullElse(version, "");
+    }
+
+    Pair(String profile, String substrate) {
+      this(profile, substrate, "");
+    }
+
     @Override
     public String toString() {
-      return profile + " on " + substrate;
+      return profile + " on " + substrate + (version.isEmpty() ? "" : " at " + version);
     }
   }
 }

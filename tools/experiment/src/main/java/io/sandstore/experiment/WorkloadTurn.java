@@ -19,13 +19,15 @@ final class WorkloadTurn implements SiteAttempts.Work {
   private final String profile;
   private final Disk disk;
   private final int port;
+  private final Surroundings surroundings;
   private Optional<WorkloadCluster> current = Optional.empty();
   private boolean closed;
 
-  WorkloadTurn(Plan plan, Turn.Pair pair, String profile, Disk disk, int port) {
-    this.profile = profile;
-    this.plan = plan;
-    this.pair = pair;
+  WorkloadTurn(RunSetup run, Disk disk, int port) {
+    this.profile = run.profile().profile();
+    this.plan = run.plan();
+    this.pair = run.pair();
+    this.surroundings = run.surroundings();
     this.disk = disk;
     this.port = port;
   }
@@ -79,7 +81,9 @@ final class WorkloadTurn implements SiteAttempts.Work {
             "--seconds=" + plan.seconds(),
             "--warm-up=" + plan.warmUpSeconds());
     CpuTicks before = CpuTicks.now(disk.shell());
-    String json = cluster.run(Python.find().command(name, flags, plan.workloads()));
+    String json =
+        surroundings.during(
+            () -> cluster.run(Python.find().command(name, flags, plan.workloads())));
     return WorkloadResult.parse(json, CpuTicks.now(disk.shell()).since(before).stealPercent());
   }
 

@@ -23,6 +23,7 @@ class ConductorTest {
 
   private IntConsumer duringAttempt = _ -> {};
   private Set<Integer> failingAttempts = Set.of();
+  private Set<Integer> disturbedAttempts = Set.of();
   private long wallMillis;
   private int failingProbes;
   private int failingRegistryProbes;
@@ -44,7 +45,9 @@ class ConductorTest {
       duringAttempt.accept(++attempts);
       return failingAttempts.contains(attempts) || failingRegistryProbes > 0
           ? Turn.without(round, PAIR, "broken", false)
-          : FindingsTest.turn(round, PAIR, attempts, 0);
+          : FindingsTest.withOtherLoad(
+              FindingsTest.turn(round, PAIR, attempts, 0),
+              disturbedAttempts.contains(attempts) ? 76 : 2);
     }
 
     @Override
@@ -89,7 +92,10 @@ class ConductorTest {
             Sweep.NONE,
             false,
             loadInPod,
-            "");
+            "",
+            0,
+            List.of(),
+            false);
     plan.write(directory);
     try (OutageWatch watch =
         new OutageWatch(() -> failingProbes-- <= 0, () -> wallMillis, Duration.ZERO)) {
@@ -102,6 +108,22 @@ class ConductorTest {
     return Plan.turns(directory).stream()
         .map(t -> t.phases().isEmpty() ? t.problem() : "" + (int) t.phases().getFirst().rate())
         .toList();
+  }
+
+  @Test
+  void runWithOtherLoadIsRepeated() throws Exception {
+    disturbedAttempts = Set.of(1, 3);
+    conduct(true);
+    assertThat(stored()).containsExactly("2", "4");
+  }
+
+  @Test
+  void machineThatStaysBusyGetsOneAttemptPerRunAndAResumeRepeatsThem() throws Exception {
+    disturbedAttempts = Set.of(1, 2, 3, 4);
+    conduct(false);
+    assertThat(stored()).containsExactly("3", "4");
+    conduct(false);
+    assertThat(stored()).containsExactly("5", "6");
   }
 
   @Test

@@ -2,11 +2,15 @@ package io.sandstore.experiment;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sandstore.bench.internal.load.Shell;
+import io.sandstore.experiment.internal.runner.Machine;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,6 +29,25 @@ class DiskTest {
     disk.requireHolds("node", volume);
     assertThatThrownBy(() -> disk.requireHolds("node", directory))
         .hasMessageContaining("not on the substrate");
+  }
+
+  @Test
+  void imageKeepsItsReservationAndTheDriveBelowItIsCounted() throws Exception {
+    Substrate ext4 = Substrate.read(Path.of("../../substrates"), "ext4");
+    assumeTrue(Files.isWritable(Path.of("/dev/loop-control")) && Shell.HERE.has("mkfs.ext4"));
+    assumeTrue(new Machine(Shell.HERE).device(directory).matches("/dev/(?!loop).*"));
+    Path home = directory.resolve("sandstore-experiment-test");
+    try (Disk disk = new Disk(Shell.HERE, home, ext4)) {
+      disk.make(Mkfs.LOCAL, Optional.empty(), 64 << 20);
+      String kibibytes = Shell.HERE.script("du -k \"$1\"/image | cut -f1", home.toString());
+      assertThat(Long.parseLong(kibibytes)).isGreaterThanOrEqualTo(64 << 10);
+      assertThat(disk.placement(Map.of()).device()).isNotEmpty().doesNotStartWith("loop");
+
+      Surroundings surroundings = new Surroundings(disk);
+      surroundings.during(() -> Files.write(disk.directory().resolve("file"), new byte[1 << 20]));
+      assertThat(surroundings.conditions().image().bytes()).isBetween(1L << 20, 2L << 20);
+      assertThat(surroundings.conditions().drive().bytes()).isGreaterThanOrEqualTo(1 << 20);
+    }
   }
 
   @Test

@@ -10,9 +10,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
-import java.util.function.DoubleSupplier;
-import java.util.stream.DoubleStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -74,7 +71,10 @@ class FindingsTest {
             sweep,
             false,
             false,
-            "");
+            "",
+            0,
+            List.of(),
+            false);
     return new Results(plan, turns);
   }
 
@@ -91,8 +91,9 @@ class FindingsTest {
     List<Turn> turns = new ArrayList<>(three(RAFT, 1000, 500, 2000));
     turns.addAll(three(FLASH, 1500, 700, 3200));
     assertThat(Findings.of(results(turns, RAFT, FLASH)))
-        .containsExactly(
-            "flash on ext4 against raft on ext4: faster: create x8 1.50 times (1.40 to 1.60).");
+        .first()
+        .isEqualTo(
+            "flash on ext4 against raft on ext4: faster: create x8 1.50 times (1.27 to 1.77).");
   }
 
   @Test
@@ -100,15 +101,15 @@ class FindingsTest {
     List<Turn> turns = new ArrayList<>(three(RAFT, 1000, 1000, 1000));
     turns.addAll(three(FLASH, 1500, 900, 1600));
     assertThat(Findings.of(results(turns, RAFT, FLASH)))
-        .containsExactly(
-            "flash on ext4 against raft on ext4: no difference beyond run-to-run variation: "
-                + "create x8.");
+        .first()
+        .isEqualTo(
+            "flash on ext4 against raft on ext4: undecided: create x8 1.29 times (0.59 to 2.83).");
   }
 
   private static boolean isClaimed(double[] raft, double[] flash) {
     List<Turn> turns = new ArrayList<>(three(RAFT, raft));
     turns.addAll(three(FLASH, flash));
-    return !Findings.of(results(turns, RAFT, FLASH)).getFirst().contains("no difference");
+    return results(turns, RAFT, FLASH).comparisons().getFirst().isDifferent();
   }
 
   @Test
@@ -120,33 +121,43 @@ class FindingsTest {
   }
 
   @Test
-  void differenceJustAboveFivePercentIsClaimedInBothDirections() {
-    double[] first = {1000, 1000, 1000};
-    double[] second = {1051, 1051, 20_000};
-    assertThat(isClaimed(first, second)).isTrue();
-    assertThat(isClaimed(second, first)).isTrue();
+  void narrowIntervalAroundOneIsReportedAsEqual() {
+    List<Turn> turns = new ArrayList<>(three(RAFT, 1000, 1000, 1000));
+    turns.addAll(three(FLASH, 1001, 1001, 1001));
+    assertThat(Findings.of(results(turns, RAFT, FLASH)).getFirst())
+        .endsWith("equal within 10 %: create x8 1.00 times (0.98 to 1.03).");
   }
 
-  /** Returns the share of 4,000 experiments on equal subjects that claim a difference. */
-  private static double falseClaims(int rounds, double noise) {
-    Random random = new Random(1);
-    DoubleSupplier rate = () -> 1000 * Math.exp(noise * random.nextGaussian());
-    int claims = 0;
-    for (int i = 0; i < 4000; i++) {
-      if (isClaimed(
-          DoubleStream.generate(rate).limit(rounds).toArray(),
-          DoubleStream.generate(rate).limit(rounds).toArray())) {
-        claims++;
-      }
-    }
-    return claims / 4000.0;
+  static Turn withOtherLoad(Turn turn, double percent) {
+    return turn.under(
+        turn.version(), new Conditions(percent, Conditions.Writes.NONE, Conditions.Writes.NONE));
   }
 
   @Test
-  void noiseIsRarelyClaimedAsADifference() {
-    assertThat(falseClaims(3, 0.03)).isLessThan(0.01);
-    assertThat(falseClaims(3, 0.10)).isLessThan(0.11);
-    assertThat(falseClaims(5, 0.10)).isLessThan(0.02);
+  void runsWithOtherLoadSupportNoClaim() {
+    List<Turn> turns = new ArrayList<>(three(RAFT, 1000, 1000, 1000));
+    three(FLASH, 300, 300, 300).forEach(turn -> turns.add(withOtherLoad(turn, 76)));
+    assertThat(Findings.of(results(turns, RAFT, FLASH)))
+        .noneMatch(s -> s.contains("slower"))
+        .first()
+        .asString()
+        .startsWith("Other programs took up to 76 % of the CPU in 3 of 6 runs");
+  }
+
+  @Test
+  void disturbedRunIsLeftOutOfTheTablesIfTheSideHasOthers() {
+    List<Turn> turns = List.of(turn(1, RAFT, 1000, 0), withOtherLoad(turn(2, RAFT, 300, 0), 76));
+    assertThat(results(turns, RAFT).throughput(RAFT, "create x8").least()).isEqualTo(1000);
+  }
+
+  @Test
+  void writesThatTheOuterFileSystemAddsAreStated() {
+    Conditions conditions =
+        new Conditions(0, new Conditions.Writes(41, 2000), new Conditions.Writes(66, 4003));
+    assertThat(Findings.of(results(List.of(turn(1, RAFT, 1, 0).under("", conditions)), RAFT)))
+        .singleElement()
+        .asString()
+        .contains("1.61 times the bytes and 2.00 times the flushes that ext4 issued");
   }
 
   @Test

@@ -42,13 +42,16 @@ class PlanTest {
             Sweep.NONE,
             false,
             false,
-            "")
+            "",
+            0,
+            List.of(),
+            false)
         .write(directory);
     assertThat(Plan.read(directory).substrate("ext4", SHIPPED)).isEqualTo(mine);
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"experiment-v1", "experiment-v2"})
+  @ValueSource(strings = {"experiment-v1", "experiment-v2", "experiment-v3"})
   void storedExperimentIsReadAndItsRunCountsAsFinished(String name) throws Exception {
     Path fixture = FORMATS.resolve(name);
     Plan plan = Plan.read(fixture);
@@ -59,11 +62,12 @@ class PlanTest {
 
   @Test
   void planAndRunAreWrittenAsInTheFixture() throws Exception {
-    Path fixture = FORMATS.resolve("experiment-v2");
+    Path fixture = FORMATS.resolve("experiment-v3");
     Plan.read(fixture).write(directory);
     Plan.keep(directory, Plan.turns(fixture).getFirst());
     ObjectMapper json = new ObjectMapper();
-    for (String file : List.of("plan.json", "turns/001-raft_SANDSTORE_BUFFERS_8-ext4.json")) {
+    for (String file :
+        List.of("plan.json", "turns/001-raft_SANDSTORE_BUFFERS_8-ext4-6e3fe511.json")) {
       assertThat(json.readTree(directory.resolve(file).toFile()))
           .isEqualTo(json.readTree(fixture.resolve(file).toFile()));
     }
@@ -71,10 +75,10 @@ class PlanTest {
 
   @Test
   void planOfALaterVersionIsRejected() throws Exception {
-    Files.writeString(directory.resolve("plan.json"), "{\"version\": 3, \"new\": 1}");
+    Files.writeString(directory.resolve("plan.json"), "{\"version\": 4, \"new\": 1}");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> Plan.read(directory))
-        .withMessageContaining("has version 3, but this release reads up to 2");
+        .withMessageContaining("has version 4, but this release reads up to 3");
   }
 
   @Test

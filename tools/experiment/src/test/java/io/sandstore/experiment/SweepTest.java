@@ -82,6 +82,7 @@ class SweepTest {
     }
     Results results = FindingsTest.results(turns, sweep, pairs.toArray(Turn.Pair[]::new));
     assertThat(Findings.of(results))
+        .filteredOn(sentence -> sentence.contains(" against "))
         .map(sentence -> sentence.replace(" on ext4", "").replaceFirst(":.*", ""))
         .containsExactly(
             "raft replicas=2 against raft replicas=1",

@@ -40,7 +40,7 @@ class WorkloadReportTest {
         .contains(
             "| read, samples/s | 200 (100 to 300) | 400 (200 to 600) |",
             "| read (local), samples/s | 900",
-            "faster: training read 2.00 times (2.00 to 2.00).",
+            "faster: training read 2.00 times (1.95 to 2.05).",
             "workload training: 9 samples",
             "In 6 of 6 runs CPU steal")
         .containsOnlyOnce("Workload checkpoint, chain on ext4: skipped: too large.")
@@ -94,7 +94,10 @@ class WorkloadReportTest {
             Sweep.NONE,
             false,
             false,
-            "")
+            "",
+            0,
+            List.of(),
+            false)
         .write(directory);
   }
 

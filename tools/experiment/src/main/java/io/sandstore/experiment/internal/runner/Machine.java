@@ -55,6 +55,11 @@ public record Machine(Shell shell) {
     return mount(directory, "SOURCE");
   }
 
+  /** Returns MAJOR:MINOR of a directory's file system. */
+  public String deviceNumber(Path directory) throws IOException {
+    return mount(directory, "MAJ:MIN");
+  }
+
   private String mount(Path directory, String column) throws IOException {
     return shell.ask(
         "findmnt", "--noheadings", "--nofsroot", "--output", column, "-T", directory.toString());
