@@ -14,10 +14,10 @@ import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Location;
-import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.Write;
 import java.io.IOException;
+import java.util.List;
 import java.util.function.Function;
 
 /** A command whose steps are other commands, which may share one block. */
@@ -160,8 +160,7 @@ final class CompoundOp extends Operation<Compound> {
   @Override
   public Command withReplicas(Replicator replicator) throws IOException, InterruptedException {
     Compound.Builder updated = op.toBuilder();
-    NewExtent.Builder block = updated.getBlockBuilder();
-    block.setWhere(replicator.topUp(block.getBlock(), block.getLength(), block.getWhere()));
+    replicator.topUp(List.of(updated.getBlockBuilder()));
     return command.toBuilder().setCompound(updated).build();
   }
 }

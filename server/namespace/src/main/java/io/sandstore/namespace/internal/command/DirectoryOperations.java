@@ -340,9 +340,7 @@ final class DirectoryOperations {
     @Override
     public Command withReplicas(Replicator replicator) throws IOException, InterruptedException {
       Publish.Builder updated = op.toBuilder();
-      for (NewExtent.Builder extent : updated.getExtentsBuilderList()) {
-        extent.setWhere(replicator.topUp(extent.getBlock(), extent.getLength(), extent.getWhere()));
-      }
+      replicator.topUp(updated.getExtentsBuilderList());
       return command.toBuilder().setPublish(updated).build();
     }
   }

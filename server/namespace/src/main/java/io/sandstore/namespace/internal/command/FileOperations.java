@@ -140,9 +140,7 @@ final class FileOperations {
     @Override
     public Command withReplicas(Replicator replicator) throws IOException, InterruptedException {
       Write.Builder updated = op.toBuilder();
-      for (NewExtent.Builder extent : updated.getExtentsBuilderList()) {
-        extent.setWhere(replicator.topUp(extent.getBlock(), extent.getLength(), extent.getWhere()));
-      }
+      replicator.topUp(updated.getExtentsBuilderList());
       return command.toBuilder().setWrite(updated).build();
     }
   }

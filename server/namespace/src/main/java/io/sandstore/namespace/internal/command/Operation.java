@@ -12,6 +12,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.Fault;
 import io.sandstore.wire.Location;
 import io.sandstore.wire.MutateOrBuilder;
+import io.sandstore.wire.NewExtent;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
 import java.util.Collections;
@@ -231,6 +232,13 @@ public abstract class Operation<T> {
   /** Adds the replicas that a new block lacks, and returns its new location. */
   public interface Replicator {
     long topUp(long block, int length, long where) throws IOException, InterruptedException;
+
+    /** Does so for each block, and updates its location. */
+    default void topUp(List<NewExtent.Builder> blocks) throws IOException, InterruptedException {
+      for (NewExtent.Builder block : blocks) {
+        block.setWhere(topUp(block.getBlock(), block.getLength(), block.getWhere()));
+      }
+    }
   }
 
   /** Returns true if the command commits blocks that were uploaded before it. */
