@@ -4,6 +4,7 @@ import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.host.internal.IoCall;
 import io.sandstore.rpc.internal.Waits;
+import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.task.internal.Uninterrupted;
 import io.sandstore.wire.Outcome;
 import java.io.IOException;
@@ -15,8 +16,10 @@ final class BackgroundCommit {
 
   private final CompletableFuture<Thread> thread = new CompletableFuture<>();
   private final CompletableFuture<Outcome> outcome;
+  private final Host host;
 
   BackgroundCommit(Host host, IoCall<Outcome> command) {
+    this.host = host;
     this.outcome =
         Uninterrupted.start(
             host,
@@ -33,8 +36,12 @@ final class BackgroundCommit {
 
   /** Waits for the outcome. After an interrupt, the command is still in flight. */
   Outcome await() throws IOException {
+    ClusterWaits.noteUnlessDone(outcome, ClusterWaits.Kind.COMMIT);
+    long begin = host.clock().nanos();
     try {
-      return outcome.get();
+      Outcome result = outcome.get();
+      host.telemetry().blocked(host.clock().nanos() - begin);
+      return result;
     } catch (InterruptedException e) {
       throw Waits.interrupted(e);
     } catch (ExecutionException e) {

@@ -2,7 +2,6 @@ package io.sandstore.client.internal.io;
 
 import io.sandstore.host.Host;
 import io.sandstore.rpc.PosixException;
-import io.sandstore.task.internal.ClusterWaits;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Outcome;
@@ -102,9 +101,6 @@ final class CommitPipeline {
     InFlight sent = inFlight;
     if (sent == null) {
       return 0;
-    }
-    if (!sent.commit.isDone()) {
-      ClusterWaits.note(ClusterWaits.Kind.COMMIT);
     }
     committed(sent.commit.await(), sent.bytes);
     inFlight = null;
