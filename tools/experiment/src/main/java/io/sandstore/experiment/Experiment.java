@@ -217,7 +217,7 @@ final class Experiment implements Callable<Integer> {
       names = "--resume",
       paramLabel = "ID",
       description =
-          "do the missing, failed and skipped runs of an experiment; repeat only --where, --device, --yes and --dir")
+          "do the missing, failed, skipped and disturbed runs of an experiment; repeat only --where, --device, --yes and --dir")
   Optional<String> resume = Optional.empty();
 
   private final Cleanup cleanup = new Cleanup();

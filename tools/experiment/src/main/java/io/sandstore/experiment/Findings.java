@@ -134,8 +134,8 @@ final class Findings {
     }
     if (!parts.isEmpty()) {
       sentences.add(
-          ("The outer file system, which holds the disk image, is part of the results: the drive received %s. "
-                  + "--device measures without it.")
+          ("With the outer file system, which holds the disk image, and any other writers, the drive received %s. "
+                  + "--device measures without an image.")
               .formatted(String.join(", and ", parts)));
     }
   }

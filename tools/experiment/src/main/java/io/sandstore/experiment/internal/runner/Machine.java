@@ -13,6 +13,14 @@ import java.util.Optional;
 /** What an experiment ran on, so that its figures can be compared with others. */
 public record Machine(Shell shell) {
 
+  /** Prints the sources that are newer than the last jar or stamp of a build. */
+  private static final String NEWER_THAN_BUILD =
+      """
+      cd "$1"
+      built=$(ls -td tools/cli/target/lib/.built tools/cli/target/lib/sandstore-*.jar 2>/dev/null | head -1)
+      [ -z "$built" ] || find . \\( -name .git -o -name target \\) -prune -o -type f -path '*/src/main/*' -newer "$built" -print
+      """;
+
   /**
    * Returns facts by name. The one named {@code diskLabel} describes the storage of {@code disk}.
    */
@@ -26,7 +34,7 @@ public record Machine(Shell shell) {
         shell.equals(Shell.HERE) ? "Java" : "Java of the client",
         System.getProperty("java.vm.name") + " " + Runtime.version());
     all.put(diskLabel, fileSystem(disk) + " on " + withModel(device(disk)));
-    all.put("commit", commit());
+    all.put("commit", commit(Checkout.resolve("")));
     profiles.forEach(name -> all.put("profile " + name, Profile.named(name).id()));
     temperature().ifPresent(value -> all.put("temperature at the begin", value));
     return all;
@@ -70,15 +78,20 @@ public record Machine(Shell shell) {
     return model.isEmpty() ? device : device + " (" + model + ")";
   }
 
-  private static String commit() throws IOException {
-    String checkout = Checkout.resolve("").toString();
+  /** Describes the code that a checkout's jars contain. */
+  static String commit(Path root) throws IOException {
+    String checkout = root.toString();
     String commit = Shell.HERE.ask("git", "-C", checkout, "rev-parse", "--short=12", "HEAD");
     if (commit.isEmpty()) {
       return "unknown: not a checkout";
     }
-    return Shell.HERE.ask("git", "-C", checkout, "status", "--porcelain", "-uno").isEmpty()
-        ? commit
-        : commit + " with changes";
+    if (!Shell.HERE.script(NEWER_THAN_BUILD, checkout).isEmpty()) {
+      return "unknown: the build is older than the sources of " + commit + "; run 'make build'";
+    }
+    Shell git = Shell.HERE.through("git", "-C", checkout);
+    String changed = git.run("status", "--porcelain", "-uno");
+    String added = git.run("ls-files", "--others", "--exclude-standard", "*/src/main/*");
+    return (changed + added).isEmpty() ? commit : commit + " with changes";
   }
 
   /** The warmest place that the kernel tells of: a hot machine slows down. */
