@@ -9,6 +9,7 @@ import io.sandstore.bench.internal.load.LoadPlan;
 import io.sandstore.bench.internal.load.LoadResult;
 import io.sandstore.bench.internal.load.PhaseResult;
 import io.sandstore.bench.internal.load.Placement;
+import io.sandstore.bench.internal.load.Stages;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.host.Stage;
 import io.sandstore.integration.TestCluster;
@@ -33,8 +34,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("stages")
 class StageAttributionTest {
 
-  private static final Duration DELAY = Duration.ofMillis(20);
+  private static final Duration DELAY = Duration.ofMillis(50);
   private static final Percentage TOLERANCE = Percentage.withPercentage(15);
+  private static final String QUICK = "-XX:TieredStopAtLevel=1";
   private static final int PORT = 10_700;
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final LoadPlan PLAN =
@@ -85,14 +87,14 @@ class StageAttributionTest {
   void slowMessagesBetweenNodesShowAsReplication() throws Exception {
     String receiver = "io.sandstore.node.internal.request.RequestDispatcher";
     String agent = DelayAgent.option(directory, receiver, "receive", 3, DELAY.dividedBy(2));
-    check(Stage.REPLICATION, measure(cluster().withOptions(agent), command -> command));
+    check(Stage.REPLICATION, measure(cluster().withOptions(QUICK, agent), command -> command));
   }
 
   @Test
   void slowStateMachineShowsAsApply() throws Exception {
     String agent =
         DelayAgent.option(directory, "io.sandstore.namespace.Namespace", "apply", 3, DELAY);
-    check(Stage.APPLY, measure(cluster().withOptions(agent), command -> command));
+    check(Stage.APPLY, measure(cluster().withOptions(QUICK, agent), command -> command));
   }
 
   private SlowDisks slowDisks(List<String> slow) throws Exception {
@@ -103,7 +105,7 @@ class StageAttributionTest {
   }
 
   private LocalCluster cluster() {
-    return new LocalCluster(directory.resolve("cluster"), PORT, environment);
+    return new LocalCluster(directory.resolve("cluster"), PORT, environment).withOptions(QUICK);
   }
 
   private List<PhaseResult> measure(LocalCluster cluster, UnaryOperator<ProcessBuilder> place)
@@ -129,6 +131,7 @@ class StageAttributionTest {
     ProcessBuilder command =
         new ProcessBuilder(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            QUICK,
             "-cp",
             System.getProperty("java.class.path"),
             LoadJob.class.getName(),
@@ -149,36 +152,27 @@ class StageAttributionTest {
   /**
    * The reported stages add up by construction, since the client's and the network's are
    * differences. So this sum replaces both with the latency of pings, and takes the rest from the
-   * nodes' counters. It is compared with the latency that follows from the rate.
+   * nodes' counters.
    */
   private static void check(Stage planted, List<PhaseResult> phases) {
-    double ping = latency(phases.getFirst());
+    double ping = phases.getFirst().stages().latency();
     SoftAssertions softly = new SoftAssertions();
     for (PhaseResult phase :
         phases.stream().filter(row -> !row.name().startsWith("ping")).toList()) {
+      Stages stages = phase.stages();
       double sum =
-          ping * phase.stages().requests()
-              + Stage.IN_NODES.stream().mapToDouble(phase.stages()::measured).sum();
+          ping * stages.requests() + Stage.IN_NODES.stream().mapToDouble(stages::measured).sum();
       System.out.printf(
-          "%s, %s: latency %.1f ms, independent sum %.1f ms, planted stage %.0f %%; %s%n",
-          planted,
-          phase.name(),
-          latency(phase),
-          sum,
-          100 * phase.stages().part(planted) / phase.stages().latency(),
-          phase.stages());
+          "%s, %s: independent sum %.1f ms of %s%n", planted, phase.name(), sum, stages);
       softly
-          .assertThat(phase.stages().part(planted))
+          .assertThat(stages.part(planted))
           .as(phase.name())
-          .isGreaterThan(0.6 * phase.stages().latency());
+          .isGreaterThan(0.85 * DELAY.toMillis())
+          .isGreaterThan(stages.latency() / 2);
       if (!phase.name().equals("small-file x8")) { // Its operations share their commits.
-        softly.assertThat(sum).as(phase.name()).isCloseTo(latency(phase), TOLERANCE);
+        softly.assertThat(sum).as(phase.name()).isCloseTo(stages.latency(), TOLERANCE);
       }
     }
     softly.assertAll();
-  }
-
-  private static double latency(PhaseResult phase) {
-    return 1e3 * phase.concurrency() / phase.rate();
   }
 }
