@@ -16,6 +16,7 @@
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>org.hipparchus</groupId><artifactId>hipparchus-stat</artifactId><version>4.1</version></dependency>
+    <dependency><groupId>tools.profiler</groupId><artifactId>jfr-converter</artifactId><version>4.5</version></dependency>
     <!-- Draws the report's plots in the reader's browser; its script is put into the report. -->
     <dependency><groupId>org.webjars</groupId><artifactId>echarts</artifactId><version>5.5.0</version><scope>runtime</scope></dependency>
   </dependencies>
@@ -39,7 +40,7 @@
             <goals><goal>copy-dependencies</goal></goals>
             <configuration>
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
-              <includeArtifactIds>echarts,hipparchus-core,hipparchus-stat</includeArtifactIds>
+              <includeArtifactIds>echarts,hipparchus-core,hipparchus-stat,jfr-converter</includeArtifactIds>
             </configuration>
           </execution>
         </executions>

@@ -62,8 +62,14 @@ final class Findings {
       }
     }
     Comparison first = rows.getFirst();
-    sentences.add(
-        "%s against %s: %s.".formatted(first.one(), first.other(), String.join("; ", parts)));
+    StringBuilder text =
+        new StringBuilder(
+            "%s against %s: %s.".formatted(first.one(), first.other(), String.join("; ", parts)));
+    for (Comparison row : rows) {
+      StageFindings.cause(results, row)
+          .ifPresent(cause -> text.append(" In %s, %s.".formatted(row.operation(), cause)));
+    }
+    sentences.add(text.toString());
   }
 
   private static String words(Comparison.Verdict verdict) {

@@ -54,6 +54,7 @@ record PairTurn(RunSetup setup, Disk disk, Nodes nodes, OutageWatch watch)
             : List.of();
     long startMillis = start();
     LoadResult result = setup.surroundings().during(() -> nodes.load(plan));
+    RunFiles.keep(result, disk.shell(), setup.directory());
     String health = health();
     if (!health.isEmpty()) {
       facts.put("drive after %s, round %d".formatted(pair.profile(), round), health);

@@ -75,7 +75,8 @@ record Plan(
   }
 
   LoadPlan load() {
-    return new LoadPlan(phases, concurrencies, seconds, warmUpSeconds, files, coldReads);
+    return new LoadPlan(
+        phases, concurrencies, seconds, warmUpSeconds, files, coldReads, flightRecorder);
   }
 
   /** Returns the profiles as the user named them, without those that a sweep derives. */

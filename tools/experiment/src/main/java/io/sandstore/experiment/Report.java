@@ -13,17 +13,23 @@ import java.util.Map;
 final class Report {
 
   private final Results results;
+  private final Map<String, String> flameGraphs;
 
-  private Report(Results results) {
+  private Report(Results results, Map<String, String> flameGraphs) {
+    this.flameGraphs = flameGraphs;
     this.results = results;
   }
 
-  /** Writes report.html, report.md with its plots, and results.csv; returns the page. */
+  /**
+   * Writes report.html, report.md with its plots, results.csv and any flame graphs; returns the
+   * page.
+   */
   static Path write(Path directory) throws IOException {
     Results results = new Results(Plan.read(directory), Plan.turns(directory));
-    Report report = new Report(results);
+    Report report = new Report(results, flameGraphs(results, directory));
     Path page = directory.resolve("report.html");
-    Files.writeString(page, new ReportPage(results, report.fingerprint()).html());
+    Files.writeString(
+        page, new ReportPage(results, report.fingerprint(), report.flameGraphs).html());
     List<BarChart> plots = SweepPlots.of(results);
     for (int i = 0; i < plots.size(); i++) {
       Files.writeString(directory.resolve(plotFile(i)), plots.get(i).svg());
@@ -31,6 +37,16 @@ final class Report {
     Files.writeString(directory.resolve("report.md"), report.markdown(plots));
     Files.writeString(directory.resolve("results.csv"), new ReportCsv(results).text());
     return page;
+  }
+
+  /** An unreadable recording must not cost the report. */
+  private static Map<String, String> flameGraphs(Results results, Path directory) {
+    try {
+      return new FlameGraphs(results, directory).write();
+    } catch (IOException | RuntimeException e) {
+      System.out.println("  cannot draw the flame graphs of " + directory + ": " + e);
+      return Map.of();
+    }
   }
 
   private static String plotFile(int index) {
@@ -51,10 +67,13 @@ final class Report {
         "turns",
         plan.hasWorkloads()
             ? "%d rounds of %d combinations, with TLS and HTTPS; (local) is a directory on the same substrate"
-                .formatted(plan.rounds(), plan.pairs().size())
+                .formatted(results.lastRound(), plan.pairs().size())
             : "%d rounds of %d combinations; %d s per phase after %d s of warm-up"
                 .formatted(
-                    plan.rounds(), plan.pairs().size(), plan.seconds(), plan.warmUpSeconds()));
+                    results.lastRound(),
+                    plan.pairs().size(),
+                    plan.seconds(),
+                    plan.warmUpSeconds()));
     for (Turn turn : results.turns()) {
       turn.facts().forEach((name, fact) -> all.put(turn.substrate() + " " + name, fact));
       turn.workloads().stream()
@@ -71,6 +90,10 @@ final class Report {
       out.append("\n![%s](%s)\n".formatted(plots.get(i).title(), plotFile(i)));
     }
     new ReportTables(results).all().forEach(table -> out.append(table.markdown()));
+    if (!flameGraphs.isEmpty()) {
+      out.append("\n## Flame graphs\n\n");
+      flameGraphs.forEach((title, page) -> out.append("- [%s](%s)\n".formatted(title, page)));
+    }
     out.append("\n## Measured on\n\n");
     fingerprint().forEach((k, v) -> out.append("- ").append(k).append(": ").append(v).append('\n'));
     return out.toString();

@@ -1,7 +1,12 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.PhaseResult;
+import io.sandstore.bench.internal.load.Stages;
+import io.sandstore.host.Stage;
+import java.util.Arrays;
 import java.util.Locale;
+import java.util.stream.Collectors;
+import java.util.stream.DoubleStream;
 
 /** Formats results as CSV, with a row for each run and phase, or each run and metric. */
 record ReportCsv(Results results) {
@@ -18,19 +23,46 @@ record ReportCsv(Results results) {
             .toList());
   }
 
+  private static String stages(Stages stages) {
+    DoubleStream values =
+        DoubleStream.concat(
+            DoubleStream.of(stages.latency(), stages.coverage()),
+            Arrays.stream(Stage.values()).mapToDouble(stages::part));
+    return values
+        .mapToObj(value -> stages.known() ? String.format(Locale.ROOT, "%.4f", value) : "")
+        .collect(Collectors.joining(","));
+  }
+
+  /** A version's label is the user's text. */
+  private static String side(Turn turn) {
+    String version = turn.version();
+    return String.format(
+        Locale.ROOT,
+        "%s,%s",
+        version.matches("[^,\"]*") ? version : '"' + version.replace("\"", "\"\"") + '"',
+        turn.conditions().othersPercent() < 0
+            ? ""
+            : String.format(Locale.ROOT, "%.1f", turn.conditions().othersPercent()));
+  }
+
   private String phases() {
     StringBuilder out =
         new StringBuilder(
             "round,profile,substrate,operation,concurrency,ops_per_s,mb_per_s,p50_ms,p95_ms,p99_ms,"
                 + "p999_ms,errors,operations,user_bytes,device_bytes,device_flushes,"
                 + "processor_us_per_op,stolen_percent,device_read_bytes,limit,disk_share,cpu_share,"
-                + "throttled_share,load_cpu_share,round_trip_share,bandwidth_share\n");
+                + "throttled_share,load_cpu_share,round_trip_share,bandwidth_share,version,others_percent,"
+                + "mean_ms,stage_coverage,"
+                + Arrays.stream(Stage.values())
+                    .map(stage -> stage.label() + "_ms")
+                    .collect(Collectors.joining(","))
+                + "\n");
     for (Turn turn : results.turns()) {
       for (PhaseResult p : turn.phases()) {
         out.append(
             String.format(
                 Locale.ROOT,
-                "%d,%s,%s,%s,%d,%.1f,%.2f,%.3f,%.3f,%.3f,%.3f,%d,%d,%d,%d,%d,%.1f,%.1f,%d,%s,%s%n",
+                "%d,%s,%s,%s,%d,%.1f,%.2f,%.3f,%.3f,%.3f,%.3f,%d,%d,%d,%d,%d,%.1f,%.1f,%d,%s,%s,%s,%s%n",
                 turn.round(),
                 turn.profile(),
                 turn.substrate(),
@@ -51,7 +83,9 @@ record ReportCsv(Results results) {
                 p.stolenPercent(),
                 p.readBytes(),
                 Limit.of(p.usage()),
-                shares(p)));
+                shares(p),
+                side(turn),
+                stages(p.stages())));
       }
     }
     return out.toString();
@@ -59,14 +93,15 @@ record ReportCsv(Results results) {
 
   private String workloads() {
     StringBuilder out =
-        new StringBuilder("round,profile,substrate,workload,metric,unit,value,stolen_percent\n");
+        new StringBuilder(
+            "round,profile,substrate,workload,metric,unit,value,stolen_percent,version,others_percent\n");
     for (Turn turn : results.turns()) {
       for (WorkloadResult result : turn.workloads()) {
         for (WorkloadResult.Metric metric : result.metrics()) {
           out.append(
               String.format(
                   Locale.ROOT,
-                  "%d,%s,%s,%s,%s,%s,%.3f,%.1f%n",
+                  "%d,%s,%s,%s,%s,%s,%.3f,%.1f,%s%n",
                   turn.round(),
                   turn.profile(),
                   turn.substrate(),
@@ -74,7 +109,8 @@ record ReportCsv(Results results) {
                   metric.name(),
                   metric.unit(),
                   metric.value(),
-                  result.stolenPercent()));
+                  result.stolenPercent(),
+                  side(turn)));
         }
       }
     }

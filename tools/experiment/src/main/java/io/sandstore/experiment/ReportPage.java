@@ -4,10 +4,12 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.bench.internal.load.PhaseResult;
 import io.sandstore.experiment.internal.runner.Range;
 import io.sandstore.experiment.internal.runner.Table;
+import io.sandstore.host.Stage;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -16,8 +18,10 @@ import java.util.Objects;
  * Formats a report as one HTML page that loads nothing else.
  *
  * @param fingerprint the facts about the setup, by name
+ * @param flameGraphs the relative paths of their pages, by title
  */
-record ReportPage(Results results, Map<String, String> fingerprint) {
+record ReportPage(
+    Results results, Map<String, String> fingerprint, Map<String, String> flameGraphs) {
 
   private static final String SCRIPT = "/META-INF/resources/webjars/echarts/5.5.0/echarts.min.js";
 
@@ -27,7 +31,17 @@ record ReportPage(Results results, Map<String, String> fingerprint) {
     Findings.of(results).forEach(s -> body.append("<li>").append(escape(s)).append("</li>"));
     body.append("</ul><div class=sweep>");
     SweepPlots.of(results).forEach(plot -> body.append(plot.svg()));
-    body.append("</div><div id=plots></div>");
+    body.append("</div><div id=rows></div>");
+    if (!flameGraphs.isEmpty()) {
+      body.append("<h2>Flame graphs of the nodes' Java code</h2><ul>");
+      flameGraphs.forEach(
+          (title, page) ->
+              body.append("<li><a href=\"%s\">%s</a></li>".formatted(page, escape(title))));
+      body.append("</ul>");
+    }
+    // A workload has only its tables.
+    body.append(results.plan().hasWorkloads() ? "<details open>" : "<details>");
+    body.append("<summary>All measurements</summary><div id=plots></div>");
     for (Table table : new ReportTables(results).all()) {
       body.append("<h2>").append(escape(table.title())).append("</h2><div class=wide><table><tr>");
       table.head().forEach(cell -> body.append("<th>").append(escape(cell)).append("</th>"));
@@ -39,7 +53,7 @@ record ReportPage(Results results, Map<String, String> fingerprint) {
       }
       body.append("</table></div>");
     }
-    body.append("<h2>Measured on</h2><dl>");
+    body.append("</details><h2>Measured on</h2><dl>");
     fingerprint.forEach(
         (name, fact) ->
             body.append("<dt>%s</dt><dd>%s</dd>".formatted(escape(name), escape(fact))));
@@ -58,13 +72,19 @@ record ReportPage(Results results, Map<String, String> fingerprint) {
     List<Map<String, Object>> bars = new ArrayList<>();
     List<Map<String, Object>> latencies = new ArrayList<>();
     boolean swept = !results.plan().sweep().variants().isEmpty(); // Its plots show the rates.
-    for (String phase : swept ? List.<String>of() : results.operations()) {
+    for (String phase : results.operations()) {
       bars.add(
           Map.of(
-              "title",
-              phase + ", " + results.unit(phase),
+              "name",
+              phase,
+              "unit",
+              results.unit(phase),
               "values",
-              pairs.stream().map(p -> triple(results.throughput(p, phase))).toList()));
+              swept
+                  ? List.of()
+                  : pairs.stream().map(p -> triple(results.throughput(p, phase))).toList(),
+              "stages",
+              pairs.stream().map(p -> stages(p, phase)).toList()));
     }
     for (String phase : results.phases()) {
       latencies.add(
@@ -86,6 +106,8 @@ record ReportPage(Results results, Map<String, String> fingerprint) {
         Map.of(
             "pairs",
             pairs.stream().map(Turn.Pair::toString).toList(),
+            "stages",
+            Arrays.stream(Stage.values()).map(Stage::label).toList(),
             "bars",
             bars,
             "latencies",
@@ -94,6 +116,19 @@ record ReportPage(Results results, Map<String, String> fingerprint) {
             pairs.stream().map(results::timeline).toList());
     // A name that closes the script's element must not.
     return new ObjectMapper().writeValueAsString(all).replace("</", "<\\/");
+  }
+
+  /** Returns an empty map for a side without stages. */
+  private Map<String, Object> stages(Turn.Pair side, String phase) {
+    return StageFindings.bar(results, side, phase)
+        .map(
+            bar ->
+                Map.<String, Object>of(
+                    "millis",
+                    Arrays.stream(Stage.values()).map(bar::millis).toList(),
+                    "scaled",
+                    bar.isScaled()))
+        .orElse(Map.of());
   }
 
   private static List<Double> triple(Range range) {
@@ -107,7 +142,7 @@ record ReportPage(Results results, Map<String, String> fingerprint) {
     }
   }
 
-  private static String escape(String text) {
+  static String escape(String text) {
     return text.replace("&", "&amp;")
         .replace("<", "&lt;")
         .replace(">", "&gt;")

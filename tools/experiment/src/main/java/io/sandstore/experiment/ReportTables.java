@@ -20,6 +20,9 @@ final class ReportTables {
   /** The other shares are shown from this value on. */
   private static final double NOTABLE = 0.15;
 
+  /** A stage is shown from this share of the latency on. */
+  private static final double NOTABLE_STAGE = 0.1;
+
   private final Results results;
   private final List<Turn.Pair> pairs;
 
@@ -59,6 +62,36 @@ final class ReportTables {
 
   private static boolean isRead(PhaseResult phase) {
     return phase.name().contains("read");
+  }
+
+  private Table stages() {
+    List<List<String>> rows = new ArrayList<>();
+    for (String phase : results.phases()) {
+      if (pairs.stream().anyMatch(pair -> StageFindings.bar(results, pair, phase).isPresent())) {
+        rows.add(
+            row(
+                phase,
+                pair ->
+                    StageFindings.bar(results, pair, phase)
+                        .map(ReportTables::text)
+                        .orElse("no stages")));
+      }
+    }
+    return new Table(
+        "Mean latency and its largest stages, ms (≈: requests overlap or are shared)",
+        head("Operation"),
+        rows);
+  }
+
+  private static String text(StageFindings.Bar bar) {
+    List<String> largest =
+        StageFindings.descending(bar::millis).stream()
+            .filter(stage -> bar.millis(stage) >= NOTABLE_STAGE * bar.latency())
+            .map(stage -> stage.label() + " " + Report.number(bar.millis(stage)))
+            .toList();
+    return Report.number(bar.latency())
+        + (bar.isScaled() ? " ≈ " : ": ")
+        + String.join(", ", largest);
   }
 
   private Table limits() {
@@ -138,6 +171,7 @@ final class ReportTables {
     }
     List<Table> tables = new ArrayList<>();
     tables.add(phases("Rates", phase -> ", " + results.unit(phase), Results::rate));
+    tables.add(stages());
     tables.add(limits());
     tables.add(phases("Median latency, ms", phase -> "", PhaseResult::p50));
     tables.add(phases("99th percentile, ms", phase -> "", PhaseResult::p99));

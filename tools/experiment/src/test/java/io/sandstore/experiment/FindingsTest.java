@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sandstore.bench.Bench;
 import io.sandstore.bench.internal.load.PhaseResult;
+import io.sandstore.bench.internal.load.Stages;
 import io.sandstore.bench.internal.load.Usage;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +28,24 @@ class FindingsTest {
   static PhaseResult phase(
       String name, double rate, long userBytes, long readBytes, double stolen, Usage usage) {
     return new PhaseResult(
-        name, 8, rate, rate, 1, 2, 3, 4, 0, 100, userBytes, 4096, readBytes, 10, 50, stolen, usage);
+        name,
+        8,
+        rate,
+        rate,
+        1,
+        2,
+        3,
+        4,
+        0,
+        100,
+        userBytes,
+        4096,
+        readBytes,
+        10,
+        50,
+        stolen,
+        usage,
+        Stages.UNKNOWN);
   }
 
   static Turn turn(int round, Turn.Pair pair, PhaseResult phase) {
@@ -228,7 +246,24 @@ class FindingsTest {
     Turn good = turn(1, RAFT, 100, 0);
     PhaseResult failing =
         new PhaseResult(
-            "create x8", 8, 1, 0, 1, 2, 3, 4, 7, 100, 0, 4096, 0, 10, 50, 0, Usage.UNKNOWN);
+            "create x8",
+            8,
+            1,
+            0,
+            1,
+            2,
+            3,
+            4,
+            7,
+            100,
+            0,
+            4096,
+            0,
+            10,
+            50,
+            0,
+            Usage.UNKNOWN,
+            Stages.UNKNOWN);
     Turn bad =
         new Turn(
             1,

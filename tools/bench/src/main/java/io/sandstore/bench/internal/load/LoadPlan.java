@@ -20,14 +20,4 @@ public record LoadPlan(
     int warmUpSeconds,
     long files,
     boolean coldReads,
-    @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean recorded) {
-  public LoadPlan(
-      List<Bench.Phase> phases,
-      List<Integer> concurrencies,
-      int seconds,
-      int warmUpSeconds,
-      long files,
-      boolean coldReads) {
-    this(phases, concurrencies, seconds, warmUpSeconds, files, coldReads, false);
-  }
-}
+    @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean recorded) {}

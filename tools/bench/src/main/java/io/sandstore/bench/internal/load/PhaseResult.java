@@ -42,45 +42,6 @@ public record PhaseResult(
     stages = Objects.requireNonNullElse(stages, Stages.UNKNOWN);
   }
 
-  public PhaseResult(
-      String name,
-      int concurrency,
-      double rate,
-      double megabytes,
-      double p50,
-      double p95,
-      double p99,
-      double p999,
-      long errors,
-      long operations,
-      long userBytes,
-      long writtenBytes,
-      long readBytes,
-      long flushes,
-      double processorMicros,
-      double stolenPercent,
-      Usage usage) {
-    this(
-        name,
-        concurrency,
-        rate,
-        megabytes,
-        p50,
-        p95,
-        p99,
-        p999,
-        errors,
-        operations,
-        userBytes,
-        writtenBytes,
-        readBytes,
-        flushes,
-        processorMicros,
-        stolenPercent,
-        usage,
-        Stages.UNKNOWN);
-  }
-
   /**
    * @param spent the counters' increase during {@code operations}
    */
