@@ -77,8 +77,8 @@ record ReportPage(
           Map.of(
               "name",
               phase,
-              "unit",
-              results.unit(phase),
+              "title",
+              phase + ", " + results.unit(phase),
               "values",
               swept
                   ? List.of()
