@@ -47,7 +47,7 @@ class WorkloadReportTest {
         .doesNotContain("## Workload checkpoint", "failover");
     assertThat(Files.readAllLines(directory.resolve("results.csv")))
         .hasSize(13)
-        .contains("2,chain,ext4,training,read,samples/s,400.000,7.0");
+        .contains("2,chain,ext4,training,read,samples/s,400.000,7.0,,");
   }
 
   @Test
