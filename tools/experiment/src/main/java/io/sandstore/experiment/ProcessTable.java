@@ -106,9 +106,9 @@ record ProcessTable(
   private static Optional<Long> root(long id, Map<Long, Row> rows, Set<Long> marked) {
     Optional<Long> root = Optional.empty();
     long at = id;
-    for (int depth = 0; depth < rows.size() && rows.get(at) instanceof Row row; depth++) {
+    for (int depth = 0; depth < rows.size() && rows.containsKey(at); depth++) {
       root = marked.contains(at) ? Optional.of(at) : root;
-      at = row.parent;
+      at = rows.get(at).parent;
     }
     return root;
   }
