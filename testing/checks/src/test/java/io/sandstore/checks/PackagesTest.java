@@ -35,7 +35,7 @@ class PackagesTest {
     "server/namespace, namespace, fault table state auth effect snapshot query command checkpoint check",
     "server/node, node, peer auth admission lease maintenance extent eviction membership request",
     "clients/s3, s3, protocol auth store bucket object multipart lifecycle origin extension event server",
-    "tools/cli, cli, output connection transfer file serve manifest admin workspace console bench local training"
+    "tools/cli, cli, output connection transfer file serve top manifest admin workspace console bench local training"
   })
   void layersReachOnlyLowerLayersAndClassCyclesAreSmall(String module, String root, String order) {
     List<String> layers = List.of(order.split(" "));
