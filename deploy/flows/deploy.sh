@@ -26,7 +26,7 @@ apply_prerequisites() {
 # A flow in another namespace deletes the shared StorageClass if it finds no claim that uses it yet.
 restore_storage_class() {
   local class
-  [ "$STORAGE_CLASS" = "$OWN_CLASS" ] || return 0
+  [ "$STORAGE_CLASS" = "$OWN_CLASS" ] || [ -n "$shares_sockets" ] || return 0
   ask class get storageclass "$OWN_CLASS" --ignore-not-found -o name
   [ -n "$class" ] || apply_prerequisites
 }
@@ -171,6 +171,7 @@ if [ -n "$kept_size" ]; then
 fi
 ENDPOINT=$target "$flows/smoke.sh" || { state=failed && exit 1; }
 [ -z "$S3" ] || deploy_gateway
+say "the nodes connect through $transport"
 say "Sand Store runs at $target"
 say "an admin's certificate: SANDSTORE_CERTS=$SANDSTORE_CERTS"
 say "try: SANDSTORE_CERTS='$SANDSTORE_CERTS' bin/sandstore ls / --target $target"

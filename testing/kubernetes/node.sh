@@ -69,6 +69,14 @@ YAML
     --proxy-mode=iptables --healthz-bind-address=127.0.0.1:10256 --metrics-bind-address=127.0.0.1:10249 --oom-score-adj=0 \
     --nodeport-addresses="$NODE_IP"/32,127.0.0.1/32 --conntrack-max-per-core=0 --conntrack-tcp-timeout-established=0 --conntrack-tcp-timeout-close-wait=0
   await kube-proxy 120 proxied
+  # As in k3s and minikube, the provisioner comes with a class.
+  "$BIN/kubectl" apply -f - >/dev/null <<YAML
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: local-path}
+provisioner: rancher.io/local-path
+volumeBindingMode: WaitForFirstConsumer
+YAML
   await "the default service account" 120 "$BIN/kubectl" get serviceaccount default
 }
 

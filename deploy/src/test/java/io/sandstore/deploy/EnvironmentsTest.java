@@ -121,14 +121,31 @@ class EnvironmentsTest {
     assertThat(cluster.all("persistentvolume")).isEmpty();
   }
 
+  @Test
+  void anotherStorageClassKeepsTheLocalSockets() throws Exception {
+    cluster.put("storageclass", "", "local-path", object("provisioner", "rancher.io/local-path"));
+    assertThat(run("deploy", "ENVIRONMENT=edge STORAGE_CLASS=fast", "deployed"))
+        .contains("the nodes connect through local sockets");
+    assertThat(ofNodes(SHARED_CLAIM)).isEqualTo("sandstore-sockets");
+    assertThat(field("persistentvolumeclaim", "sandstore-sockets", ".status.phase"))
+        .isEqualTo("Bound");
+    assertThat(field("persistentvolumeclaim", "data-sandstore-0", ".spec.storageClassName"))
+        .isEqualTo("fast");
+  }
+
   @ParameterizedTest
-  @CsvSource({"SANDSTORE_SOCKET_DIR=off, 1", "STORAGE_CLASS=fast, 1", "'', 2"})
-  void podsShareNoVolumeThatIsUnwantedRemoteOrWouldBindThemToOneOfTwoMachines(
-      String variables, int machines) throws Exception {
+  @CsvSource({
+    "SANDSTORE_SOCKET_DIR=off, 1, SANDSTORE_SOCKET_DIR is off",
+    "STORAGE_CLASS=fast, 1, the cluster has no local-path provisioner",
+    "'', 2, the cluster has several machines"
+  })
+  void podsShareNoVolumeThatIsUnwantedUnavailableOrWouldBindThemToOneOfTwoMachines(
+      String variables, int machines, String reason) throws Exception {
     if (machines == 2) {
       cluster.put("node", "", "second", object("status", map(machine(), "status")));
     }
-    run("deploy", "ENVIRONMENT=edge " + variables, "deployed");
+    assertThat(run("deploy", "ENVIRONMENT=edge " + variables, "deployed"))
+        .contains("the nodes connect through TLS, because " + reason);
     assertThat(cluster.get("persistentvolumeclaim", "sandstore-sockets")).isEmpty();
     assertThat(ofNodes(SHARED_CLAIM)).isEmpty();
     assertThat(ofNodes(SOCKET_DIR)).isEmpty();

@@ -153,7 +153,7 @@ public final class DeploymentRenderer {
     for (YamlNode set : List.of(nodes, etcd())) {
       dataClaim(set).replaceDefault("spec.storageClassName", OWN_CLASS, choices.storageClass());
     }
-    if (!choices.storageClass().equals(OWN_CLASS)) {
+    if (!choices.storageClass().equals(OWN_CLASS) && !choices.sockets()) {
       files.remove("storageclass.yaml");
     }
   }
