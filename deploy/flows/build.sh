@@ -2,7 +2,8 @@
 # Flow 1: builds the image of a profile and pushes it. Never touches the cluster.
 # build.sh [FILE]: where to note what was pushed.
 source "$(dirname "$0")/lib.sh"
-: "${BUILD_TIMEOUT:=3600}"
+# An experiment sets these to build another version: a directory with its files, and its commit, perhaps with -dirty.
+: "${TREE_DIR:=.}" "${TREE_COMMIT:=}"
 : "${JARS:=compiled}" # make passes 'prebuilt' when target/image is current; see the Dockerfile
 
 # The registry's credentials are there: it answers without any, or docker has some that it accepts.
@@ -26,7 +27,6 @@ require_login() {
 
 # Sets image.
 build_and_push() {
-  local digest
   find_tag
   step "building $tag"
   # An attestation has the time of the build, which would give the same image a new digest.
@@ -34,15 +34,9 @@ build_and_push() {
   DOCKER_BUILDKIT=1 BUILDX_NO_DEFAULT_ATTESTATIONS=1 within BUILD_TIMEOUT docker build --platform "linux/$ARCH" --build-arg JARS="$JARS" \
     --build-arg PROFILE="$profile" --build-arg PROFILE_PARTS="$parts" --build-arg TARGETOS=linux --build-arg TARGETARCH="$ARCH" \
     --build-arg COMMIT="${revision:0:8}$dirty" --label "org.opencontainers.image.revision=$revision$dirty" \
-    --label "org.opencontainers.image.version=$version" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" . 2>&1 | tee target/k8s/build.log ||
+    --label "org.opencontainers.image.version=$version" ${DOCKER_BUILD_FLAGS:-} --tag "$tag" "$TREE_DIR" 2>&1 | tee target/k8s/build.log ||
     die "the image was not built; the cluster was not touched (full log: target/k8s/build.log)"
-
-  step "pushing $tag"
-  within BUILD_TIMEOUT docker push "$tag" 2>&1 | tee target/k8s/push.log "$scratch/pushed" ||
-    die "the image was not pushed; the cluster was not touched (full log: target/k8s/push.log)"
-  digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' "$scratch/pushed" | tail -1)
-  [ -n "$digest" ] || die "docker push printed no digest (target/k8s/push.log)"
-  image=${tag%:*}@$digest
+  push_tag
 }
 
 # push_manifest_list IMAGE...: sets image. Unlike a multi-platform build, this works with Docker's default builder.
@@ -83,7 +77,8 @@ while read -r input; do inputs+=("$input"); done < <(sed -n 's/^!//p' .dockerign
 revision=$(git log -1 --format=%H -- "${inputs[@]}" 2>/dev/null || true)
 dirty=
 [ -z "$revision" ] || [ -z "$(git status --porcelain --untracked-files=all -- "${inputs[@]}")" ] || dirty=-dirty
-version=$(sed -n 's|^  <version>\(.*\)</version>$|\1|p' pom.xml)
+[ -z "$TREE_COMMIT" ] || revision=${TREE_COMMIT%-dirty} dirty=${TREE_COMMIT#"${TREE_COMMIT%-dirty}"}
+version=$(sed -n 's|^  <version>\(.*\)</version>$|\1|p' "$TREE_DIR/pom.xml")
 push_image "${1:-target/k8s/$profile.image}"
 # Only the deploy can see whether a cluster is new. The two images share all their large layers.
 if [ -z "$profile_given" ] && [ "$(default_profile)" = large ]; then

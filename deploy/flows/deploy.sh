@@ -113,13 +113,14 @@ require_profile
 require_registry k8s-deploy
 require_docker
 choose_profile
-read_profile
+if [ -n "$EXPERIMENT_IMAGE" ]; then read_profile_in_image; else read_profile; fi
 size_given=${REPLICAS:-}
 choose_environment
 choose_limits
 node_count=$REPLICAS
 [ -z "$S3" ] || require_gateway
-find_pushed_image
+image=$EXPERIMENT_IMAGE
+[ -n "$image" ] || find_pushed_image
 require_context
 require_architecture
 require_storage_class
@@ -130,6 +131,7 @@ lock k8s-deploy
 find_kept_size
 instance=$(date -u +%Y%m%d-%H%M%S)-$$
 render "$instance" "$image"
+[ -z "$EXPERIMENT_IMAGE" ] || drop_unknown_variables
 preflight
 
 destroy

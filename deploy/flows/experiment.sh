@@ -1,32 +1,31 @@
 #!/usr/bin/env bash
-# experiment.sh OWNER PROFILE...: the start of 'make experiment WHERE=k8s'. Prints each profile's image, removes what
+# experiment.sh OWNER IMAGE: the start of 'make experiment WHERE=k8s'. Prints how the nodes will be deployed, removes what
 # an earlier process of the same experiment left, and starts the pod through which commands run on the SSD's node.
 # experiment.sh --end OWNER: restores the namespace's Pod Security level after the pod was deleted.
 source "$(dirname "$0")/lib.sh"
 source "$flows/cluster.sh"
+source "$flows/environment.sh"
+source "$flows/sockets.sh"
 source "$flows/teardown.sh"
 : "${PULL_TIMEOUT:=120}"
 if [ "$1" = --end ]; then
   restore_pod_security "$2"
   exit 0
 fi
-owner=$1
-shift
+owner=$1 image=$2
 
 refuse_deployment() {
   die "namespace $NAMESPACE has a Sand Store deployment, which an experiment would delete" \
     "use NAMESPACE=<another>, or remove it: make k8s-destroy"
 }
 
-require_registry 'experiment WHERE=k8s'
-require_docker
-for PROFILE; do
-  profile=$(basename "$PROFILE" .conf)
-  find_pushed_image
-  say "image $PROFILE: $image"
-done
 require_context
 require_ssd_node
+settings=''
+choose_environment
+choose_sockets
+say "fact deployed with: ENVIRONMENT=$ENVIRONMENT NODE_MB=$NODE_MB CPUS=$CPUS${CACHE_MB:+ CACHE_MB=$CACHE_MB} STORAGE_CLASS=$STORAGE_CLASS"
+say "fact nodes connect through: $transport"
 provide_namespace
 lock experiment
 ask answer get pods -l "$EXPERIMENT=$owner" -o name

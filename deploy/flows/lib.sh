@@ -10,6 +10,7 @@ profile_given=${PROFILE:-}
 : "${PROFILE:=raft}"
 : "${ALLOW_LOCAL_CLUSTER:=}"
 : "${QUERY_TIMEOUT:=60}"
+: "${BUILD_TIMEOUT:=3600}"
 profile=$(basename "$PROFILE" .conf) # its name
 
 say() { printf '%s\n' "$*"; }
@@ -163,9 +164,9 @@ require_docker() {
 }
 
 # Sets tag. Each architecture has its own, so that a build for one box does not replace another's image.
-# A sweep sets IMAGE_PROFILE, to run its derived profiles with the image of the original one.
+# An experiment sets IMAGE_NAME, so that its builds do not change what a deploy runs.
 find_tag() {
-  tag=${REGISTRY_URL%/}/sandstore-node:$(basename "${IMAGE_PROFILE:-$profile}" .conf)-latest
+  tag=${REGISTRY_URL%/}/sandstore-node:${IMAGE_NAME:-$profile}-latest
   case ${ARCH:=amd64} in
   amd64) ;;
   arm64) tag=$tag-arm64 ;;
@@ -190,4 +191,30 @@ find_pushed_image() {
   [ -n "$digest" ] || die "the registry has no image $tag" "$answer" \
     "run: make k8s-build PROFILE=$PROFILE ARCH=$ARCH REGISTRY_URL=$REGISTRY_URL"
   image=${tag%:*}@${digest%%$'\n'*}
+}
+
+# Pushes tag, and sets image to its digest.
+push_tag() {
+  local digest
+  step "pushing $tag"
+  within BUILD_TIMEOUT docker push "$tag" 2>&1 | tee target/k8s/push.log "$scratch/pushed" ||
+    die "the image was not pushed; the cluster was not touched (full log: target/k8s/push.log)"
+  digest=$(sed -n 's/.*digest: \(sha256:[0-9a-f]*\).*/\1/p' "$scratch/pushed" | tail -1)
+  [ -n "$digest" ] || die "docker push printed no digest (target/k8s/push.log)"
+  image=${tag%:*}@$digest
+}
+
+# run_in_image IMAGE OUTPUT WORD...: runs the image's entry point on a copy of $scratch/inputs, and copies the directory
+# OUTPUT back, unless that is ''. A remote or rootless Docker could not mount them.
+run_in_image() {
+  local container code=0
+  mkdir -p "$scratch/inputs"
+  container=$(within BUILD_TIMEOUT docker create --network none --platform "linux/${ARCH%,*}" --user 0 --workdir /tmp "$1" "${@:3}") || return
+  {
+    within QUERY_TIMEOUT docker cp "$scratch/inputs/." "$container:/tmp" >&2 &&
+      within QUERY_TIMEOUT docker start --attach "$container" &&
+      { [ -z "$2" ] || within QUERY_TIMEOUT docker cp "$container:/tmp/$2/." "$2" >&2; }
+  } || code=$?
+  within QUERY_TIMEOUT docker rm --force "$container" >/dev/null
+  return $code
 }

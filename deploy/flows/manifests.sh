@@ -12,19 +12,12 @@ OUTPUT=manifests
 WORK=target/k8s/applied
 render_into=$WORK/manifests
 
-# Runs 'sandstore' in the image, on copies of deploy/ and WORK. A remote or rootless Docker could not mount them.
+# Runs 'sandstore' in the image, on copies of deploy/ and WORK.
 in_image() {
-  local container inputs=$scratch/inputs code=0
+  local inputs=$scratch/inputs
   rm -rf "$inputs"
   mkdir -p $WORK "$inputs/$WORK" && cp -R deploy "$inputs" && cp -R $WORK/. "$inputs/$WORK" || return
-  container=$(within QUERY_TIMEOUT docker create --network none --platform "linux/${ARCH%,*}" --user 0 --workdir /tmp "$tag" "$@") || return
-  {
-    within QUERY_TIMEOUT docker cp "$inputs/." "$container:/tmp" >&2 &&
-      within QUERY_TIMEOUT docker start --attach "$container" &&
-      within QUERY_TIMEOUT docker cp "$container:/tmp/$WORK/." $WORK >&2
-  } || code=$?
-  within QUERY_TIMEOUT docker rm --force "$container" >/dev/null
-  return $code
+  run_in_image "$tag" $WORK "$@"
 }
 
 if [ -n "${RENDER_IN_IMAGE:-}" ]; then

@@ -2,9 +2,31 @@
 # shellcheck shell=bash
 # Set by an experiment for the flows of its turns: where its substrate is mounted on the node.
 : "${SUBSTRATE_MOUNT:=}"
+# Also set by an experiment: the image to deploy, with its digest. It may be of another version than the checkout.
+: "${EXPERIMENT_IMAGE:=}"
 SUBSTRATE_POD=sandstore-substrate
 EXPERIMENT=sandstore.io/experiment
 VOLUME_FOR=sandstore.io/substrate-for # a volume has no namespace of its own
+
+# Replaces read_profile: a version's profiles and their defaults are part of what an experiment measures.
+read_profile_in_image() {
+  local name=$PROFILE
+  if [ -f "$PROFILE" ]; then
+    name=./${PROFILE##*/}
+    mkdir -p "$scratch/inputs" && cp "$PROFILE" "$scratch/inputs"
+  fi
+  settings=$(ARCH=${ARCH:-amd64} run_in_image "$EXPERIMENT_IMAGE" '' profile env "$name" 2>"$scratch/profile") ||
+    die "$EXPERIMENT_IMAGE cannot run the profile $PROFILE" "$(cat "$scratch/profile")"
+}
+
+# A node rejects a variable that it does not know, and the checkout's ConfigMap may have a newer one. The settings stay,
+# because they were asked for.
+drop_unknown_variables() {
+  { run_in_image "$EXPERIMENT_IMAGE" '' node --variables && say "$settings" | tr = ' '; } >"$scratch/known" ||
+    die "cannot list the variables of $EXPERIMENT_IMAGE"
+  awk 'NR == FNR { known[$1 ":"] = 1; next } !/^  SANDSTORE_/ || $1 in known' "$scratch/known" "$rendered/configmap.yaml" >"$scratch/configmap.yaml"
+  mv "$scratch/configmap.yaml" "$rendered/configmap.yaml"
+}
 
 # offer_volumes INSTANCE: a claim takes a volume that is reserved for it, and the provisioner is not asked.
 offer_volumes() {

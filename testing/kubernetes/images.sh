@@ -26,6 +26,11 @@ make_image() { # NAME KIND
     cp "$SERVERS"/etcd{,ctl,utl} "$ctx/usr/local/bin/"
     ldd "$SERVERS"/etcd{,ctl,utl} | grep -oE '/lib[^ ]*\.so[.0-9]*' | sort -u | xargs cp -L --parents -t "$ctx"
     tar -C "$ctx" -cf - . | docker import --change 'ENV PATH=/usr/local/bin' --change 'CMD ["/usr/local/bin/etcd"]' - "$1" >/dev/null ;;
+  micromamba)
+    base_image
+    cp -L "$(command -v micromamba)" "$ctx/micromamba"
+    printf 'FROM kube-lab/debian\nCOPY micromamba /usr/bin/\n' >"$ctx/Dockerfile"
+    docker build -q -t "$1" "$ctx" >/dev/null ;;
   jdk | maven)
     base_image
     jdk=$(find /usr/lib/jvm -maxdepth 1 -type d -name 'temurin-25*' -print -quit)
@@ -38,7 +43,7 @@ make_image() { # NAME KIND
       printf 'COPY maven /usr/share/maven\nRUN ln -s /usr/share/maven/bin/mvn /usr/bin/mvn\n' >>"$ctx/Dockerfile"
     fi
     docker build -q -t "$1" "$ctx" >/dev/null ;;
-  *) die "an image's kind is debian, jdk, maven or etcd: $1=$2" ;;
+  *) die "an image's kind is debian, jdk, maven, micromamba or etcd: $1=$2" ;;
   esac
   rm -rf "$ctx"
   say "image $1 ($2) is ready"
@@ -54,7 +59,7 @@ local_name() {
 }
 
 # Tags each image with its name in Docker. The kinds debian and etcd are also pushed, for pods.
-images() { # [NAME=debian|jdk|maven|etcd ...]
+images() { # [NAME=debian|jdk|maven|micromamba|etcd ...]
   prepare
   docker_engine
   local pair name kind
