@@ -294,7 +294,7 @@ final class Experiment implements Callable<Integer> {
     try (OutageWatch watch =
         new OutageWatch(site::isReachable, System::currentTimeMillis, OutageWatch.PERIOD)) {
       watch.start();
-      SiteAttempts attempts = new SiteAttempts(plan, directory, site, erased, port, watch, cleanup);
+      SiteAttempts attempts = new SiteAttempts(plan, directory, site, erased, watch, cleanup);
       new Conductor(plan, directory, attempts, watch, cleanup).run();
     } catch (IOException e) {
       throw new IOException(ErrorText.of(e) + advice, e);
@@ -336,7 +336,6 @@ final class Experiment implements Callable<Integer> {
   }
 
   private void requireSameSetup(Site site, Plan plan) throws IOException {
-    checkWorkloads(plan.workloads());
     Site.Setup setup =
         new Site.Setup(
             plan.owner(), plan.profiles(), plan.versions(), plan.workloads(), plan.machine());
@@ -353,7 +352,6 @@ final class Experiment implements Callable<Integer> {
 
   private Plan plan(Site site) throws IOException {
     WorkloadPlan workloadPlan = WorkloadPlan.of(workloads, workloadOptions, memoryMebibytes);
-    checkWorkloads(workloadPlan);
     int diskGibibytes = diskSize.orElse(workloads.isEmpty() ? 12 : 20);
     int rounds = fixedRounds.orElse(Comparison.FEWEST_ROUNDS);
     int maxRounds = roundLimit.or(() -> fixedRounds).orElse(DEFAULT_MAX_ROUNDS);
@@ -397,9 +395,7 @@ final class Experiment implements Callable<Integer> {
       }
     }
     String owner = UUID.randomUUID().toString();
-    if (!versionNames.isEmpty() && !workloads.isEmpty()) {
-      throw new IllegalArgumentException("--versions compares phases, which --workloads replaces");
-    }
+    boolean inPod = load == LoadPlace.POD || (where == Where.K8S && !workloads.isEmpty());
     List<Version> versions = Sides.versions(versionNames, site);
     Map<String, String> machine =
         enter(
@@ -409,8 +405,8 @@ final class Experiment implements Callable<Integer> {
     if (where == Where.K8S) {
       machine.put(
           "load",
-          load == LoadPlace.POD
-              ? "from a pod on the nodes' machine, with TLS"
+          inPod
+              ? "from a pod on the nodes' machine" + (workloads.isEmpty() ? ", with TLS" : "")
               : "from the workstation through the NodePort, with TLS");
     }
     versions.forEach(
@@ -453,24 +449,11 @@ final class Experiment implements Callable<Integer> {
         workloadPlan,
         swept,
         coldReads,
-        load == LoadPlace.POD,
+        inPod,
         owner,
         maxRounds,
         versions,
         flightRecorder);
-  }
-
-  private void checkWorkloads(WorkloadPlan plan) throws IOException {
-    if (plan.names().isEmpty()) {
-      return;
-    }
-    if (where == Where.K8S) {
-      throw new IllegalArgumentException(
-          "cannot run workloads with --where k8s: they need a local mount and a local "
-              + "directory on the substrate");
-    }
-    WorkloadCluster.requireFuse();
-    Python.find().check(plan);
   }
 
   /** Nobody loses a partition by a wrong letter. */

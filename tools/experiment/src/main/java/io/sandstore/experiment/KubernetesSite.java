@@ -6,10 +6,10 @@ import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.experiment.internal.runner.Checkout;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /** The node of a cluster that has the SSD, reached through a privileged pod (decision 49). */
@@ -17,6 +17,9 @@ final class KubernetesSite implements Site {
 
   private static final String POD = "sandstore-substrate";
   private static final String FLOW = Checkout.resolve("deploy/flows/experiment.sh").toString();
+  private static final String FACT = "fact ";
+  private static final String IMAGE = "image ";
+  private static final String WORKLOADS_IMAGE = IMAGE + "of the workloads";
   private static final Path PROVISIONERS_DEFAULT = Path.of("/opt/local-path-provisioner");
 
   private final String context = variable("KUBE_CONTEXT", "minikube-laptop");
@@ -56,23 +59,47 @@ final class KubernetesSite implements Site {
   }
 
   @Override
-  public synchronized Map<String, String> open(Setup setup) throws IOException {
-    if (!setup.versions().isEmpty()) {
-      throw new IllegalArgumentException("--versions needs --where local");
+  public Version version(String name) throws IOException {
+    return Images.isReference(name) ? Images.version(name) : Version.ofGit(name);
+  }
+
+  @Override
+  public Map<String, String> open(Setup setup) throws IOException {
+    // A resume runs the images that the experiment started with.
+    facts.putAll(setup.earlier());
+    facts.keySet().removeIf(name -> !name.startsWith(IMAGE));
+    if (facts.isEmpty()) {
+      provideImages(setup);
     }
-    List<String> profiles = setup.profiles();
-    owner = setup.owner();
-    List<String> flow = new ArrayList<>(List.of(FLOW, owner));
-    profiles.forEach(profile -> flow.add(Checkout.profileForFlows(profile)));
+    return enter(setup.owner());
+  }
+
+  /** Builds what is to be measured, because a tag in the registry may be of any age. */
+  private void provideImages(Setup setup) throws IOException {
+    if (setup.versions().isEmpty()) {
+      Images.Image image = Images.ofCheckout();
+      setup.profiles().forEach(profile -> facts.put(IMAGE + profile, image.reference()));
+      facts.put("commit", image.commit());
+    }
+    for (Version version : setup.versions()) {
+      facts.put(IMAGE + version.label(), Images.of(version));
+    }
+    if (!setup.workloads().names().isEmpty()) {
+      facts.put(WORKLOADS_IMAGE, Images.ofWorkloads(setup.workloads()));
+    }
+  }
+
+  private synchronized Map<String, String> enter(String owner) throws IOException {
+    this.owner = owner;
+    anyImage = facts.values().iterator().next();
     mayHavePod = true;
     Shell.HERE
-        .run(flow)
+        .run(FLOW, owner, anyImage)
         .lines()
-        .filter(line -> line.startsWith("image "))
-        .map(line -> line.split(": ", 2))
-        .forEach(image -> facts.put(asGiven(image[0], profiles), image[1]));
+        .filter(line -> line.startsWith(FACT))
+        .map(line -> line.substring(FACT.length()).split(": ", 2))
+        .forEach(fact -> facts.put(fact[0], fact[1]));
     leftoversRemoved = true;
-    anyImage = facts.values().iterator().next();
     node = kubectl.run("get", "pod", POD, "--output=jsonpath={.spec.nodeName}");
     facts.put("Kubernetes", "node %s of context %s".formatted(node, context));
     facts.put("namespace", namespace);
@@ -94,15 +121,6 @@ final class KubernetesSite implements Site {
         POD,
         "sandstore.io/home=" + home()); // for 'make k8s-destroy'
     return facts;
-  }
-
-  /** Names a profile file in the flow's "image PROFILE" as the user did. */
-  private static String asGiven(String fact, List<String> profiles) {
-    return profiles.stream()
-        .filter(profile -> fact.equals("image " + Checkout.profileForFlows(profile)))
-        .findFirst()
-        .map(profile -> "image " + profile)
-        .orElse(fact);
   }
 
   /** Where the local-path provisioner puts a node's volumes, by its config.json. */
@@ -163,11 +181,24 @@ final class KubernetesSite implements Site {
   }
 
   @Override
-  public Nodes nodes(RunSetup run, Disk disk, OutageWatch watch) {
-    NodeProfile profile = run.profile();
+  public Pods nodes(RunSetup run, Disk disk, OutageWatch watch) {
     mayHaveSubstrate = true;
-    String image = facts.getOrDefault("image " + profile.imageOf(), "");
-    return new Pods(kubectl, profile, image, disk, new LoadPod(kubectl, node, image, watch));
+    return new Pods(run, disk, loadPod(run, watch), fact("nodes connect through"));
+  }
+
+  @Override
+  public WorkloadCluster workloadCluster(RunSetup run, Disk disk, OutageWatch watch) {
+    return new PodWorkloadCluster(
+        nodes(run, disk, watch), loadPod(run, watch), fact(WORKLOADS_IMAGE), disk);
+  }
+
+  private LoadPod loadPod(RunSetup run, OutageWatch watch) {
+    String side = run.version().map(Version::label).orElse(run.profile().imageOf());
+    return new LoadPod(kubectl, node, fact(IMAGE + side), watch);
+  }
+
+  private String fact(String name) {
+    return Objects.requireNonNull(facts.get(name), name);
   }
 
   @Override

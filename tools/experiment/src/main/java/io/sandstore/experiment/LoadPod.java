@@ -10,44 +10,29 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
+import java.util.stream.Stream;
 
 /**
- * Runs a load in a pod of the nodes' image, on their machine. The pod does not depend on this
+ * Runs the phases or a workload in a pod on the nodes' machine. The pod does not depend on this
  * computer, and its log holds the result until the deployment is destroyed.
  *
  * @param node the Kubernetes node that has the substrate
+ * @param image of the nodes, which also provides the client
  */
 record LoadPod(Shell kubectl, String node, String image, OutageWatch watch) {
 
   static final String CERTIFICATES = "/certs";
 
   private static final String NAME = "sandstore-load";
-  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final ObjectMapper JSON = VersionLoad.json();
   private static final Duration POLL = Duration.ofSeconds(3);
-  private static final Duration START_LIMIT = Duration.ofMinutes(3);
   private static final int LOG_LINES = 20;
 
-  LoadResult run(LoadJob job) throws IOException, InterruptedException {
-    Path manifest = Files.createTempFile("sandstore-load", ".yaml");
-    try {
-      Files.writeString(manifest, manifest(job));
-      retry("apply", "--filename=" + manifest);
-    } finally {
-      Files.delete(manifest);
-    }
-    System.out.println("  the load runs in pod " + NAME);
-    awaitExit(limit(job.plan()));
-    return parse(retry("logs", "--tail=" + LOG_LINES, NAME));
-  }
+  /** For a pod that cannot pull its image. A pull that only takes long has the whole limit. */
+  private static final Duration RETRY_LIMIT = Duration.ofMinutes(3);
 
-  /**
-   * The labels make the pod part of the deployment, which destroy.sh deletes. It is privileged to
-   * read the nodes' counters, evict the substrate's pages and kill the primary. Values are inserted
-   * as JSON, which YAML reads literally.
-   */
-  private String manifest(LoadJob job) throws IOException {
-    String pullSecret = System.getenv().getOrDefault("PULL_SECRET", "");
+  /** Runs the phases. They need the nodes' processes, to read counters and kill the primary. */
+  LoadResult run(LoadJob job) throws IOException, InterruptedException {
     List<String> command =
         List.of(
             "/opt/jre/bin/java",
@@ -58,52 +43,39 @@ record LoadPod(Shell kubectl, String node, String image, OutageWatch watch) {
             "-cp",
             "/opt/sandstore/sandstore-cli-current.jar",
             LoadJob.class.getName(),
-            JSON.writeValueAsString(job).replace("$", "$$")); // Kubernetes expands $(NAME).
-    return """
-      apiVersion: v1
-      kind: Pod
-      metadata:
-        name: %s
-        labels: {app: sandstore, sandstore.io/instance: experiment, component: load}
-      spec:
-        nodeName: %s
-        hostPID: true
-        restartPolicy: Never
-        activeDeadlineSeconds: %s
-        terminationGracePeriodSeconds: 0
-        automountServiceAccountToken: false
-        enableServiceLinks: false
-        imagePullSecrets: %s
-        tolerations:
-          - {key: sandstore.io/storage, operator: Equal, value: ssd, effect: NoSchedule}
-        containers:
-          - name: load
-            image: %s
-            command: %s
-            securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
-            resources:
-              requests: {cpu: 250m}
-            volumeMounts:
-              - {name: certs, mountPath: %s, readOnly: true}
-              - {name: home, mountPath: %8$s}
-        volumes:
-          - {name: home, hostPath: {path: %8$s, type: Directory}}
-          - name: certs
-            secret:
-              secretName: sandstore-client-tls
-              defaultMode: 256
-              items: [{key: tls.crt, path: cert.pem}, {key: tls.key, path: key.pem}, {key: ca.crt, path: ca.pem}]
-      """
-        .formatted(
-            NAME,
-            JSON.writeValueAsString(node),
-            limit(job.plan()).toSeconds(),
-            JSON.writeValueAsString(
-                pullSecret.isEmpty() ? List.of() : List.of(Map.of("name", pullSecret))),
-            JSON.writeValueAsString(image),
-            JSON.writeValueAsString(command),
-            CERTIFICATES,
-            JSON.writeValueAsString(job.placement().home()));
+            JSON.writeValueAsString(job));
+    LoadManifest manifest = new LoadManifest(NAME, node, image, command, job.placement().home());
+    return parse(run(manifest.withHostProcesses(), limit(job.plan())));
+  }
+
+  /**
+   * Runs a workload, and returns its JSON.
+   *
+   * @param workloads their image
+   * @param sockets true if the nodes have a volume of sockets
+   */
+  String runWorkload(String workloads, List<String> arguments, Path substrate, boolean sockets)
+      throws IOException, InterruptedException {
+    List<String> command =
+        Stream.concat(Stream.of("/opt/workloads/run-workload.sh"), arguments.stream()).toList();
+    LoadManifest manifest =
+        new LoadManifest(NAME, node, workloads, command, substrate.toString()).withClientOf(image);
+    return result(run(sockets ? manifest.withSockets() : manifest, WorkloadCluster.RUN_LIMIT));
+  }
+
+  /** Returns the end of the pod's log. */
+  private String run(LoadManifest manifest, Duration limit)
+      throws IOException, InterruptedException {
+    Path file = Files.createTempFile("sandstore-load", ".json");
+    try {
+      Files.writeString(file, manifest.json(limit));
+      retry("apply", "--filename=" + file);
+    } finally {
+      Files.delete(file);
+    }
+    System.out.println("  the load runs in pod " + NAME);
+    awaitExit(limit);
+    return retry("logs", "--tail=" + LOG_LINES, "--container=load", NAME);
   }
 
   /** Allows three times the phases, 20 files per second, and half an hour for all else. */
@@ -127,7 +99,7 @@ record LoadPod(Shell kubectl, String node, String image, OutageWatch watch) {
       if (status.equals("Succeeded") || status.equals("Failed")) {
         return;
       }
-      Duration allowed = status.startsWith("Pending") ? START_LIMIT : limit;
+      Duration allowed = status.matches("Pending.*(Err|BackOff|Invalid).*") ? RETRY_LIMIT : limit;
       if (status.startsWith("Failed") || waited.compareTo(allowed) > 0) {
         throw new IOException("pod %s after %d s: %s".formatted(NAME, waited.toSeconds(), status));
       }
@@ -148,13 +120,17 @@ record LoadPod(Shell kubectl, String node, String image, OutageWatch watch) {
   }
 
   static LoadResult parse(String log) throws IOException {
+    return JSON.readValue(result(log), LoadResult.class);
+  }
+
+  private static String result(String log) throws IOException {
     for (String line : log.lines().toList()) {
       if (line.startsWith(LoadJob.RESULT)) {
-        return JSON.readValue(line.substring(LoadJob.RESULT.length()), LoadResult.class);
+        return line.substring(LoadJob.RESULT.length());
       }
     }
-    if (log.contains("Could not find or load main class")) {
-      throw new IOException("the image is too old for --load pod: run 'make k8s-build'");
+    if (log.contains("Could not find or load main class") || log.contains("Unrecognized field")) {
+      throw new IOException("the image is too old for this load in a pod: omit LOAD=pod");
     }
     throw new IOException(
         "pod %s exited without a result: %s".formatted(NAME, log.replaceAll("\\s+", " ")));

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * This machine.
@@ -17,6 +18,10 @@ record LocalSite(Path directory, int port) implements Site {
 
   @Override
   public Map<String, String> open(Setup setup) throws IOException {
+    if (!setup.workloads().names().isEmpty()) {
+      LocalWorkloadCluster.requireFuse();
+      setup.workloads().check(Python.workloads());
+    }
     for (Version version : setup.versions()) {
       Builds.of(version);
     }
@@ -60,9 +65,20 @@ record LocalSite(Path directory, int port) implements Site {
   }
 
   @Override
+  public WorkloadCluster workloadCluster(RunSetup run, Disk disk, OutageWatch watch)
+      throws IOException {
+    Optional<BuiltVersion> version =
+        run.version().isEmpty()
+            ? Optional.empty()
+            : Optional.of(new BuiltVersion(Builds.of(run.version().get()), disk));
+    return new LocalWorkloadCluster(
+        disk, port, run.profile().profile(), run.plan().workloads().memoryMebibytes(), version);
+  }
+
+  @Override
   public void stopLeftovers(Disk disk) throws IOException {
     BuiltVersion.loadProcess(disk).stop();
-    WorkloadCluster.stopLeftovers(disk);
+    LocalWorkloadCluster.stopLeftovers(disk);
   }
 
   @Override

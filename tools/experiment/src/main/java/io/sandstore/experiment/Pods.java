@@ -6,6 +6,7 @@ import io.sandstore.bench.internal.load.Placement;
 import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.experiment.internal.runner.Checkout;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -15,7 +16,11 @@ import java.util.Map;
 /** Nodes that the flows deploy and destroy, with their volumes on the turn's disk. */
 final class Pods implements Nodes {
 
-  private static final List<String> NAMES = List.of("sandstore-0", "sandstore-1", "sandstore-2");
+  static final List<String> NAMES = List.of("sandstore-0", "sandstore-1", "sandstore-2");
+  static final String SEEDS =
+      String.join(",", NAMES.stream().map(pod -> pod + ".sandstore-headless:9070").toList());
+
+  private static final String CONNECT = "the nodes connect through ";
   private static final String RUNS_AT = "Sand Store runs at ";
   private static final String CERTIFICATE = "an admin's certificate: SANDSTORE_CERTS=";
 
@@ -32,30 +37,36 @@ final class Pods implements Nodes {
 
   private final Shell kubectl;
   private final Shell flows;
-  private final String image;
+  private final String plannedTransport;
   private final Disk disk;
   private final NodeProfile profile;
   private final LoadPod loadPod;
   private final Map<String, Long> processes = new LinkedHashMap<>();
+  private String transport = "";
   private String endpoint = "";
   private String certificate = "";
   private boolean deployed;
   private boolean closed;
 
-  Pods(Shell kubectl, NodeProfile profile, String image, Disk disk, LoadPod loadPod) {
-    this.profile = profile;
+  /**
+   * @param transport between the nodes when the experiment started, in the words of the flows
+   */
+  Pods(RunSetup run, Disk disk, LoadPod loadPod, String transport) {
+    this.profile = run.profile();
     this.loadPod = loadPod;
-    this.kubectl = kubectl;
-    this.image = image;
+    this.kubectl = loadPod.kubectl();
+    this.plannedTransport = transport;
     this.disk = disk;
-    this.flows =
+    int memory = run.plan().workloads().memoryMebibytes();
+    Shell deploy =
         Shell.HERE.through(
             "env",
             "SANDSTORECONFIG=off", // A temporary deployment must not become the user's context.
             "PROFILE=" + Checkout.profileForFlows(profile.profile()),
-            "IMAGE_PROFILE=" + Checkout.profileForFlows(profile.imageOf()),
+            "EXPERIMENT_IMAGE=" + loadPod.image(),
             "REPLICAS=" + NAMES.size(),
             "SUBSTRATE_MOUNT=" + disk.directory());
+    this.flows = memory == 0 ? deploy : deploy.through("CACHE_MB=" + memory);
   }
 
   @Override
@@ -71,11 +82,9 @@ final class Pods implements Nodes {
     String said = flows.run(Checkout.resolve("deploy/flows/deploy.sh").toString());
     endpoint = after(RUNS_AT, said);
     certificate = after(CERTIFICATE, said);
+    transport = after(CONNECT, said);
+    requireSameTransport(plannedTransport, transport);
     for (String pod : NAMES) {
-      if (!field(pod, ".spec.containers[0].image").equals(image)) {
-        throw new IOException(
-            "the image in the registry has changed; the experiment started with " + image);
-      }
       String container =
           field(pod, ".status.containerStatuses[0].containerID").replaceFirst(".*/", "");
       long process = Long.parseLong(disk.shell().script(FIND_PROCESS, container));
@@ -84,6 +93,20 @@ final class Pods implements Nodes {
     }
     requireSettings();
     System.out.println("  deployed at " + endpoint + ", the nodes' data is in " + disk.directory());
+  }
+
+  /** Fails if a change of the cluster has replaced sockets with TLS or back. A profile may. */
+  static void requireSameTransport(String planned, String actual) throws IOException {
+    if (!actual.equals(planned) && !actual.endsWith("SANDSTORE_SOCKET_DIR is off")) {
+      throw new IOException(
+          "cannot compare this run: its nodes connect through %s; the experiment started with %s"
+              .formatted(actual, planned));
+    }
+  }
+
+  /** Returns true if the started nodes have a volume of sockets. */
+  boolean sharesSockets() {
+    return transport.equals("local sockets");
   }
 
   /** Fails if the deploy has replaced a swept setting, as it does for some environments. */
@@ -120,9 +143,19 @@ final class Pods implements Nodes {
     if (!plan.loadInPod()) {
       return new LoadJob(plan.load(), placement, endpoint, certificate).run(disk.shell());
     }
-    String seeds =
-        String.join(",", NAMES.stream().map(pod -> pod + ".sandstore-headless:9070").toList());
-    return loadPod.run(new LoadJob(plan.load(), placement, seeds, LoadPod.CERTIFICATES));
+    return loadPod.run(new LoadJob(plan.load(), placement, SEEDS, LoadPod.CERTIFICATES));
+  }
+
+  /** The primary that was killed has restarted, and so has two logs. */
+  @Override
+  public void keep(Path directory) throws IOException {
+    for (String pod : processes.keySet()) {
+      String earlier =
+          field(pod, ".status.containerStatuses[0].lastState.terminated.reason").isEmpty()
+              ? ""
+              : kubectl.run("logs", "--previous", pod) + "\n";
+      Files.writeString(directory.resolve(pod + ".log"), earlier + kubectl.run("logs", pod) + "\n");
+    }
   }
 
   @Override

@@ -53,6 +53,9 @@ interface Site extends AutoCloseable {
   /** Nodes that do not run yet. */
   Nodes nodes(RunSetup run, Disk disk, OutageWatch watch) throws IOException;
 
+  /** A cluster for one workload, which does not run yet. */
+  WorkloadCluster workloadCluster(RunSetup run, Disk disk, OutageWatch watch) throws IOException;
+
   /** Stops the processes that a killed experiment left on a substrate. */
   void stopLeftovers(Disk disk) throws IOException;
 

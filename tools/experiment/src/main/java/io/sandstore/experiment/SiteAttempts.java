@@ -13,14 +13,12 @@ import java.util.Optional;
  *
  * @param directory of the experiment's results
  * @param device a partition to use instead of a disk image
- * @param port of the workloads' cluster
  */
 record SiteAttempts(
     Plan plan,
     Path directory,
     Site site,
     Optional<Device> device,
-    int port,
     OutageWatch watch,
     Cleanup cleanup)
     implements Conductor.Attempts {
@@ -60,7 +58,7 @@ record SiteAttempts(
             new Surroundings(disk));
     Work work =
         plan.hasWorkloads()
-            ? new WorkloadTurn(run, disk, port)
+            ? new WorkloadTurn(run, site, disk, watch)
             : new PairTurn(run, disk, site.nodes(run, disk, watch), watch);
     cleanup.hold(work, disk, site);
     return new Conductor.Attempt() {

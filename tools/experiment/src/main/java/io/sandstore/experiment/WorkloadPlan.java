@@ -1,8 +1,12 @@
 package io.sandstore.experiment;
 
+import io.sandstore.bench.internal.load.Shell;
+import io.sandstore.rpc.internal.ErrorText;
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * The machine learning workloads of an experiment.
@@ -20,7 +24,7 @@ record WorkloadPlan(List<String> names, Map<String, String> options, int memoryM
   /** The experiment chooses the directories, and a peer would not accept its random key. */
   private static final Set<String> RESERVED = Set.of("mount", "local", "peer");
 
-  /** Validates the command line. {@link Python#check} validates the options' values. */
+  /** Validates the command line. {@link #check} validates the options' values. */
   static WorkloadPlan of(List<String> names, Map<String, String> options, int memoryMebibytes) {
     for (String name : names) {
       if (!KNOWN.contains(name)) {
@@ -41,6 +45,27 @@ record WorkloadPlan(List<String> names, Map<String, String> options, int memoryM
       throw new IllegalArgumentException("--workload-option and --memory need --workloads");
     }
     return new WorkloadPlan(names.stream().distinct().toList(), options, memoryMebibytes);
+  }
+
+  /**
+   * Has the workloads validate their options and modules.
+   *
+   * @param program runs {@code python -m workloads}
+   * @throws IllegalArgumentException if an option is invalid or a module is missing
+   */
+  void check(Shell program) {
+    for (String name : names) {
+      try {
+        program.run(arguments(name, List.of("--check", "--local=.")));
+      } catch (IOException e) {
+        throw new IllegalArgumentException(ErrorText.of(e).replaceFirst("^" + name + ": ", ""), e);
+      }
+    }
+  }
+
+  /** Returns the program's arguments, in which this plan's options override {@code defaults}. */
+  List<String> arguments(String name, List<String> defaults) {
+    return Stream.of(List.of(name), defaults, flags()).flatMap(List::stream).toList();
   }
 
   List<String> flags() {

@@ -3,6 +3,7 @@ package io.sandstore.experiment;
 import io.sandstore.experiment.internal.runner.CpuTicks;
 import io.sandstore.rpc.internal.ErrorText;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -14,22 +15,20 @@ import java.util.TreeMap;
  */
 final class WorkloadTurn implements SiteAttempts.Work {
 
+  private final RunSetup setup;
   private final Plan plan;
-  private final Turn.Pair pair;
-  private final String profile;
+  private final Site site;
   private final Disk disk;
-  private final int port;
-  private final Surroundings surroundings;
+  private final OutageWatch watch;
   private Optional<WorkloadCluster> current = Optional.empty();
   private boolean closed;
 
-  WorkloadTurn(RunSetup run, Disk disk, int port) {
-    this.profile = run.profile().profile();
-    this.plan = run.plan();
-    this.pair = run.pair();
-    this.surroundings = run.surroundings();
+  WorkloadTurn(RunSetup setup, Site site, Disk disk, OutageWatch watch) {
+    this.setup = setup;
+    this.plan = setup.plan();
+    this.site = site;
     this.disk = disk;
-    this.port = port;
+    this.watch = watch;
   }
 
   @Override
@@ -41,15 +40,15 @@ final class WorkloadTurn implements SiteAttempts.Work {
     List<WorkloadResult> results = new ArrayList<>();
     List<String> problems = new ArrayList<>();
     for (String name : plan.workloads().names()) {
-      try (WorkloadCluster cluster = nextCluster()) {
-        System.out.println("  running " + name);
-        try {
-          results.add(measure(name, cluster));
-        } catch (IOException e) {
-          problems.add(name + ": " + ErrorText.of(e));
-          problems.addAll(cluster.nodes().lastWords());
-        }
+      WorkloadCluster cluster = nextCluster();
+      System.out.println("  running " + name);
+      try {
+        results.add(measure(name, cluster));
+      } catch (IOException e) {
+        problems.add(name + ": " + ErrorText.of(e));
+        problems.addAll(cluster.nodes().lastWords());
       }
+      keepLogs(name, cluster);
     }
     boolean skipped =
         problems.isEmpty() && results.stream().noneMatch(result -> result.skipped().isEmpty());
@@ -58,8 +57,8 @@ final class WorkloadTurn implements SiteAttempts.Work {
     }
     return new Turn(
         round,
-        pair.profile(),
-        pair.substrate(),
+        setup.pair().profile(),
+        setup.pair().substrate(),
         String.join("; ", problems),
         skipped,
         -1,
@@ -73,26 +72,32 @@ final class WorkloadTurn implements SiteAttempts.Work {
   private WorkloadResult measure(String name, WorkloadCluster cluster)
       throws IOException, InterruptedException {
     cluster.start();
-    List<String> flags =
-        List.of(
-            "--mount=" + cluster.mounted(),
-            "--local=" + cluster.local(),
-            "--rounds=1",
-            "--seconds=" + plan.seconds(),
-            "--warm-up=" + plan.warmUpSeconds());
+    List<String> defaults =
+        List.of("--rounds=1", "--seconds=" + plan.seconds(), "--warm-up=" + plan.warmUpSeconds());
+    List<String> arguments = plan.workloads().arguments(name, defaults);
     CpuTicks before = CpuTicks.now(disk.shell());
-    String json =
-        surroundings.during(
-            () -> cluster.run(Python.find().command(name, flags, plan.workloads())));
+    String json = setup.surroundings().during(() -> cluster.run(arguments));
     return WorkloadResult.parse(json, CpuTicks.now(disk.shell()).since(before).stealPercent());
   }
 
+  /** Does not fail, because that would discard a finished measurement. */
+  private void keepLogs(String name, WorkloadCluster cluster) {
+    try {
+      cluster.nodes().keep(Files.createDirectories(setup.directory().resolve(name)));
+    } catch (IOException e) {
+      System.out.println("  cannot keep the nodes' logs: " + ErrorText.of(e));
+    }
+  }
+
+  /** The last cluster stays until {@link #close}, so that the results are stored before that. */
   private synchronized WorkloadCluster nextCluster() throws IOException {
     if (closed) {
       throw new IOException("interrupted");
     }
-    current =
-        Optional.of(new WorkloadCluster(disk, port, profile, plan.workloads().memoryMebibytes()));
+    if (current.isPresent()) {
+      current.get().close();
+    }
+    current = Optional.of(site.workloadCluster(setup, disk, watch));
     return current.get();
   }
 

@@ -44,22 +44,20 @@ final class WorkloadsCommand implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     WorkloadPlan plan = WorkloadPlan.of(names, options, 0);
-    WorkloadCluster.requireFuse();
-    Python python = Python.find();
-    python.check(plan);
+    LocalWorkloadCluster.requireFuse();
+    plan.check(Python.workloads());
     Path home = Files.createDirectories(Checkout.resolve("target/sandstore-experiment-workloads"));
     Runner runner = new Runner("workloads", home);
     Disk disk = new Disk(Shell.HERE, home, Substrate.read(Checkout.resolve("substrates"), "plain"));
-    WorkloadCluster cluster = new WorkloadCluster(disk, BASE_PORT, PROFILE, 0);
+    WorkloadCluster cluster =
+        new LocalWorkloadCluster(disk, BASE_PORT, PROFILE, 0, Optional.empty());
     // Runs after the last round, after a failure and at Ctrl-C.
     Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(cluster, disk)));
-    WorkloadCluster.stopLeftovers(disk);
+    LocalWorkloadCluster.stopLeftovers(disk);
     disk.make(Mkfs.LOCAL, Optional.empty(), 0);
     cluster.start();
-    List<String> flags =
-        List.of("--mount=" + cluster.mounted(), "--local=" + cluster.local(), "--rounds=1");
     for (String name : plan.names()) {
-      List<String> command = python.command(name, flags, plan);
+      List<String> command = plan.arguments(name, List.of("--rounds=1"));
       runner.run(
           new Runner.Rounds(1, 3),
           PROFILE,

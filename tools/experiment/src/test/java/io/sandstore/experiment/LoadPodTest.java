@@ -31,6 +31,6 @@ class LoadPodTest {
         .withMessageContaining("without a result: the cluster has no primary");
     assertThatIOException()
         .isThrownBy(() -> LoadPod.parse("Error: Could not find or load main class LoadJob"))
-        .withMessageContaining("make k8s-build");
+        .withMessageContaining("omit LOAD=pod");
   }
 }

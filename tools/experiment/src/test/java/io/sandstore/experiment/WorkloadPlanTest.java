@@ -22,11 +22,6 @@ class WorkloadPlanTest {
   }
 
   @Test
-  void kubernetesIsRejected() {
-    assertRejected("--where k8s", "--workloads=training", "--where=K8S");
-  }
-
-  @Test
   void optionsWithoutWorkloadsAreRejected() {
     assertRejected("need --workloads", "-W", "samples=1");
     assertRejected("need --workloads", "--memory=64");
