@@ -10,6 +10,7 @@ import io.sandstore.bench.internal.load.Usage;
 import io.sandstore.devcluster.Failover;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class LoadPodTest {
@@ -19,7 +20,9 @@ class LoadPodTest {
     LoadResult result =
         new LoadResult(
             List.of(FindingsTest.phase("cold-read x8", 5, 6, 7, 0, new Usage(1, 0, 0, 0, -1, -1))),
-            new Failover.Outcome(900, 9, 0, "", List.of(5, 0, 4)));
+            new Failover.Outcome(900, 9, 0, "", List.of(5, 0, 4)),
+            Map.of(),
+            Map.of());
     String line = LoadJob.RESULT + new ObjectMapper().writeValueAsString(result);
     assertThat(LoadPod.parse("before\n" + line + "\nafter")).isEqualTo(result);
   }

@@ -18,10 +18,6 @@ public record LoadResult(
     Map<String, byte[]> metrics,
     Map<String, String> recordings) {
 
-  public LoadResult(List<PhaseResult> phases, Failover.Outcome failover) {
-    this(phases, failover, Map.of(), Map.of());
-  }
-
   public LoadResult {
     metrics = Objects.requireNonNullElse(metrics, Map.of());
     recordings = Objects.requireNonNullElse(recordings, Map.of());
