@@ -8,9 +8,9 @@ sizes="-W samples=300 -W batch-size=16 -W checkpoint-mib=8 -W ranks=2 -W model-m
 PYTHON=/nonexistent ROUNDS=1 EXPERIMENT_FLAGS="--duration 1 --warm-up 0 --disk-size 5 $sizes" \
   .ci/cluster .ci/documented-commands docs/guides/ml-experiment.md
 
-results=(target/experiments/*/results.csv)
+for results in target/experiments/*/results.csv; do :; done # the latest
 for profile in raft read training; do
   for row in training,read checkpoint,save 'model-load,safetensors mapped' 'kvcache,vllm get'; do
-    grep -q ",$profile,ext4,.*$row," "${results[-1]}" || { echo "${results[-1]} lacks '$row' on $profile" >&2 && exit 1; }
+    grep -q ",$profile,ext4,.*$row," "$results" || { echo "$results lacks '$row' on $profile" >&2 && exit 1; }
   done
 done
