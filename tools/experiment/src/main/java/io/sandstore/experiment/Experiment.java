@@ -417,6 +417,9 @@ final class Experiment implements Callable<Integer> {
     if (!versions.isEmpty()) {
       machine.remove("commit"); // No side runs the checkout's build.
     }
+    if (inPod) {
+      machine.remove("Java of the client"); // The image has its own.
+    }
     for (Substrate read : described) {
       machine.put("substrate " + read.name(), read.description() + ": " + read.mkfs());
     }
