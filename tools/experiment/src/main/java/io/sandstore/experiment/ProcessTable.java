@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.ToLongFunction;
@@ -108,7 +109,7 @@ record ProcessTable(
     long at = id;
     for (int depth = 0; depth < rows.size() && rows.containsKey(at); depth++) {
       root = marked.contains(at) ? Optional.of(at) : root;
-      at = rows.get(at).parent;
+      at = Objects.requireNonNull(rows.get(at)).parent;
     }
     return root;
   }
