@@ -94,6 +94,6 @@ fi
 if [ $# = 0 ]; then
   # The push has succeeded even if the manifests' variables are incomplete.
   ARCH=$ARCH "$flows/manifests.sh" "$image" || say "warning: the image was pushed, but manifests/ was not written" >&2
-elif [ -d manifests ]; then
+elif [ -d manifests ] && [ -z "${IMAGE_NAME:-}" ]; then
   say "an update does not change manifests/: run 'make k8s-build' before you apply it again"
 fi
