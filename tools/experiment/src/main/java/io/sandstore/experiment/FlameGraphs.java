@@ -80,7 +80,8 @@ record FlameGraphs(Results results, Path directory) {
   private static FlameGraph parse(Path recording, String title) throws IOException {
     return JfrToFlame.parse(
         recording.toString(),
-        new Arguments("--output", "html", "--norm", "--dot", "--title", ReportPage.escape(title)));
+        new Arguments(
+            "--output", "html", "--norm", "--simple", "--title", ReportPage.escape(title)));
   }
 
   private String save(FlameGraph graph, String title) throws IOException {

@@ -23,11 +23,12 @@ record ReportCsv(Results results) {
             .toList());
   }
 
-  private static String stages(Stages stages) {
+  private static String stages(PhaseResult phase) {
+    Stages stages = phase.stages();
     DoubleStream values =
         DoubleStream.concat(
-            DoubleStream.of(stages.latency(), stages.coverage()),
-            Arrays.stream(Stage.values()).mapToDouble(stages::part));
+            DoubleStream.of(phase.meanMillis(), stages.coverage()),
+            Arrays.stream(Stage.values()).mapToDouble(phase::millis));
     return values
         .mapToObj(value -> stages.known() ? String.format(Locale.ROOT, "%.4f", value) : "")
         .collect(Collectors.joining(","));
@@ -85,7 +86,7 @@ record ReportCsv(Results results) {
                 Limit.of(p.usage()),
                 shares(p),
                 side(turn),
-                stages(p.stages())));
+                stages(p)));
       }
     }
     return out.toString();

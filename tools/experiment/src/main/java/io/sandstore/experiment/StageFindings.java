@@ -1,7 +1,6 @@
 package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.PhaseResult;
-import io.sandstore.bench.internal.load.Stages;
 import io.sandstore.host.Stage;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -22,22 +21,22 @@ final class StageFindings {
   private static final double TOLERANCE = 0.15;
 
   /** The rounds of one side and operation. Means are used because medians would not add up. */
-  record Bar(List<Stages> rounds) {
+  record Bar(List<PhaseResult> rounds) {
 
     double latency() {
-      return mean(Stages::latency);
+      return mean(PhaseResult::meanMillis);
     }
 
     double millis(Stage stage) {
-      return mean(round -> round.part(stage));
+      return mean(round -> round.millis(stage));
     }
 
     /** Returns true if requests overlap or are shared, so that the stages are only proportions. */
     boolean isScaled() {
-      return Math.abs(mean(Stages::coverage) - 1) > TOLERANCE;
+      return Math.abs(mean(round -> round.stages().coverage()) - 1) > TOLERANCE;
     }
 
-    private double mean(ToDoubleFunction<Stages> figure) {
+    private double mean(ToDoubleFunction<PhaseResult> figure) {
       return rounds.stream().mapToDouble(figure).average().orElseThrow();
     }
   }
@@ -46,12 +45,11 @@ final class StageFindings {
 
   /** Returns nothing for a workload, or for a version that reports no stages. */
   static Optional<Bar> bar(Results results, Turn.Pair side, String operation) {
-    List<Stages> rounds =
+    List<PhaseResult> rounds =
         results.of(side).stream()
             .flatMap(turn -> turn.phases().stream())
             .filter(phase -> phase.name().equals(operation))
-            .map(PhaseResult::stages)
-            .filter(Stages::known)
+            .filter(phase -> phase.meanMillis() > 0)
             .toList();
     return rounds.isEmpty() ? Optional.empty() : Optional.of(new Bar(rounds));
   }

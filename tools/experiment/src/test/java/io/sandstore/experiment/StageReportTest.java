@@ -69,11 +69,14 @@ class StageReportTest {
   }
 
   @Test
-  void noStageIsNamedWithoutADifferenceOrAgainstItsDirection() {
+  void noStageIsNamedWithoutADifference() {
     assertThat(Findings.of(results(2000, stages(1, 9, 1))).getFirst()).doesNotContain("fsync");
-    assertThat(Findings.of(results(1000, stages(1, 1, 1))).getFirst())
-        .contains("slower")
-        .doesNotContain("fsync");
+  }
+
+  @Test
+  void barsHaveTheLatencyOfTheTimedInterval() {
+    assertThat(Findings.of(results(1000, stages(0.5, 3, 0.5))).getFirst())
+        .endsWith("all of the difference is in fsync (6.00 against 2.00 ms).");
   }
 
   @Test

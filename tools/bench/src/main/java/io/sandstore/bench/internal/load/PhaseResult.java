@@ -1,6 +1,7 @@
 package io.sandstore.bench.internal.load;
 
 import io.sandstore.bench.BenchResult;
+import io.sandstore.host.Stage;
 import java.util.Objects;
 
 /**
@@ -73,6 +74,19 @@ public record PhaseResult(
         100.0 * spent.get("cpu-steal") / Math.max(1, spent.get("cpu-all")),
         usage,
         stages);
+  }
+
+  /** Returns the mean latency that follows from the rate, or 0 if the stages are unknown. */
+  public double meanMillis() {
+    return stages.known() && rate > 0 ? 1e3 * concurrency / rate : 0;
+  }
+
+  /**
+   * Returns a stage's part of {@link #meanMillis}. The stages also cover the untimed start of the
+   * phase, in which a stream only fills its buffers, so they yield the shares but not the total.
+   */
+  public double millis(Stage stage) {
+    return stages.known() ? meanMillis() * stages.part(stage) / stages.latency() : 0;
   }
 
   /** Returns the bytes written to the device per file byte, including all replicas. */
