@@ -17,6 +17,9 @@ final class CommitTimeline {
   /** The longer of the leader's write and that of the follower that completed the majority. */
   private long syncNanos;
 
+  /** How long the entry waited for that follower's state machine. */
+  private long followerApplyNanos;
+
   CommitTimeline(Mark proposed) {
     this.proposed = proposed;
     this.acknowledged = proposed;
@@ -32,8 +35,9 @@ final class CommitTimeline {
   }
 
   /** Records the arrival of the reply that completed the majority. A sole voter gets none. */
-  void acknowledged(Mark arrival, long followerSyncNanos) {
-    acknowledged = arrival;
+  void acknowledged(Mark arrival, long followerSyncNanos, long followerApplyNanos) {
+    acknowledged = arrival.nanos() < proposed.nanos() ? proposed : arrival;
+    this.followerApplyNanos = followerApplyNanos;
     synced(followerSyncNanos);
   }
 
@@ -46,9 +50,11 @@ final class CommitTimeline {
   void charge(RequestTimer timer, Mark asked, long appliedNanos) {
     long replicating = acknowledged.nanos() - proposed.nanos();
     long syncing = Math.min(replicating, syncNanos);
+    long applying = Math.min(replicating - syncing, followerApplyNanos);
     chargeBusy(timer, asked, proposed);
     timer.charge(Stage.FSYNC, syncing);
-    timer.charge(Stage.REPLICATION, replicating - syncing);
+    timer.charge(Stage.REPLICATION, replicating - syncing - applying);
+    timer.charge(Stage.APPLY, applying);
     chargeBusy(timer, acknowledged, committed);
     timer.charge(Stage.APPLY, appliedNanos - committed.nanos());
   }

@@ -25,10 +25,11 @@ public final class MessageCodec {
    * frame.
    */
   public static ByteString encode(Message message, String fromName) {
-    return encode(message, fromName, DiskState.UNREPORTED, 0);
+    return encode(message, fromName, DiskState.UNREPORTED, 0, 0);
   }
 
-  static ByteString encode(Message message, String fromName, DiskState disk, long syncNanos) {
+  static ByteString encode(
+      Message message, String fromName, DiskState disk, long syncNanos, long applyNanos) {
     RaftMessage.Builder wire =
         RaftMessage.newBuilder()
             .setFrom(message.from())
@@ -36,6 +37,7 @@ public final class MessageCodec {
             .setTerm(message.term())
             .setDisk(disk)
             .setSyncNanos(syncNanos)
+            .setApplyNanos(applyNanos)
             .setFromName(fromName);
     switch (message) {
       case Message.PreVote m ->

@@ -435,12 +435,17 @@ public final class RaftDriver implements CommandLog {
 
   /** Accepts a message from another member, or drops it if the queue is full. */
   public void receive(Message message, String fromName) {
-    enqueue(new Received(message, DiskState.UNREPORTED, 0, busy.now()), fromName);
+    enqueue(new Received(message, DiskState.UNREPORTED, 0, 0, busy.now()), fromName);
   }
 
   private Received decode(ByteString bytes) {
     RaftMessage wire = MessageCodec.parse(bytes);
-    return new Received(MessageCodec.decode(wire), wire.getDisk(), wire.getSyncNanos(), busy.now());
+    return new Received(
+        MessageCodec.decode(wire),
+        wire.getDisk(),
+        wire.getSyncNanos(),
+        wire.getApplyNanos(),
+        busy.arrival());
   }
 
   private void enqueue(Received received, String fromName) {

@@ -301,7 +301,8 @@ final class RaftEventLoop {
       proposals.record(
           committed + 1,
           core.commit(),
-          entry -> entry.acknowledged(received.arrival(), received.syncNanos()));
+          entry ->
+              entry.acknowledged(received.arrival(), received.syncNanos(), received.applyNanos()));
     }
   }
 
@@ -361,17 +362,20 @@ final class RaftEventLoop {
     Configurations.byId(core.configuration(), message.to())
         .map(Member::getName)
         .or(() -> Optional.ofNullable(senders.get(message.to())))
-        .ifPresent(
-            name ->
-                transport.send(
-                    name, message, core.reportDisk(message, clock.nanos()), syncNanos(message)));
+        .ifPresent(name -> send(name, message));
   }
 
-  /** Returns how long the append that a message answers has waited for this member's disk. */
-  private long syncNanos(Message message) {
-    return message instanceof Message.AppendReply && appendArrival != null
-        ? busy.now().syncing() - appendArrival.syncing()
-        : 0;
+  /** The reply to an append reports how long that has waited for the disk and the state machine. */
+  private void send(String name, Message message) {
+    BusyClock.Mark now = busy.now();
+    BusyClock.Mark since =
+        message instanceof Message.AppendReply && appendArrival != null ? appendArrival : now;
+    transport.send(
+        name,
+        message,
+        core.reportDisk(message, now.nanos()),
+        now.syncing() - since.syncing(),
+        now.applying() - since.applying());
   }
 
   /** The part of a round that needs no disk. */

@@ -47,8 +47,10 @@ final class RaftInbox {
    * A message from another member.
    *
    * @param syncNanos of an append's reply: how long the append waited for the sender's disk
+   * @param applyNanos the same for its state machine
    */
-  record Received(Message message, DiskState disk, long syncNanos, BusyClock.Mark arrival)
+  record Received(
+      Message message, DiskState disk, long syncNanos, long applyNanos, BusyClock.Mark arrival)
       implements Event {}
 
   /**

@@ -17,12 +17,13 @@ public record TrafficTransport(String self, Traffic traffic) implements Transpor
 
   @Override
   public void send(String toName, Message message) {
-    send(toName, message, DiskState.UNREPORTED, 0);
+    send(toName, message, DiskState.UNREPORTED, 0, 0);
   }
 
   @Override
-  public void send(String toName, Message message, DiskState disk, long syncNanos) {
-    traffic.cast(toName, MessageCodec.encode(message, self, disk, syncNanos));
+  public void send(
+      String toName, Message message, DiskState disk, long syncNanos, long applyNanos) {
+    traffic.cast(toName, MessageCodec.encode(message, self, disk, syncNanos, applyNanos));
   }
 
   @Override

@@ -16,8 +16,10 @@ public interface Transport {
    * of all disks causes an election.
    *
    * @param syncNanos of an append's reply: how long the append waited for that disk
+   * @param applyNanos the same for the state machine
    */
-  default void send(String toName, Message message, DiskState disk, long syncNanos) {
+  default void send(
+      String toName, Message message, DiskState disk, long syncNanos, long applyNanos) {
     send(toName, message);
   }
 

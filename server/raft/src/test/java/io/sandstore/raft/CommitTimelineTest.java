@@ -22,7 +22,7 @@ class CommitTimelineTest {
   void waitsBehindTheWritesOfOtherEntriesAreFsync() {
     CommitTimeline entry = new CommitTimeline(new Mark(11, 10, 0));
     entry.synced(10);
-    entry.acknowledged(new Mark(23, 22, 0), 9);
+    entry.acknowledged(new Mark(23, 22, 0), 9, 0);
     entry.committed(new Mark(31, 30, 0));
     assertThat(stages(entry, 34)).containsExactly(1L, 2L, 28L, 3L, 0L);
   }
@@ -31,8 +31,16 @@ class CommitTimelineTest {
   void writesOfOtherEntriesDuringASlowRoundTripAreNotFsync() {
     CommitTimeline entry = new CommitTimeline(new Mark(0, 0, 0));
     entry.synced(2);
-    entry.acknowledged(new Mark(50, 45, 0), 5);
+    entry.acknowledged(new Mark(50, 45, 0), 5, 0);
     entry.committed(new Mark(50, 45, 0));
     assertThat(stages(entry, 51)).containsExactly(0L, 45L, 5L, 1L, 0L);
+  }
+
+  @Test
+  void waitForAFollowersStateMachineIsApply() {
+    CommitTimeline entry = new CommitTimeline(new Mark(0, 0, 0));
+    entry.acknowledged(new Mark(50, 0, 0), 2, 45);
+    entry.committed(new Mark(50, 0, 0));
+    assertThat(stages(entry, 100)).containsExactly(0L, 3L, 2L, 95L, 0L);
   }
 }

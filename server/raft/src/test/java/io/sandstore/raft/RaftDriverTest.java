@@ -297,7 +297,7 @@ class RaftDriverTest {
       RaftDriver to = drivers.get(toName);
       if (to != null) {
         String from = Long.toString(message.from());
-        to.receive(from, MessageCodec.encode(message, "", reported, 0));
+        to.receive(from, MessageCodec.encode(message, "", reported, 0, 0));
       }
     }
 

@@ -170,9 +170,11 @@ class StalledCoreTest extends CoreFixture {
             new Message.Append(2, 1, 1, 0, 0, List.of(quarter), 0, 1, 1),
             DiskState.UNREPORTED,
             0,
+            0,
             arrival);
     var heartbeat =
-        new RaftInbox.Received(new Message.Heartbeat(2, 1, 1, 0, 1), DiskState.WORKING, 0, arrival);
+        new RaftInbox.Received(
+            new Message.Heartbeat(2, 1, 1, 0, 1), DiskState.WORKING, 0, 0, arrival);
     inbox.setStalled(true);
     for (int i = 0; i < 5; i++) {
       inbox.deliver(append);
