@@ -135,6 +135,7 @@ class CommandsTest {
           Map.entry("df", List.of()),
           Map.entry("ui", List.of("--no-open")),
           Map.entry("status", List.of()),
+          Map.entry("top", List.of("--count", "1")),
           Map.entry("smoke", List.of()));
 
   static Stream<String> thoseThatAskACluster() {
