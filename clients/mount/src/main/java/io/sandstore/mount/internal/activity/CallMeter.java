@@ -10,16 +10,16 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 
 /**
- * Measures a mount's calls. It always knows the running ones, but adds up the others, and looks up
- * their processes, only for a {@link Watch}. Thread-safe.
+ * Measures a mount's calls. It always knows the running ones, but everything else only for calls
+ * that begin during a {@link Watch}, because it costs some percent. Thread-safe.
  */
 public final class CallMeter {
 
@@ -65,7 +65,8 @@ public final class CallMeter {
   private final LongSupplier clock;
   private final IntFunction<Caller> callers;
   private final IntPredicate exited;
-  private final Set<Call> running = ConcurrentHashMap.newKeySet();
+  private final Map<Long, Call> running = new ConcurrentHashMap<>();
+  private final AtomicLong numbers = new AtomicLong();
   private final List<Watch> watches = new CopyOnWriteArrayList<>();
 
   /**
@@ -85,12 +86,14 @@ public final class CallMeter {
    */
   public <T> T measure(int thread, String name, boolean reads, IoCall<T> work) throws IOException {
     Call call = new Call(thread, name, reads);
-    running.add(call);
+    Long number = numbers.incrementAndGet();
+    boolean watched = !watches.isEmpty();
+    running.put(number, call);
     try {
-      return call.waits.during(work);
+      return watched ? call.waits.during(work) : work.run();
     } finally {
-      running.remove(call);
-      if (!watches.isEmpty()) {
+      running.remove(number);
+      if (watched) {
         Calls ended = call.soFar();
         watches.forEach(watch -> watch.add(ended));
       }
@@ -144,7 +147,7 @@ public final class CallMeter {
             joined, exited.test(caller.pid()) ? calls.by(new Caller(0, caller.program())) : calls);
       }
       return new Activity(
-          nanos, List.copyOf(joined.values()), running.stream().map(Call::soFar).toList());
+          nanos, List.copyOf(joined.values()), running.values().stream().map(Call::soFar).toList());
     }
 
     @Override

@@ -62,9 +62,9 @@ class CallMeterTest {
   }
 
   @Test
-  void aWatchSeesACallThatBeganBeforeItAndThenFails() throws IOException {
+  void aWatchSeesARunningCallThatBeganBeforeItWithoutItsCause() throws IOException {
     CallMeter.Watch[] watch = new CallMeter.Watch[1];
-    Calls fsync = new Calls(caller(7), "fsync", 1, 0, 0, 1, new Time(0, 0, 0, 50));
+    Calls fsync = new Calls(caller(7), "fsync", 1, 0, 0, 0, new Time(50, 0, 0, 0));
     assertThatThrownBy(
             () ->
                 meter.measure(
@@ -79,7 +79,7 @@ class CallMeterTest {
                       throw new IOException("timed out");
                     }))
         .hasMessage("timed out");
-    assertThat(watch[0].read()).isEqualTo(new Activity(0, List.of(fsync), List.of()));
+    assertThat(watch[0].read()).isEqualTo(new Activity(0, List.of(), List.of()));
   }
 
   @Test
