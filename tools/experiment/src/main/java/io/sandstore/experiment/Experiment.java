@@ -343,7 +343,7 @@ final class Experiment implements Callable<Integer> {
       String before = plan.machine().getOrDefault(now.getKey(), now.getValue());
       if (!before.equals(now.getValue())) {
         throw new IllegalArgumentException(
-            ("cannot resume: %s was %s and is now %s; use the same images, NAMESPACE, --where, "
+            ("cannot resume: %s was %s and is now %s; use the same code, NAMESPACE, --where, "
                     + "--device and --dir")
                 .formatted(now.getKey(), before, now.getValue()));
       }

@@ -2,12 +2,18 @@ package io.sandstore.experiment;
 
 import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.devcluster.LocalCluster;
+import io.sandstore.experiment.internal.runner.Checkout;
+import io.sandstore.host.internal.Digests;
 import io.sandstore.replication.Profile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * This machine.
@@ -26,7 +32,20 @@ record LocalSite(Path directory, int port) implements Site {
       Builds.of(version);
     }
     Files.createDirectories(directory);
-    return Map.of();
+    return setup.versions().isEmpty() ? Map.of("build", build(Checkout.resolve(""))) : Map.of();
+  }
+
+  /** Identifies the jars that a checkout runs, so that a resume does not mix two builds. */
+  static String build(Path checkout) throws IOException {
+    MessageDigest digest = Digests.create("SHA-256");
+    for (String folder : List.of("tools/cli/target/lib", "extensions")) {
+      try (Stream<Path> files = Files.list(checkout.resolve(folder))) {
+        for (Path jar : files.filter(file -> file.toString().endsWith(".jar")).sorted().toList()) {
+          digest.update(Files.readAllBytes(jar));
+        }
+      }
+    }
+    return HexFormat.of().formatHex(digest.digest(), 0, 6);
   }
 
   @Override
