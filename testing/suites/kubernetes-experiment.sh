@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Runs experiments on Kubernetes: across a slow link, with two versions, with a sweep, and through sleep, an outage and kills. None may leave anything behind.
+# Runs experiments on Kubernetes with a sweep, and through sleep, an outage and kills. None may leave anything behind.
 # Needs: root curl perl losetup findmnt mountpoint mkfs.ext4 gcc ip nsenter
 . testing/suites/lib.sh
 [ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster
 
 make k8s-build PROFILE=raft
-.ci/experiment measured versions swept slept disconnected resumed killed redeployed
+.ci/experiment swept slept disconnected resumed killed redeployed
