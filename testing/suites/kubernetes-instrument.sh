@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Checks that an experiment tells disks with 3 and 6 ms per flush apart, but not equal ones.
+# Checks that an experiment tells disks with 6 and 20 ms per flush apart, and names fsync as the cause.
 # Needs: root curl perl losetup findmnt mountpoint mkfs.ext4 gcc ip nsenter
 . testing/suites/lib.sh
 [ "${1:-}" = --on-cluster ] || exec .ci/cluster "$0" --on-cluster
 
 make k8s-build PROFILE=raft
-.ci/experiment validated
+.ci/experiment unequal
