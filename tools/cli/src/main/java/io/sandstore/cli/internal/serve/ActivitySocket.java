@@ -3,12 +3,14 @@ package io.sandstore.cli.internal.serve;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.sandstore.host.Logs;
 import io.sandstore.host.jvm.StateDirectory;
+import io.sandstore.mount.MountPoint;
 import io.sandstore.mount.internal.activity.Activity;
 import io.sandstore.mount.internal.activity.CallMeter;
 import java.io.BufferedReader;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.ConnectException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -76,6 +78,21 @@ public final class ActivitySocket implements Closeable {
     } catch (IOException e) {
       server.close();
       throw e;
+    }
+  }
+
+  /** Deletes the socket that a killed process has left for a mount point. */
+  static void deleteStale(Path mountPoint) {
+    try {
+      for (Path socket : sockets(MountPoint.of(mountPoint).directory())) {
+        try {
+          SocketChannel.open(UnixDomainSocketAddress.of(socket)).close();
+        } catch (ConnectException _) {
+          Files.deleteIfExists(socket);
+        }
+      }
+    } catch (IOException _) {
+      // It is gone already, or the next mount on that directory deletes it.
     }
   }
 

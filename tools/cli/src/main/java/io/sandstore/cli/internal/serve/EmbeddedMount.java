@@ -107,6 +107,7 @@ public final class EmbeddedMount implements Closeable {
     } else if (isMounted(directory)) {
       MountPoint.of(directory).unmount(true, true);
     }
+    ActivitySocket.deleteStale(directory);
   }
 
   private void closeOrReport() {

@@ -44,6 +44,7 @@ public final class UmountCommand implements Callable<Integer> {
       return unmount(point);
     } finally {
       MountJournals.warnAbout(point.directory());
+      ActivitySocket.deleteStale(point.directory());
     }
   }
 
