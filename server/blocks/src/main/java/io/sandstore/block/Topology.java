@@ -207,7 +207,7 @@ final class Topology {
    * equal intervals, in an order of its own (Latin hypercube sampling). With a few hundred blocks,
    * independent draws would fill the members far less evenly.
    */
-  private static double draw(long block, long seed) {
+  static double draw(long block, long seed) {
     long key = Placement.hash(block / RUN, ~seed);
     long interval = block;
     for (int round = 0; round < 4; round++) { // each step permutes the lowest six bits
