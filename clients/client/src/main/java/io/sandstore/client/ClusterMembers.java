@@ -2,6 +2,7 @@ package io.sandstore.client;
 
 import io.sandstore.client.internal.transport.AdminClient;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.wire.ChangeDisk;
 import io.sandstore.wire.ChangeMembers;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Errno;
@@ -112,6 +113,37 @@ public final class ClusterMembers {
             .setProfile(name)
             .setProfileParts(parts)
             .setMemoryAdded(memoryAdded)
+            .build());
+  }
+
+  /**
+   * Makes a node use a directory for blocks, or use a failed or drained one again.
+   *
+   * @param disk {@code [CLASS=]DIR[:SIZE]}, with a path on the node's machine
+   * @param replace true to accept an empty directory at the path of a missing or failed disk
+   */
+  public void addDisk(String node, String disk, boolean replace) throws IOException {
+    changeDisk(ChangeDisk.Action.ADD, node, disk, replace);
+  }
+
+  /**
+   * Starts to move a disk's blocks to the node's other disks, or gives up a missing or failed one.
+   *
+   * @param disk its path or id
+   * @param force true to give it up although the node still lacks blocks
+   */
+  public void drainDisk(String node, String disk, boolean force) throws IOException {
+    changeDisk(ChangeDisk.Action.DRAIN, node, disk, force);
+  }
+
+  private void changeDisk(ChangeDisk.Action action, String node, String disk, boolean force)
+      throws IOException {
+    admin.changeDisk(
+        ChangeDisk.newBuilder()
+            .setAction(action)
+            .setNode(node)
+            .setDisk(disk)
+            .setForce(force)
             .build());
   }
 

@@ -1,5 +1,6 @@
 package io.sandstore.host;
 
+import io.sandstore.wire.DiskShare;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -94,6 +95,18 @@ public interface Disk {
   /** Returns the free bytes of the file system that a limit hides from {@link #freeBytes}. */
   default long withheldBytes() throws IOException {
     return 0;
+  }
+
+  /**
+   * Returns the figures by which several users divide the file system.
+   *
+   * @param storeFreeBytes of the block store on this disk, including unused space in its files
+   */
+  default DiskShare share(long storeFreeBytes) throws IOException {
+    return DiskShare.newBuilder()
+        .setTotalBytes(totalBytes())
+        .setAllocatedFreeBytes(Math.max(0, storeFreeBytes - freeBytes()))
+        .build();
   }
 
   /** Returns the space that a file or a directory tree takes; 0 if it does not exist. */

@@ -70,8 +70,21 @@ public final class BackgroundBudget {
   private long sampledIndex;
   private long sampledNanos;
 
+  /** The node's budget, if this is one disk's. */
+  private final Optional<BackgroundBudget> node;
+
   public BackgroundBudget(Clock clock) {
+    this(clock, Optional.empty());
+  }
+
+  private BackgroundBudget(Clock clock, Optional<BackgroundBudget> node) {
     this.clock = clock;
+    this.node = node;
+  }
+
+  /** Returns a budget that yields to this node's clients and repair, but has its own pauses. */
+  public BackgroundBudget forDisk() {
+    return new BackgroundBudget(clock, Optional.of(this));
   }
 
   /** Records that this node is working for a client. Does not block. */
@@ -134,7 +147,8 @@ public final class BackgroundBudget {
 
   private boolean awaitTurn(Work work, Deadline deadline) throws InterruptedException {
     while (!deadline.passed()) {
-      sampleLog(followedIndex.getAsLong());
+      BackgroundBudget whole = node.orElse(this);
+      whole.sampleLog(whole.followedIndex.getAsLong());
       long pause = pauseNanos(work);
       if (pause < PAUSE_MIN_NANOS) {
         return true;
@@ -158,13 +172,17 @@ public final class BackgroundBudget {
   private synchronized long pauseNanos(Work work) {
     long now = clock.nanos();
     boolean yields =
-        isBusy()
+        node.orElse(this).isBusy()
             || account(work).usedBusyPeer
-            || (!work.urgent && account(Work.REPAIR).openTurns > 0);
+            || (!work.urgent && node.orElse(this).isRepairing());
     if (!yields) {
       account(work).resumeNanos = now;
     }
     return account(work).resumeNanos - now;
+  }
+
+  private synchronized boolean isRepairing() {
+    return account(Work.REPAIR).openTurns > 0;
   }
 
   private synchronized Turn open(Work work, int nodes) {

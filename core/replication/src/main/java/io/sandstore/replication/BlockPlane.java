@@ -142,6 +142,11 @@ public interface BlockPlane extends Closeable {
     return 0;
   }
 
+  /** Returns the disks of a plane that can have several; empty for any other. */
+  default Optional<BlockDisks> disks() {
+    return Optional.empty();
+  }
+
   /** Returns an id that is equal on members that share their capacity; empty if unknown. */
   default String diskId() {
     return "";

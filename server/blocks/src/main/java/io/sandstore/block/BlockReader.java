@@ -128,10 +128,28 @@ public final class BlockReader {
       if (e.errno() == Errno.ENOENT && isHolder(request.getBlock())) {
         onDamage.accept(request.getBlock());
       }
+      if (!request.getLocal() && e.errno() == Errno.EAGAIN) {
+        return fetchOr(e, request, deadline, begin);
+      }
       if (request.getLocal() || e.errno() != Errno.ENOENT) {
         throw e;
       }
     }
+    return fetched(request, deadline, begin);
+  }
+
+  /** Reads from another node a block whose disk here does not respond. */
+  private Reply fetchOr(PosixException stalled, ReadBlock request, Deadline deadline, long begin)
+      throws IOException, InterruptedException {
+    try {
+      return fetched(request, deadline, begin);
+    } catch (PosixException e) {
+      throw e.errno() == Errno.ENOENT ? stalled : e;
+    }
+  }
+
+  private Reply fetched(ReadBlock request, Deadline deadline, long begin)
+      throws IOException, InterruptedException {
     Reply answer = Reply.of(fetch(request, deadline));
     telemetry.blockRead("node", clock.nanos() - begin);
     return answer;
@@ -143,7 +161,7 @@ public final class BlockReader {
   private int checksum(ReadBlock range) throws IOException {
     int length = range.getLength();
     if (length > 0 && !store.isStaged(range.getBlock())) {
-      try (BlockStore.Chunks chunks = store.find(range.getBlock(), range.getOffset(), length)) {
+      try (BlockStore.Chunks chunks = store.locate(range.getBlock(), range.getOffset(), length)) {
         if (chunks.length() == length) {
           return new ChunkSums(BlockStore.CHUNK_BYTES, chunks.crcs()).whole(length);
         }
@@ -182,7 +200,8 @@ public final class BlockReader {
         chunks.region(),
         () -> {
           close(chunks);
-          telemetry.blockRead(chunks.region() == null ? "memory" : "disk", clock.nanos() - begin);
+          boolean inMemory = chunks.region() == null && store.isInMemory(request.getBlock());
+          telemetry.blockRead(inMemory ? "memory" : "disk", clock.nanos() - begin);
         });
   }
 

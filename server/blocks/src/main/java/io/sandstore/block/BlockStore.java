@@ -5,7 +5,9 @@ import io.sandstore.host.ChunkSums;
 import io.sandstore.host.FileRegion;
 import io.sandstore.host.Frame;
 import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BlockDisks;
 import io.sandstore.replication.BlockSink;
+import io.sandstore.wire.DiskStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -83,6 +85,23 @@ public interface BlockStore extends BlockSink {
   /** Returns what {@link #lacks()} would after this many more bytes were written to the disk. */
   default String lacks(long moreBytes) throws IOException {
     return lacks();
+  }
+
+  /** Returns the disks that take blocks. A store without several counts as one disk. */
+  default List<DiskStatus> disks() throws IOException {
+    return List.of(
+        DiskStatus.newBuilder()
+            .setId(BlockDisks.DATA)
+            .setState(DiskStatus.State.ACTIVE)
+            .setTotalBytes(totalBytes())
+            .setFreeBytes(freeBytes())
+            .setAvailableBytes(availableBytes())
+            .build());
+  }
+
+  /** Returns true if a block that is not here may be on a disk that is expected to return. */
+  default boolean awaitsDisk() {
+    return false;
   }
 
   /** Returns the heap usage of the index of local blocks, or 0 if it is not tracked. */
@@ -170,6 +189,11 @@ public interface BlockStore extends BlockSink {
    * @throws CorruptBlockException if what describes it is damaged
    */
   Chunks find(long id, int offset, int length) throws IOException;
+
+  /** Like {@link #find}, for a caller that needs only the checksums and the length. */
+  default Chunks locate(long id, int offset, int length) throws IOException {
+    return find(id, offset, length);
+  }
 
   /** True if the block is here and every byte of it is as it was written. */
   boolean verify(long id) throws IOException;

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -18,7 +19,7 @@ import java.util.function.LongConsumer;
  * segments, reads from both, and moves the files in {@link #tidy}. Each block is durable in at
  * least one of the stores at all times. Thread-safe.
  */
-public final class ConvertingBlockStore implements BlockStore {
+public final class ConvertingBlockStore implements DiskStore {
 
   private final SegmentBlockStore segments;
   private final FileBlockStore files;
@@ -28,7 +29,7 @@ public final class ConvertingBlockStore implements BlockStore {
   private volatile boolean scansShards;
 
   private interface Access<T> {
-    T on(BlockStore store) throws IOException;
+    T on(DiskStore store) throws IOException;
   }
 
   private ConvertingBlockStore(SegmentBlockStore segments, FileBlockStore files) {
@@ -38,7 +39,7 @@ public final class ConvertingBlockStore implements BlockStore {
   }
 
   /** Returns the segments together with the block files on their disk, if there are any. */
-  public static BlockStore over(SegmentBlockStore segments) throws IOException {
+  public static DiskStore over(SegmentBlockStore segments) throws IOException {
     FileBlockStore files = new FileBlockStore(segments.host, segments.disk, 0, segments.codec);
     var _ = files.takeFound(); // Frees the list, which the move would make wrong.
     return files.count() == 0 ? segments : new ConvertingBlockStore(segments, files);
@@ -102,6 +103,21 @@ public final class ConvertingBlockStore implements BlockStore {
   }
 
   @Override
+  public void indexBlocks() throws IOException {
+    files.indexBlocks();
+  }
+
+  @Override
+  public boolean holds(long id) {
+    return files.holds(id) || segments.holds(id);
+  }
+
+  @Override
+  public int length(long id) throws IOException {
+    return inEither(id, store -> store.length(id));
+  }
+
+  @Override
   public void delete(long id) throws IOException {
     if (!mover.isDone()) {
       mover.deleteFile(id);
@@ -121,7 +137,7 @@ public final class ConvertingBlockStore implements BlockStore {
     if (cursor == 0) {
       scansShards = !mover.isDone();
     }
-    return scansShards ? BlockStore.super.slice(cursor, end) : segments.slice(cursor, end);
+    return scansShards ? DiskStore.super.slice(cursor, end) : segments.slice(cursor, end);
   }
 
   /** Counts a block twice while it is in both stores. */
@@ -182,6 +198,11 @@ public final class ConvertingBlockStore implements BlockStore {
   @Override
   public void writeStaged() throws IOException {
     segments.writeStaged();
+  }
+
+  @Override
+  public void writeSmall(Map<Long, byte[]> blocks) throws IOException {
+    segments.writeSmall(blocks);
   }
 
   @Override

@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** Blocks on a disk, and small ones in memory that are on their way there. */
-abstract class DiskBlockStore extends CommonBlockStore {
+abstract class DiskBlockStore extends CommonBlockStore implements DiskStore {
 
   private static final int READ_ATTEMPTS = 4;
 
@@ -25,6 +25,7 @@ abstract class DiskBlockStore extends CommonBlockStore {
   final Optional<BlockCodec> codec;
   final BlockEncoder encoder;
   final ThrottledWarning faults;
+  final KeptIds keptIds = new KeptIds();
 
   /** Blocks that failed a scrub. Their cached bytes prove nothing. */
   private final Set<Long> failedScrub = ConcurrentHashMap.newKeySet();
@@ -104,6 +105,33 @@ abstract class DiskBlockStore extends CommonBlockStore {
   @Override
   public final boolean has(long id) {
     return isStaged(id) || isKept(id);
+  }
+
+  @Override
+  public void indexBlocks() throws IOException {
+    var _ = takeFound(); // Frees the list, which the index replaces.
+    keptIds.load(this);
+  }
+
+  @Override
+  public boolean holds(long id) {
+    return isStaged(id) || keptIds.contains(id);
+  }
+
+  @Override
+  public long indexBytes() {
+    return keptIds.bytes();
+  }
+
+  @Override
+  public final int length(long id) throws IOException {
+    byte[] small = staged.get(id);
+    if (small != null) {
+      return small.length;
+    }
+    try (StoredBlock block = require(id)) {
+      return block.length();
+    }
   }
 
   @Override

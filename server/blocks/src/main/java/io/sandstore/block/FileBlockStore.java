@@ -146,9 +146,11 @@ public final class FileBlockStore extends DiskBlockStore {
         force(file, path);
       }
     } catch (IOException e) {
+      keptIds.remove(id);
       disk.delete(path);
       throw e;
     }
+    keptIds.add(id);
   }
 
   private void force(DiskFile file, String path) {
@@ -185,7 +187,8 @@ public final class FileBlockStore extends DiskBlockStore {
     }
   }
 
-  private void writeSmall(Map<Long, byte[]> blocks) throws IOException {
+  @Override
+  public void writeSmall(Map<Long, byte[]> blocks) throws IOException {
     for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
       writeSmall(block.getKey(), block.getValue());
     }
@@ -262,6 +265,7 @@ public final class FileBlockStore extends DiskBlockStore {
   @Override
   public void delete(long id) throws IOException {
     staged.remove(id);
+    keptIds.remove(id);
     drop(id);
   }
 

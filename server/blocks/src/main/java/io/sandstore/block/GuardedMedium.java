@@ -147,6 +147,7 @@ final class GuardedMedium {
     try {
       medium.sync();
     } catch (IOException | RuntimeException e) {
+      closed = true; // On a disk that fails alone, no waiting caller may try again.
       host.halt().halt("cannot sync the block medium: " + Failures.describe(e), e);
       throw new IllegalStateException("the process was halted", e);
     }

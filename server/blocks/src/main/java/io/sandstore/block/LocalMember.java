@@ -57,6 +57,11 @@ final class LocalMember {
     this.topology = new Topology(Configuration.getDefaultInstance(), placement.replicas());
   }
 
+  /** Returns this member as the threads of one disk see it. They stop independently. */
+  LocalMember on(BlockStore diskStore, BackgroundBudget diskBudget) {
+    return new LocalMember(host, cluster, id, catalog, diskStore, placement, diskBudget);
+  }
+
   Optional<Member> member() {
     return Configurations.byId(catalog.configuration(), id);
   }

@@ -200,6 +200,7 @@ final class LostBlocks {
     boolean mayStillArrive =
         !local.cluster.hasReplayed()
             || local.store.owesBlocks()
+            || local.store.awaitsDisk()
             || local.catalog.blockLength(block) == 0;
     try {
       if (local.store.has(block) && local.store.verify(block)) {

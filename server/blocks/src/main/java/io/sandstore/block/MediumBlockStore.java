@@ -99,6 +99,7 @@ public final class MediumBlockStore extends DiskBlockStore {
     ByteBuffer header = BlockHeader.of(id, payload);
     ByteBuffer block = ByteBuffer.allocate(header.remaining() + payload.length());
     medium.write(id, block.put(header).put(payload.data().duplicate()).flip());
+    keptIds.add(id);
   }
 
   /** Writes the block again: a sync does not cover what an earlier process wrote. */
@@ -115,13 +116,14 @@ public final class MediumBlockStore extends DiskBlockStore {
   /** Also writes the blocks that exist, for the same reason as {@link #makeDurable}. */
   @Override
   public void writeStaged() throws IOException {
-    staged.write(
-        1,
-        blocks -> {
-          for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
-            write(block.getKey(), encoder.encode(block.getValue()));
-          }
-        });
+    staged.write(1, this::writeSmall);
+  }
+
+  @Override
+  public void writeSmall(Map<Long, byte[]> blocks) throws IOException {
+    for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
+      write(block.getKey(), encoder.encode(block.getValue()));
+    }
   }
 
   @Override
@@ -162,6 +164,7 @@ public final class MediumBlockStore extends DiskBlockStore {
   public void delete(long id) throws IOException {
     staged.remove(id);
     medium.delete(id);
+    keptIds.remove(id);
   }
 
   @Override

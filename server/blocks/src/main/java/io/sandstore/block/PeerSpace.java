@@ -48,6 +48,7 @@ final class PeerSpace {
         .setFreeBytes(store.freeBytes())
         .setAvailableBytes(store.availableBytes())
         .setFull(!store.hasRoom(Frame.PAYLOAD_BYTES_MAX))
+        .addAllDisks(store.disks())
         .build();
   }
 

@@ -31,12 +31,19 @@ final class ReleasedBlocks {
   private final Clock clock;
   private final Catalog catalog;
   private final BlockStore store;
+  private final Deleter deleter;
   private final Queue<Released> waiting = new LinkedBlockingQueue<>(2 * WAITING_MAX);
   private final Mailbox<Boolean> added;
   private final AtomicLong total = new AtomicLong();
   private final ReentrantLock deleting = new ReentrantLock();
 
-  ReleasedBlocks(Clock clock, Catalog catalog, BlockStore store) {
+  /** Deletes a block, which may have moved to another disk since its release. */
+  interface Deleter {
+    void delete(long block) throws IOException;
+  }
+
+  ReleasedBlocks(Clock clock, Catalog catalog, BlockStore store, Deleter deleter) {
+    this.deleter = deleter;
     this.clock = clock;
     this.catalog = catalog;
     this.store = store;
@@ -94,7 +101,7 @@ final class ReleasedBlocks {
     try {
       Released oldest = waiting.poll();
       if (oldest != null && catalog.blockLength(oldest.block) == 0) {
-        store.delete(oldest.block);
+        deleter.delete(oldest.block);
       }
       return oldest != null;
     } finally {

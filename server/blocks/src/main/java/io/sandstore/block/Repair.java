@@ -13,7 +13,7 @@ import java.util.Optional;
 
 /**
  * Runs the background tasks that keep this member's store in line with the catalog. One thread
- * repairs, one scrubs, and one collects garbage.
+ * repairs, and {@link Upkeep} has those of each disk.
  */
 public final class Repair {
   private static final String NAME = "repair";
@@ -50,8 +50,7 @@ public final class Repair {
   private final PresenceCheck presence;
   private final Adoption adoption;
   private final CorruptBlocks corrupt;
-  private final Scrubber scrubber;
-  private final GarbageCollector collector;
+  private final Upkeep upkeep;
   private long nextLook;
 
   /**
@@ -95,21 +94,21 @@ public final class Repair {
     this.presence = new PresenceCheck(local, fetcher);
     this.adoption = new Adoption(local, fetcher, peers);
     this.corrupt = new CorruptBlocks(local, fetcher, presence);
-    this.scrubber = new Scrubber(local, new ScrubSchedule(scrubPeriod, pace.scrub), disk, damaged);
     this.surplus = new SurplusCopies(local, presence::restart);
-    ReleasedBlocks released = new ReleasedBlocks(clock, local.catalog, store);
-    this.collector = new GarbageCollector(local, released, surplus, pace.collect);
-    local.host.telemetry().queue("damaged blocks", damaged::size);
-    local.host.telemetry().queue("released blocks", released::size);
-    store.useBudget(local.budget);
-    store.whenFull(released::deleteOldest);
-    store.whenCorrupt(damaged::offer);
-    store.listen(
-        released::add,
+    Runnable recheck =
         () -> {
           local.refilled = false;
           presence.restart();
-          collector.requestScan();
+        };
+    ScrubSchedule schedule = new ScrubSchedule(scrubPeriod, pace.scrub);
+    this.upkeep = new Upkeep(local, disk, schedule, pace.collect, surplus, damaged, recheck);
+    local.host.telemetry().queue("damaged blocks", damaged::size);
+    local.host.telemetry().queue("released blocks", upkeep::releasedBlocks);
+    store.listen(
+        upkeep::release,
+        () -> {
+          recheck.run();
+          upkeep.requestScan();
         });
   }
 
@@ -119,17 +118,16 @@ public final class Repair {
 
   public void start() {
     local.host.threads().start(NAME, this::run);
-    local.host.threads().start("scrub", scrubber::run);
-    local.host.threads().start("collect", collector::run);
+    upkeep.start();
   }
 
   public void close() {
     local.running = false;
-    scrubber.close();
+    upkeep.close();
   }
 
   Duration scrubAge() {
-    return scrubber.age();
+    return upkeep.scrubAge();
   }
 
   /** Returns why this member cannot store blocks that it should hold; empty if it can. */

@@ -8,6 +8,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
 import io.sandstore.replication.BackgroundBudget;
+import io.sandstore.replication.BlockDisks;
 import io.sandstore.replication.BlockPlane;
 import io.sandstore.replication.BlockSink;
 import io.sandstore.replication.Catalog;
@@ -391,8 +392,13 @@ public final class ReplicatedBlocks implements BlockPlane {
   }
 
   @Override
+  public Optional<BlockDisks> disks() {
+    return store instanceof DiskSet set ? Optional.of(set.roster) : Optional.empty();
+  }
+
+  @Override
   public String diskId() {
-    return disk.map(Disk::id).orElse("");
+    return store instanceof DiskSet set ? set.fileSystem() : disk.map(Disk::id).orElse("");
   }
 
   @Override
@@ -438,7 +444,8 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public boolean verify(long block, int length) throws IOException {
-    boolean mayStillArrive = !parts().local.cluster.hasReplayed() || store.owesBlocks();
+    boolean mayStillArrive =
+        !parts().local.cluster.hasReplayed() || store.owesBlocks() || store.awaitsDisk();
     boolean intact = parts().repair.fetcher.isIntact(block);
     if (!intact && mayStillArrive) {
       throw new PosixException(Errno.EAGAIN, "this node cannot verify block " + block + " yet");

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,7 +48,9 @@ final class Scrubber {
   private final ScrubSchedule schedule;
   private final Optional<Disk> disk;
   private final Mailbox<Long> damaged;
+  private final LongPredicate onDisk;
   private final Mailbox<Boolean> closed;
+  private volatile Runnable onCorrupt = () -> {};
   private volatile ScrubPosition position;
   private boolean neverScrubbed;
   private Deadline nextSave;
@@ -62,8 +65,15 @@ final class Scrubber {
   /**
    * @param disk stores the position; empty if the blocks do not survive a restart
    * @param damaged receives the blocks that are corrupt or missing
+   * @param onDisk selects those of this member's blocks that this scrubber checks
    */
-  Scrubber(LocalMember local, ScrubSchedule schedule, Optional<Disk> disk, Mailbox<Long> damaged) {
+  Scrubber(
+      LocalMember local,
+      ScrubSchedule schedule,
+      Optional<Disk> disk,
+      Mailbox<Long> damaged,
+      LongPredicate onDisk) {
+    this.onDisk = onDisk;
     this.local = local;
     this.clock = local.clock;
     this.schedule = schedule;
@@ -77,6 +87,11 @@ final class Scrubber {
     this.nextSave = clock.deadline(Duration.ZERO);
     this.nextRecheck = nextSave;
     this.trustEarlierClock = clock.deadline(CLOCK_SETTLES);
+  }
+
+  /** Sets what runs when a block fails its check. */
+  void whenCorrupt(Runnable action) {
+    onCorrupt = action;
   }
 
   /** Returns the time since the start of the last complete pass, or of the first one. */
@@ -203,7 +218,7 @@ final class Scrubber {
         // First, so that a block whose check always fails does not hold up the others.
         position =
             new ScrubPosition(row.block(), position.passStartedMs(), position.verifiedSinceMs());
-        if ((row.where() & own) != 0) {
+        if (isOwn(row, own)) {
           blocks++;
           check(row.block());
         }
@@ -212,8 +227,12 @@ final class Scrubber {
     }
   }
 
-  private static long cost(Catalog.Row row, long own) {
-    return (row.where() & own) == 0
+  private boolean isOwn(Catalog.Row row, long own) {
+    return (row.where() & own) != 0 && onDisk.test(row.block());
+  }
+
+  private long cost(Catalog.Row row, long own) {
+    return !isOwn(row, own)
         ? STEP_BYTES / PAGE
         : Math.clamp(row.length(), BLOCK_BYTES_MIN, STEP_BYTES);
   }
@@ -223,6 +242,9 @@ final class Scrubber {
    */
   private void check(long block) throws IOException, InterruptedException {
     boolean intact = local.store.has(block) && local.store.scrub(block);
+    if (!intact) {
+      onCorrupt.run();
+    }
     if (!intact && unrepaired.size() < PAGE && local.store.has(block)) {
       unrepaired.add(block); // After a restart, the presence check finds a missing one.
     }

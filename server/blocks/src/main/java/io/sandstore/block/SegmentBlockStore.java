@@ -336,7 +336,8 @@ public final class SegmentBlockStore extends DiskBlockStore {
   }
 
   /** A replayed log gives again what mostly is there; after a lost log, other bytes may be. */
-  private void writeSmall(Map<Long, byte[]> blocks) throws IOException {
+  @Override
+  public void writeSmall(Map<Long, byte[]> blocks) throws IOException {
     List<Put> puts = new ArrayList<>();
     for (Map.Entry<Long, byte[]> block : blocks.entrySet()) {
       ByteBuffer bytes = ByteBuffer.wrap(block.getValue());
@@ -462,6 +463,16 @@ public final class SegmentBlockStore extends DiskBlockStore {
   @Override
   boolean isKept(long id) {
     return space.find(id).isPresent();
+  }
+
+  @Override
+  public void indexBlocks() {
+    // The segments' index has them.
+  }
+
+  @Override
+  public boolean holds(long id) {
+    return has(id);
   }
 
   // --- Removing ---

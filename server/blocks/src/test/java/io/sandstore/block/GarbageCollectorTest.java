@@ -11,7 +11,7 @@ class GarbageCollectorTest {
     LocalMember local = member.local;
     return new GarbageCollector(
         local,
-        new ReleasedBlocks(member, member, local.store),
+        new ReleasedBlocks(member, member, local.store, local.store::delete),
         new SurplusCopies(local, () -> {}),
         Duration.ofMinutes(1));
   }

@@ -30,7 +30,7 @@ class ReleasedBlocksTest {
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
     SyntheticMember member = new SyntheticMember(0);
-    ReleasedBlocks released = new ReleasedBlocks(member, member, store);
+    ReleasedBlocks released = new ReleasedBlocks(member, member, store, store::delete);
 
     released.add(List.of(7L));
     released.deleteDue();
@@ -55,7 +55,7 @@ class ReleasedBlocksTest {
               return isDeleted.getAndSet(true);
             });
     SyntheticMember member = new SyntheticMember(0);
-    released.set(new ReleasedBlocks(member, member, store));
+    released.set(new ReleasedBlocks(member, member, store, store::delete));
 
     released.get().add(List.of(7L));
     released.get().deleteOldest();

@@ -25,7 +25,8 @@ class ScrubPeriodTest {
         member.local,
         new ScrubSchedule(PERIOD, Duration.ZERO),
         Optional.of(new FileDisk(directory)),
-        new Mailbox<>(member, 1));
+        new Mailbox<>(member, 1),
+        _ -> true);
   }
 
   @ParameterizedTest

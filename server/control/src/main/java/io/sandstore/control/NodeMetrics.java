@@ -12,13 +12,18 @@ import io.prometheus.metrics.instrumentation.jvm.JvmRuntimeInfoMetric;
 import io.prometheus.metrics.instrumentation.jvm.JvmThreadsMetrics;
 import io.prometheus.metrics.instrumentation.jvm.ProcessMetrics;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
+import io.sandstore.health.internal.DiskChecks;
 import io.sandstore.node.Node;
 import io.sandstore.replication.Configurations;
+import io.sandstore.wire.DiskStatus;
 import io.sandstore.wire.Member;
 import io.sandstore.wire.MemberStatus;
 import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 import java.util.function.ToDoubleFunction;
 
 /** A node's status as metrics, and its JVM's. */
@@ -89,6 +94,7 @@ final class NodeMetrics {
                     .forEach(d -> callback.call(d.getClients(), d.getKind(), d.getName())))
         .register(registry);
     registerMembers();
+    registerDisks();
     gauge("blocks", "Blocks stored on this node", NodeStatus::getBlocks);
     gauge(
         "blocks_under_replicated",
@@ -100,8 +106,8 @@ final class NodeMetrics {
         "Heap that the metadata and, with metadata on disk, the block index take",
         NodeStatus::getHeapUsedBytes);
     gauge("heap_limit_bytes", "Heap usage at which writes fail", NodeStatus::getHeapLimitBytes);
-    gauge("disk_free_bytes", "Free space on the data file system", NodeStatus::getDiskFreeBytes);
-    gauge("disk_size_bytes", "Size of the data file system", NodeStatus::getDiskTotalBytes);
+    gauge("disk_free_bytes", "Free space on the disks for blocks", NodeStatus::getDiskFreeBytes);
+    gauge("disk_size_bytes", "Size of the disks for blocks", NodeStatus::getDiskTotalBytes);
     gauge(
         "degraded",
         "1 if the node cannot store replicas that it should hold",
@@ -122,6 +128,47 @@ final class NodeMetrics {
         "log_snapshots_damaged",
         "Corrupt log snapshots found and replaced",
         NodeStatus::getSnapshotsDamaged);
+  }
+
+  private void registerDisks() {
+    GaugeWithCallback.builder()
+        .name("sandstore_block_disk_state")
+        .help("1 for each disk of this node, with its state")
+        .labelNames("path", "class", "state")
+        .callback(
+            callback -> {
+              for (DiskStatus disk : disks()) {
+                callback.call(
+                    1, disk.getPath(), disk.getDiskClass(), DiskChecks.label(disk.getState()));
+              }
+            })
+        .register(registry);
+    diskGauge("size_bytes", "Size of a disk", DiskStatus::getTotalBytes);
+    diskGauge(
+        "available_bytes", "Space on a disk that blocks may take", DiskStatus::getAvailableBytes);
+    diskGauge("blocks", "Blocks on a disk", DiskStatus::getBlocks);
+    diskGauge("load", "Reads and writes in flight on one of several disks", DiskStatus::getLoad);
+  }
+
+  /** A missing disk may share its path with the one that is mounted there now. */
+  private List<DiskStatus> disks() {
+    Set<String> paths = new HashSet<>();
+    return status().getDisksList().stream().filter(disk -> paths.add(disk.getPath())).toList();
+  }
+
+  private void diskGauge(String name, String help, ToDoubleFunction<DiskStatus> value) {
+    GaugeWithCallback.builder()
+        .name("sandstore_block_disk_" + name)
+        .help(help)
+        .labelNames("path", "class")
+        .callback(
+            callback ->
+                disks()
+                    .forEach(
+                        disk ->
+                            callback.call(
+                                value.applyAsDouble(disk), disk.getPath(), disk.getDiskClass())))
+        .register(registry);
   }
 
   private void registerMembers() {
@@ -149,7 +196,7 @@ final class NodeMetrics {
         "move_pending_bytes",
         "This node's estimated share of the data to move; sum it over all nodes",
         NodeStatus::getBytesToMove);
-    gauge("disk_fill_ratio", "Used fraction of the data file system", MemberView::fill);
+    gauge("disk_fill_ratio", "Used fraction of the disks for blocks", MemberView::fill);
   }
 
   private void memberGauge(String name, String help, ToDoubleFunction<MemberStatus> value) {

@@ -5,9 +5,11 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.sandstore.health.internal.Condition;
+import io.sandstore.health.internal.DiskChecks;
 import io.sandstore.health.internal.Health;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.ClusterStatus;
+import io.sandstore.wire.DiskStatus;
 import io.sandstore.wire.Door;
 import io.sandstore.wire.Event;
 import io.sandstore.wire.Member;
@@ -94,6 +96,7 @@ public final class StatusJson {
     node.put("not_ready", List.copyOf(s.getNotReadyList()));
     node.put("members", s.getMembersList().stream().map(Member::getName).toList());
     node.put("behind", s.getBehindMap());
+    node.put("disks", s.getDisksList().stream().map(StatusJson::disk).toList());
     node.put("doors", s.getDoorsList().stream().map(StatusJson::door).toList());
     node.put("events", s.getEventsList().stream().map(StatusJson::event).toList());
   }
@@ -112,6 +115,24 @@ public final class StatusJson {
     fields.put("last_copies", status.getLastCopies());
     fields.put("bytes_to_drain", status.getBytesToMove());
     fields.put("waiting_for", status.getWaitingFor());
+    return fields;
+  }
+
+  /** Returns the fields of a disk. */
+  public static Map<String, Object> disk(DiskStatus disk) {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("id", disk.getId());
+    fields.put("path", disk.getPath());
+    fields.put("class", disk.getDiskClass());
+    fields.put("state", DiskChecks.label(disk.getState()));
+    fields.put("detail", disk.getDetail());
+    fields.put("stalled", disk.getStalled());
+    fields.put("total_bytes", disk.getTotalBytes());
+    fields.put("free_bytes", disk.getFreeBytes());
+    fields.put("available_bytes", disk.getAvailableBytes());
+    fields.put("blocks", disk.getBlocks());
+    fields.put("load", disk.getLoad());
+    fields.put("scrub_age_ms", disk.getScrubAgeMs());
     return fields;
   }
 

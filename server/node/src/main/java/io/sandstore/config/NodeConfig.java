@@ -251,6 +251,10 @@ public record NodeConfig(
     var _ = TlsFiles.of(environment);
     var _ = MemberSettings.of(environment);
     var _ = SpaceLimits.of(values(profile, environment));
+    require(
+        DiskSetting.of(environment).isEmpty() || profile.survivesRestart(),
+        "profile %s stores nothing on disks: unset %s"
+            .formatted(profile.name(), DiskSetting.VARIABLE));
     return of(profile, new EnvironmentReader(values(profile, environment)));
   }
 

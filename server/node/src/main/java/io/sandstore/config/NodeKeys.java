@@ -18,6 +18,10 @@ final class NodeKeys {
               "host:port to listen on for clients and other nodes"),
           new Key("SANDSTORE_DATA_DIR", "", "this node's data directory (required)"),
           new Key(
+              DiskSetting.VARIABLE,
+              "",
+              "directories for blocks, as comma-separated [CLASS=]DIR[:SIZE] (default: the data directory)"),
+          new Key(
               "SANDSTORE_CERTS",
               "",
               "directory with ca.pem, cert.pem and key.pem (required unless --insecure)"),
@@ -80,7 +84,7 @@ final class NodeKeys {
           new Key(
               "SANDSTORE_WEIGHT_MB",
               "0",
-              "capacity that determines this node's share of the blocks; 0 uses the size of its disk"),
+              "capacity that determines this node's share of the blocks; 0 uses the size of its disks"),
           new Key(
               "SANDSTORE_OUT_AFTER_S",
               "600",

@@ -1,6 +1,8 @@
 package io.sandstore.node;
 
 import io.sandstore.host.Disk;
+import io.sandstore.node.internal.disk.DiskLabel;
+import io.sandstore.node.internal.disk.NodeDisks;
 import io.sandstore.node.internal.membership.IdentityFile;
 import io.sandstore.replication.Profile;
 import io.sandstore.wire.Identity;
@@ -16,6 +18,16 @@ public final class Identities {
   /** Returns the identity on a disk, or empty if the disk is blank. */
   public static Optional<Identity> read(Disk disk) throws IOException {
     return IdentityFile.read(disk);
+  }
+
+  /** Returns true if one of the listed disks belongs to a node of this name. */
+  public static boolean hasUsedDisks(DiskSource source, String dataPath, String name) {
+    return NodeDisks.anyLabel(source, dataPath, name).isPresent();
+  }
+
+  /** Returns true if a directory is a disk for blocks. */
+  public static boolean isBlockDisk(Disk disk) throws IOException {
+    return DiskLabel.find(disk, "").isPresent();
   }
 
   /** Makes a stopped node join its cluster as a new member, with its blocks but without its log. */

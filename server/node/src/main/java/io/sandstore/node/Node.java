@@ -2,7 +2,6 @@ package io.sandstore.node;
 
 import io.sandstore.config.MemberSettings;
 import io.sandstore.config.NodeConfig;
-import io.sandstore.config.SpaceLimits;
 import io.sandstore.host.Clock;
 import io.sandstore.host.Disk;
 import io.sandstore.host.Host;
@@ -13,6 +12,7 @@ import io.sandstore.node.internal.admission.Budget;
 import io.sandstore.node.internal.admission.HeapMembers;
 import io.sandstore.node.internal.admission.LimitedDisk;
 import io.sandstore.node.internal.auth.Login;
+import io.sandstore.node.internal.disk.Storage;
 import io.sandstore.node.internal.eviction.CacheUses;
 import io.sandstore.node.internal.eviction.Evictor;
 import io.sandstore.node.internal.extent.ExtentRewriter;
@@ -97,6 +97,7 @@ public final class Node implements Closeable {
 
   private final Host host;
   private final Disk disk;
+  private final Storage storage;
   private final LimitedDisk blockDisk;
   private final NodeConfig config;
   private final Profile profile;
@@ -144,6 +145,19 @@ public final class Node implements Closeable {
   public Node(
       Host host, Disk disk, NodeConfig config, Discovery discovery, Views views, Build build)
       throws IOException {
+    this(host, disk, DiskSource.NONE, config, discovery, views, build);
+  }
+
+  /** Opens a node that may have further disks. */
+  public Node(
+      Host host,
+      Disk disk,
+      DiskSource source,
+      NodeConfig config,
+      Discovery discovery,
+      Views views,
+      Build build)
+      throws IOException {
     this.host = host;
     this.disk = disk;
     this.config = config;
@@ -175,24 +189,20 @@ public final class Node implements Closeable {
     this.book = new AddressBook(discovery, state::members);
     this.peers = new Peers(host, book, this::hello);
     this.traffic = new QueuedTraffic(host, peers);
-    this.blockDisk =
-        new LimitedDisk(
-            host.clock(),
-            disk,
-            profile.survivesRestart() ? discovery.spaceLimits() : SpaceLimits.NONE,
-            config.settings().values().getOrDefault("SANDSTORE_RESERVE_MB", 0L),
-            IdentityFile.read(disk).map(Identity::getRelease));
+    this.storage = new Storage(host, disk, source, config, discovery);
+    this.blockDisk = storage.dataDirectory();
     Identity identity =
-        IdentityFile.loadOrCreate(disk, config.name(), profile, VERSION, host.random());
+        IdentityFile.loadOrCreate(
+            disk, config.name(), profile, VERSION, storage.formerCluster(), host.random());
     this.founding =
         new Founding(host, disk, discovery, views, peers, profile, identity, build, description());
     Doors doors = new Doors(host.clock());
     this.status =
-        new StatusReport(this, host, config, build, peers, founding, doors, state, blockDisk);
+        new StatusReport(this, host, config, build, peers, founding, doors, state, storage);
     Handshake handshake =
         new Handshake(host, config, discovery, book, peers, founding, state, this::login);
     RequestDispatcher dispatcher =
-        new RequestDispatcher(state, handshake, founding, traffic, doors, status::respond);
+        new RequestDispatcher(state, handshake, founding, traffic, doors, storage, status::respond);
     host.network().spillTo(blockDisk);
     this.server =
         new RpcServer(
@@ -211,7 +221,7 @@ public final class Node implements Closeable {
     MemberSettings settings = discovery.settings();
     String address = config.addressing().address();
     long capacity = discovery.spaceLimits().capacityBytes();
-    long size = capacity > 0 ? Math.min(capacity, disk.totalBytes()) : disk.totalBytes();
+    long size = capacity > 0 ? Math.min(capacity, storage.deviceBytes()) : storage.deviceBytes();
     long weight = settings.weight() > 0 ? settings.weight() : size >> 20;
     return Member.newBuilder()
         .setAddress(address.isEmpty() ? book.address(config.name()) : address)
@@ -339,6 +349,7 @@ public final class Node implements Closeable {
                 namespace,
                 budget,
                 blockDisk,
+                storage::disks,
                 status::ofOthers,
                 members::isResizable,
                 !profile.survivesRestart());
@@ -454,11 +465,13 @@ public final class Node implements Closeable {
     }
   }
 
-  private Planes construct() throws IOException {
+  private Planes construct() throws IOException, InterruptedException {
     Traffic link = traffic.of(QueuedTraffic.LOG);
     Site site = new Site(host, disk, founding.identity(), config.settings(), link, views);
+    Disk forBlocks = storage.identify(founding);
     BlockPlane blocks =
-        profile.blocks(new Site(host, blockDisk, site.identity(), site.settings(), link, views));
+        profile.blocks(new Site(host, forBlocks, site.identity(), site.settings(), link, views));
+    storage.attach(blocks, founding);
     Optional<Executor> other =
         host.threads().runAtOnce()
             ? Optional.of(task -> host.threads().startDedicated("snapshot ahead", task))
@@ -473,6 +486,7 @@ public final class Node implements Closeable {
     try {
       return new Planes(profile.log(site, namespace), namespace, blocks);
     } catch (CorruptLogException e) {
+      storage.close();
       blocks.closeStore(); // The next attempt opens it again.
       throw e;
     }
@@ -580,6 +594,7 @@ public final class Node implements Closeable {
     closed = true;
     membership.ifPresent(MembershipLoop::close);
     server.close();
+    storage.close();
     if (state.parts().isPresent()) {
       Parts p = state.parts().get();
       jobs.forEach(PeriodicJob::close);

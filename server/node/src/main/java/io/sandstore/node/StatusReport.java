@@ -6,7 +6,7 @@ import io.sandstore.host.Deadline;
 import io.sandstore.host.Host;
 import io.sandstore.host.Telemetry;
 import io.sandstore.namespace.Namespace;
-import io.sandstore.node.internal.admission.LimitedDisk;
+import io.sandstore.node.internal.disk.Storage;
 import io.sandstore.node.internal.membership.DrainCheck;
 import io.sandstore.node.internal.membership.Founding;
 import io.sandstore.node.internal.membership.MembershipLoop;
@@ -53,7 +53,7 @@ public final class StatusReport {
   private final Founding founding;
   private final Doors doors;
   private final ServingState state;
-  private final LimitedDisk blockDisk;
+  private final Storage storage;
   private volatile Supplier<List<NodeSetting>> settings = List::of;
 
   StatusReport(
@@ -65,7 +65,7 @@ public final class StatusReport {
       Founding founding,
       Doors doors,
       ServingState state,
-      LimitedDisk blockDisk) {
+      Storage storage) {
     this.node = node;
     this.host = host;
     this.config = config;
@@ -74,7 +74,7 @@ public final class StatusReport {
     this.founding = founding;
     this.doors = doors;
     this.state = state;
-    this.blockDisk = blockDisk;
+    this.storage = storage;
   }
 
   /** Sets the source of the settings that admins and operators can request from this node. */
@@ -144,9 +144,8 @@ public final class StatusReport {
     describeMembers(parts, status);
     describeConversion(parts, status.getConversionBuilder());
     describeHealth(parts, status);
-    blockDisk.describe(status, capacity);
-    List<String> notReady = notReady(parts, health, status);
-    return status
+    storage.dataDirectory().describe(status, capacity);
+    status
         .setBlocks(health.blocks())
         .setFeatureLevel(parts.namespace().level().number())
         .setUpgrade(parts.level().forecast())
@@ -156,15 +155,15 @@ public final class StatusReport {
         .setDiskId(parts.blocks().diskId())
         .setDegraded(parts.blocks().degraded())
         .setScrubAgeMs(parts.blocks().scrubAge().toMillis())
-        .setReady(notReady.isEmpty())
-        .addAllNotReady(notReady)
         .setCorruptFound(health.corruptFound())
         .setCorruptRepaired(health.corruptRepaired())
         .setScheduleFailures(parts.housekeeping().scheduleFailures())
         .setCacheExpired(parts.evictor().expired())
         .setCacheEvicted(parts.evictor().evicted())
-        .setCacheBytes(parts.evictor().bytes())
-        .build();
+        .setCacheBytes(parts.evictor().bytes());
+    storage.describe(status, health.complete());
+    List<String> notReady = notReady(parts, health, status);
+    return status.setReady(notReady.isEmpty()).addAllNotReady(notReady).build();
   }
 
   /** Must follow the log's description: the sizes have to include its applied index. */
@@ -239,7 +238,8 @@ public final class StatusReport {
     boolean needed = status.getPrimary().equals(config.name()) || !status.getDiskLimits().isEmpty();
     boolean lacksSpace =
         config.profile().survivesRestart() && parts.blocks().degraded().startsWith("no space left");
-    if (!health.complete() && !(needed && lacksSpace)) {
+    // A node that has lost one of its disks keeps its clients, for however long the repair takes.
+    if (!health.complete() && !(needed && lacksSpace) && !status.getRestoring()) {
       reasons.add("blocks are missing on this disk");
     }
     return reasons;

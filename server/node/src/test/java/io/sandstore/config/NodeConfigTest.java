@@ -145,7 +145,8 @@ class NodeConfigTest {
         NodeConfig.of(environment),
         TlsFiles.of(environment),
         MemberSettings.of(environment),
-        SpaceLimits.of(environment));
+        SpaceLimits.of(environment),
+        DiskSetting.of(environment));
   }
 
   @Test

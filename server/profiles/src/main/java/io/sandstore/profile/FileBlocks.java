@@ -1,7 +1,9 @@
 package io.sandstore.profile;
 
-import io.sandstore.block.BlockStore;
+import io.sandstore.block.DiskSet;
+import io.sandstore.block.DiskStore;
 import io.sandstore.block.FileBlockStore;
+import io.sandstore.block.Placer;
 import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.component.BlockCodec;
 import io.sandstore.replication.BlockPlane;
@@ -125,10 +127,18 @@ class FileBlocks implements BlockKind {
   @Override
   public final BlockPlane blocks(Site site, Parts.Copies copies, ChosenComponents components)
       throws IOException {
-    return new ReplicatedBlocks(site, store(site, components), replicas);
+    DiskStore.Opener opener =
+        (host, disk) ->
+            store(
+                new Site(
+                    host, disk, site.identity(), site.settings(), site.traffic(), site.views()),
+                components);
+    DiskSet disks = new DiskSet(site.host(), site.disk(), opener, Placer.DEFAULT);
+    return new ReplicatedBlocks(site, disks, replicas);
   }
 
-  BlockStore store(Site site, ChosenComponents components) throws IOException {
+  /** Opens the store on one disk. */
+  DiskStore store(Site site, ChosenComponents components) throws IOException {
     long reserve = site.settings().bytes(ReplicatedBlocks.RESERVE);
     return new FileBlockStore(site.host(), site.disk(), reserve, components.openCodec());
   }

@@ -1,6 +1,6 @@
 package io.sandstore.profile;
 
-import io.sandstore.block.BlockStore;
+import io.sandstore.block.DiskStore;
 import io.sandstore.block.MediumBlockStore;
 import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.component.BlockCodec;
@@ -50,7 +50,7 @@ final class MediumBlocks extends FileBlocks {
   }
 
   @Override
-  BlockStore store(Site site, ChosenComponents components) throws IOException {
+  DiskStore store(Site site, ChosenComponents components) throws IOException {
     Optional<BlockCodec> codec = components.openCodec();
     return new MediumBlockStore(
         site.host(),

@@ -1,7 +1,7 @@
 package io.sandstore.profile;
 
-import io.sandstore.block.BlockStore;
 import io.sandstore.block.ConvertingBlockStore;
+import io.sandstore.block.DiskStore;
 import io.sandstore.block.ReplicatedBlocks;
 import io.sandstore.block.SegmentBlockStore;
 import io.sandstore.component.BlockCodec;
@@ -65,7 +65,7 @@ final class SegmentBlocks extends FileBlocks {
   }
 
   @Override
-  BlockStore store(Site site, ChosenComponents components) throws IOException {
+  DiskStore store(Site site, ChosenComponents components) throws IOException {
     Settings settings = site.settings();
     SegmentBlockStore segments =
         new SegmentBlockStore(

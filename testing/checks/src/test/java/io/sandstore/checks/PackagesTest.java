@@ -33,7 +33,7 @@ class PackagesTest {
     "clients/trees, trees, write copy history check",
     "clients/backup, backup, format write restore prune",
     "server/namespace, namespace, fault table state auth effect snapshot query command checkpoint check",
-    "server/node, node, peer auth admission lease maintenance extent eviction membership request",
+    "server/node, node, peer auth admission lease maintenance extent eviction membership disk request",
     "clients/s3, s3, protocol auth store bucket object multipart lifecycle origin extension event server",
     "tools/cli, cli, output connection transfer file serve top manifest admin workspace console bench local training"
   })

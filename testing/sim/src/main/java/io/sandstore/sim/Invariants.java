@@ -118,6 +118,11 @@ final class Invariants {
         : manyDamagedOn.isEmpty() || manyDamagedOn.equals(member);
   }
 
+  /** Names the one member that may lack any block, because it loses whole disks. */
+  void mayLoseDisks(String member) {
+    manyDamagedOn = member;
+  }
+
   /** Says that copies of blocks were damaged on purpose. */
   void damaged(String member, String path) {
     OptionalLong block = blockAt(path);

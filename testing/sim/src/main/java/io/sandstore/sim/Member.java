@@ -6,6 +6,8 @@ import io.sandstore.node.Node;
 import io.sandstore.sim.Invariants.Replica;
 import java.io.IOException;
 import java.util.HashSet;
+import java.util.IdentityHashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -19,6 +21,8 @@ final class Member {
 
   final String name;
   final SimDisk disk;
+  final SimMounts mounts;
+  private final Map<SimDisk, Long> deviceStalls = new IdentityHashMap<>();
   final SimProcess.Clocks clocks = new SimProcess.Clocks();
   SimProcess process;
   private final Simulation simulation;
@@ -63,6 +67,11 @@ final class Member {
     World world = simulation.world;
     this.disk = new SimDisk(new Random(world.random.nextLong()));
     this.disk.atomicRenames = simulation.hasMedium;
+    this.mounts = new SimMounts(new Random(name.hashCode()));
+    if (simulation.hasDisks) {
+      DiskFaults.equip(mounts, world.random);
+      mounts.devices().forEach(device -> device.atomicRenames = true);
+    }
     this.process = new SimProcess(world, name, simulation.network, clocks);
     begin(process);
   }
@@ -126,6 +135,12 @@ final class Member {
     lastStallEnd = Math.max(lastStallEnd, untilNanos);
   }
 
+  /** Blocks the changes of one of the disks for blocks until then. */
+  void stallDevice(SimDisk device, long untilNanos) {
+    deviceStalls.merge(device, untilNanos, Math::max);
+    lastStallEnd = Math.max(lastStallEnd, untilNanos);
+  }
+
   /** A stall cannot be ended early, because its operations are already waiting. */
   boolean isStalled() {
     return lastStallEnd > simulation.world.nowNanos();
@@ -133,6 +148,9 @@ final class Member {
 
   void wipe() {
     disk.wipe();
+    if (simulation.hasDisks && simulation.world.random.nextBoolean()) {
+      mounts.devices().forEach(SimDisk::wipe);
+    }
     wiped = true;
   }
 
@@ -156,6 +174,16 @@ final class Member {
   private void begin(SimProcess booted) {
     booted.stateBytesMax = simulation.stateBytesMax();
     disk.observer = (change, path) -> beforeChange(booted, change, path);
+    for (SimDisk device : mounts.devices()) {
+      device.observer =
+          (change, path) -> {
+            long stall = deviceStalls.getOrDefault(device, 0L) - simulation.world.nowNanos();
+            if (stall > 0) {
+              booted.park(stall);
+            }
+            beforeChange(booted, change, "blocks on a disk: " + path);
+          };
+    }
     notForced.clear();
     disk.forceFailed = notForced::add;
     disk.failsToRead = simulation.failsToRead(this);
@@ -205,6 +233,7 @@ final class Member {
           new Node(
               booted.host,
               disk,
+              mounts,
               simulation.config(name),
               simulation.discovery(name),
               simulation.views(),

@@ -127,6 +127,8 @@ public final class Simulation {
   final boolean hasMedium;
 
   final boolean hasCodec;
+  final boolean hasDisks;
+  private Optional<DiskFaults> diskFaults = Optional.empty();
   final Probe probe;
   private final boolean checksComponents;
 
@@ -154,22 +156,30 @@ public final class Simulation {
   private @Nullable CompletableFuture<Boolean> audit;
 
   /**
-   * @param profile its name, followed by {@code +resize} for a run with membership changes
+   * @param profile its name, followed by {@code +resize} for a run with membership changes, or by
+   *     {@code +disks} for one with several disks per node
    * @throws IllegalArgumentException if there is no profile of that name
    */
   public Simulation(long seed, String profile) {
     this(
         seed,
-        Profile.named(profile.replace(Resizer.SUFFIX, "")),
+        Profile.named(profile.replace(Resizer.SUFFIX, "").replace(DiskFaults.SUFFIX, "")),
         profile.endsWith(Resizer.SUFFIX),
-        false);
+        false,
+        profile.endsWith(DiskFaults.SUFFIX));
   }
 
   /**
    * @param checksComponents whether disk faults are frequent, and continue until a block is corrupt
    */
   Simulation(long seed, Profile profile, boolean resizes, boolean checksComponents) {
+    this(seed, profile, resizes, checksComponents, false);
+  }
+
+  private Simulation(
+      long seed, Profile profile, boolean resizes, boolean checksComponents, boolean hasDisks) {
     this.seed = seed;
+    this.hasDisks = hasDisks;
     this.profile = profile;
     this.hasMedium = ComponentCheck.hasMedium(profile);
     this.hasCodec = ComponentCheck.hasCodec(profile);
@@ -240,7 +250,7 @@ public final class Simulation {
         name + ":9070",
         ListedNodes.addressing(addresses, name),
         NodeConfig.Operations.none(),
-        "/",
+        SimMounts.DATA,
         profile,
         small(profile, scenario.snapshotBytes()),
         Duration.ofSeconds(5),
@@ -383,6 +393,11 @@ public final class Simulation {
     OpenLoop openLoop = openLoop();
     openLoop.begin();
     new Mischief(this, openLoop, client(operator, everywhere(), transferTimeout())).begin();
+    if (hasDisks) {
+      invariants.mayLoseDisks(DiskFaults.VICTIM);
+      diskFaults = Optional.of(new DiskFaults(this, client(operator)));
+      diskFaults.get().begin();
+    }
     rolls.begin();
     watch();
     if (resizer.isPresent()) {
@@ -425,6 +440,7 @@ public final class Simulation {
       rollBackTooLate();
     }
     Duration clean = checkReplicas();
+    diskFaults.ifPresent(this::checkDisks);
     checkLevels();
     checkMetadata();
     checkDeadBytes();
@@ -441,6 +457,12 @@ public final class Simulation {
         guests.locked(),
         guests.told(),
         faults);
+  }
+
+  private void checkDisks(DiskFaults disks) {
+    if (!run(CLEAN_LIMIT, () -> failed() || (isTimeToLook() && disks.problem().isEmpty()))) {
+      throw violation("Disks: " + disks.problem().orElse(""));
+    }
   }
 
   private void awaitResized(Resizer admin) {
@@ -597,6 +619,7 @@ public final class Simulation {
   void powerLoss(Member member) {
     kill(member);
     member.disk.loseUnforced();
+    member.mounts.devices().forEach(SimDisk::loseUnforced);
   }
 
   /** True if all members are there and have everything. */
@@ -632,6 +655,7 @@ public final class Simulation {
     network.duplication = 0;
     network.lateness = 0;
     readFailures.clear();
+    diskFaults.ifPresent(DiskFaults::heal);
     for (Member member : members.values()) {
       member.crashNoMore();
       member.disk.forceFailure = 0;

@@ -47,6 +47,7 @@ public final class SimCluster {
   private final SimViews records;
   private final Map<String, SimProcess> processes = new LinkedHashMap<>();
   private final Map<String, Node> nodes = new LinkedHashMap<>();
+  private final Map<String, SimMounts> mounts = new LinkedHashMap<>();
   private long stateBytesMax = Long.MAX_VALUE;
 
   /** The settings with which a node starts, by name. */
@@ -110,7 +111,7 @@ public final class SimCluster {
         name + ":9070",
         ListedNodes.addressing(members(), name),
         NodeConfig.Operations.none(),
-        "/",
+        SimMounts.DATA,
         profile,
         Simulation.small(profile, 32 << 10),
         Duration.ofSeconds(5),
@@ -119,6 +120,11 @@ public final class SimCluster {
         8,
         Squash.NONE,
         NodeConfig.Cache.STANDARD);
+  }
+
+  /** Returns a node's further devices, at first none. */
+  public SimMounts mounts(String name) {
+    return mounts.computeIfAbsent(name, _ -> new SimMounts(new Random(seed)));
   }
 
   private Views views(String name) {
@@ -150,6 +156,7 @@ public final class SimCluster {
           new Node(
               process.host,
               disks.get(name),
+              mounts(name),
               config(name),
               new ListedNodes(members(), settings.apply(name), space),
               views(name),
@@ -192,6 +199,7 @@ public final class SimCluster {
     kill(name);
     if (power) {
       disks.get(name).loseUnforced();
+      mounts(name).devices().forEach(SimDisk::loseUnforced);
     }
     boot(name);
   }

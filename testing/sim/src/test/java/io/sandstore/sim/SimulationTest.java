@@ -143,6 +143,15 @@ class SimulationTest {
         .anyMatch(fault -> fault.startsWith("added node"));
   }
 
+  /** The suite {@code disks} runs many more. */
+  @Test
+  void lostSwappedAndDrainedDisksLoseNothing() throws Exception {
+    for (String profile : List.of("raft", "flash")) {
+      assertThat(all(profile + DiskFaults.SUFFIX, 2).stream().flatMap(run -> run.faults.stream()))
+          .anyMatch(fault -> fault.contains("block disk"));
+    }
+  }
+
   /** The same promise, kept in another way. */
   @Test
   void blocksInSegmentsAreKeptUnderAnySeed() throws Exception {

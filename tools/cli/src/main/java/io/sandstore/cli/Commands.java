@@ -3,6 +3,7 @@ package io.sandstore.cli;
 import io.sandstore.cli.internal.admin.AccountCommands;
 import io.sandstore.cli.internal.admin.CertsCommand;
 import io.sandstore.cli.internal.admin.ContextCommands;
+import io.sandstore.cli.internal.admin.DiskCommand;
 import io.sandstore.cli.internal.admin.FinalizeUpgradeCommand;
 import io.sandstore.cli.internal.admin.NodeCommand;
 import io.sandstore.cli.internal.admin.PrepareCommand;
@@ -109,6 +110,12 @@ final class Commands {
                   "sandstore node settings --changed",
                   "sandstore node add prod node4",
                   "sandstore node remove node2"),
+              new Entry(
+                  "disk",
+                  "List, add and drain the disks of nodes.",
+                  "sandstore disk ls",
+                  "sandstore disk add node1 hdd=/mnt/hdd2",
+                  "sandstore disk drain node1 /mnt/hdd1"),
               new Entry(
                   "status", "Show the cluster's health and its nodes.", "sandstore status --watch"),
               new Entry(
@@ -439,6 +446,7 @@ final class Commands {
       case "prepare" -> new PrepareCommand();
       case "context" -> new ContextCommands();
       case "node" -> new NodeCommand();
+      case "disk" -> new DiskCommand();
       case "profile" -> new ProfileCommand();
       case "certs" -> new CertsCommand();
       case "user" -> new AccountCommands.Users();

@@ -79,6 +79,7 @@ public final class LocalCluster {
   private final boolean withEtcd;
   private final List<String> options;
   private final Optional<Path> launcher;
+  private final String disks;
 
   /** A node's process, and the length of its log before it started. */
   private record Launch(Process process, long logOffset) {
@@ -99,7 +100,7 @@ public final class LocalCluster {
    * @param environment variables of the nodes beside those that every node needs
    */
   public LocalCluster(Path directory, int basePort, Map<String, String> environment) {
-    this(directory, basePort, environment, false, false, List.of(), Optional.empty());
+    this(directory, basePort, environment, false, false, List.of(), Optional.empty(), "");
   }
 
   private LocalCluster(
@@ -109,7 +110,9 @@ public final class LocalCluster {
       boolean pages,
       boolean withEtcd,
       List<String> options,
-      Optional<Path> launcher) {
+      Optional<Path> launcher,
+      String disks) {
+    this.disks = disks;
     this.directory = directory;
     this.basePort = basePort;
     this.environment = environment;
@@ -130,19 +133,20 @@ public final class LocalCluster {
 
   /** The same, with probes, metrics and the dashboard ten ports above each node's. */
   public LocalCluster withPages() {
-    return new LocalCluster(directory, basePort, environment, true, withEtcd, options, launcher);
+    return new LocalCluster(
+        directory, basePort, environment, true, withEtcd, options, launcher, disks);
   }
 
   /** The same, with more options for the JVM of each node. */
   public LocalCluster withOptions(String... more) {
     return new LocalCluster(
-        directory, basePort, environment, pages, withEtcd, List.of(more), launcher);
+        directory, basePort, environment, pages, withEtcd, List.of(more), launcher, disks);
   }
 
   /** Returns the same cluster with nodes that another build's {@code bin/sandstore} starts. */
   public LocalCluster withLauncher(Path program) {
     return new LocalCluster(
-        directory, basePort, environment, pages, withEtcd, options, Optional.of(program));
+        directory, basePort, environment, pages, withEtcd, options, Optional.of(program), disks);
   }
 
   /**
@@ -154,7 +158,31 @@ public final class LocalCluster {
   public LocalCluster withEtcd(boolean needed) {
     boolean named = !environment.getOrDefault(ETCD, "").isEmpty();
     return new LocalCluster(
-        directory, basePort, environment, pages, needed && !named, options, launcher);
+        directory, basePort, environment, pages, needed && !named, options, launcher, disks);
+  }
+
+  /**
+   * Returns the same cluster with disks for the nodes that it starts.
+   *
+   * @param list a number, or entries with commas: CLASS for {@code disk-N} in the node's directory,
+   *     [CLASS=]/DIR for /DIR/NODE, or CLASS=data, each with an optional :SIZE; empty: as before
+   * @throws IllegalArgumentException if the list is malformed
+   */
+  public LocalCluster withDisks(String list) {
+    if (!list.isEmpty()) {
+      var _ = disksOf(NAMES.getFirst()).setting(list);
+    }
+    return new LocalCluster(
+        directory, basePort, environment, pages, withEtcd, options, launcher, list);
+  }
+
+  private LocalDisks disksOf(String name) {
+    return new LocalDisks(directory.resolve(name));
+  }
+
+  /** Returns the directories for blocks that a node was last started with. */
+  public List<Path> disks(String name) throws IOException {
+    return disksOf(name).paths();
   }
 
   private LocalEtcd etcd() {
@@ -254,6 +282,9 @@ public final class LocalCluster {
 
   /** Deletes the data and log of a stopped node that was removed from the cluster. */
   public void discard(String name) throws IOException {
+    for (Path disk : disks(name)) {
+      wipe(disk);
+    }
     wipe(directory.resolve(name));
   }
 
@@ -301,6 +332,13 @@ public final class LocalCluster {
     env.put("SANDSTORE_NAME", name);
     env.put("SANDSTORE_LISTEN", address(name));
     env.put("SANDSTORE_DATA_DIR", data(name).toString());
+    String ownDisks = disks.isEmpty() ? disksOf(name).last() : disksOf(name).setting(disks);
+    if (!disks.isEmpty()) {
+      disksOf(name).prepare(ownDisks);
+    }
+    if (!ownDisks.isEmpty()) {
+      env.put("SANDSTORE_DISKS", ownDisks);
+    }
     if (Authority.isIn(certificates())) {
       env.put(Certificates.VARIABLE, certificates().resolve(name).toString());
       env.putIfAbsent(TcpNetwork.SOCKET_DIR, sockets().toString());
@@ -468,7 +506,7 @@ public final class LocalCluster {
    */
   public void wipe() throws IOException {
     for (String name : names()) {
-      wipe(directory.resolve(name));
+      discard(name);
     }
     etcd().wipe();
     wipe(certificates());
@@ -495,6 +533,10 @@ public final class LocalCluster {
   }
 
   public void wipe(String name) throws IOException {
+    for (Path disk : disks(name)) {
+      wipe(disk);
+      Files.createDirectory(disk);
+    }
     wipe(data(name));
   }
 

@@ -23,6 +23,7 @@ public record Health(List<Condition> conditions, String redundancy) {
     new NodeChecks(reports, found).run();
     new DataChecks(reports, found).run();
     new SpaceChecks(reports, found).run();
+    DiskChecks.run(reports, found);
     new LevelChecks(reports, found).run();
     found.sort(Comparator.comparing(Condition::code));
     return new Health(List.copyOf(found), redundancy(reports.detailed()));

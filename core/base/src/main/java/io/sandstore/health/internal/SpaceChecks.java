@@ -1,5 +1,6 @@
 package io.sandstore.health.internal;
 
+import io.sandstore.wire.DiskStatus;
 import io.sandstore.wire.NodeStatus;
 import java.util.Comparator;
 import java.util.List;
@@ -137,12 +138,25 @@ record SpaceChecks(Reports reports, List<Condition> found) {
     return node.hasDiskAvailableBytes() ? node.getDiskAvailableBytes() : node.getDiskFreeBytes();
   }
 
+  /** The data directory counts in any state, because it has the log. */
+  private void checkDisk(NodeStatus node, DiskStatus disk) {
+    double used = disk.getTotalBytes() - disk.getFreeBytes();
+    long percent = (long) (100 * used / Math.max(1, used + disk.getAvailableBytes()));
+    if (percent >= WARNING_PERCENT) {
+      String summary =
+          "Disk %s of %s is %s%% full.".formatted(disk.getPath(), node.getName(), percent);
+      found.add(new Condition(Code.DISK_FILLING, node.getName(), summary, help(node)));
+    }
+  }
+
   private void checkDisk(NodeStatus node) {
     String name = node.getName();
     // As with df(1), the reserve is not capacity.
     double used = node.getDiskTotalBytes() - node.getDiskFreeBytes();
     long percent = available(node) == 0 ? 100 : (long) (100 * used / (used + available(node)));
-    if (node.getDiskTotalBytes() > 0 && percent >= WARNING_PERCENT) {
+    if (node.getDisksCount() > 1) {
+      node.getDisksList().forEach(disk -> checkDisk(node, disk));
+    } else if (node.getDiskTotalBytes() > 0 && percent >= WARNING_PERCENT) {
       String store = Reports.isInMemory(node) ? "block memory" : "disk";
       String summary = "The %s of %s is %s%% full.".formatted(store, name, percent);
       found.add(new Condition(Code.DISK_FILLING, name, summary, help(node)));

@@ -62,6 +62,11 @@ public final class DiskCalls {
     ofProcess = new DiskCalls(carriers, Math.clamp(threads, 32, 128));
   }
 
+  /** Returns threads for one more disk, whose calls then block at most one carrier. */
+  public static DiskCalls forDisk() {
+    return new DiskCalls(ofProcess == null ? Integer.MAX_VALUE / 4 : 2, 32);
+  }
+
   /** The queue has one entry per waiting thread, so the limits on requests bound it. */
   private static Executor threads(String name, int count) {
     ThreadPoolExecutor pool =
@@ -92,11 +97,11 @@ public final class DiskCalls {
     return Thread.currentThread() instanceof IoThread;
   }
 
-  <T, E extends Exception> T runRead(Call<T, E> call) throws E {
+  public <T, E extends Exception> T runRead(Call<T, E> call) throws E {
     return run(reads, call);
   }
 
-  <T, E extends Exception> T runWrite(Call<T, E> call) throws E {
+  public <T, E extends Exception> T runWrite(Call<T, E> call) throws E {
     return run(writes, call);
   }
 

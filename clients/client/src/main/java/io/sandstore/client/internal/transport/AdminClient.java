@@ -10,6 +10,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.RpcClient;
 import io.sandstore.rpc.UntrustedException;
 import io.sandstore.wire.BeginAnew;
+import io.sandstore.wire.ChangeDisk;
 import io.sandstore.wire.ChangeMembers;
 import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Errno;
@@ -103,8 +104,16 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
     throw new PosixException(Errno.ETIMEDOUT, "no node responds: " + String.join("; ", failures));
   }
 
-  /** Tries each node in turn until one reports the change as committed, or rejects it. */
   public void changeMembers(ChangeMembers change) throws IOException {
+    change(Header.newBuilder().setChangeMembers(change).build(), "members", "membership change");
+  }
+
+  public void changeDisk(ChangeDisk change) throws IOException {
+    change(Header.newBuilder().setChangeDisk(change).build(), "disks", "change of the disk");
+  }
+
+  /** Tries each node in turn until one reports the change as durable, or rejects it. */
+  private void change(Header request, String subject, String name) throws IOException {
     Deadline deadline = cluster.deadline();
     String failure = "no request was sent";
     try {
@@ -113,13 +122,13 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
         String address = peers.get(attempt % peers.size()).address();
         Deadline limit = clock.deadline(deadline.leftAtMost(CHANGE_TIMEOUT));
         try (RpcClient operator = cluster.operator(address)) {
-          operator.call(Header.newBuilder().setChangeMembers(change), limit).close();
+          operator.call(request.toBuilder(), limit).close();
           return;
         } catch (UntrustedException e) {
           throw e;
         } catch (IOException e) {
           if (e instanceof PosixException rejection) {
-            requireRetryable(rejection, address);
+            requireRetryable(rejection, subject, address);
           }
           failure = address + ": " + Failures.describe(e);
         }
@@ -129,17 +138,18 @@ public record AdminClient(Clock clock, ClusterClient cluster) {
       throw interrupted(e);
     }
     throw new PosixException(
-        Errno.ETIMEDOUT, "the membership change was not confirmed and can be repeated: " + failure);
+        Errno.ETIMEDOUT, "the " + name + " was not confirmed and can be repeated: " + failure);
   }
 
-  private static void requireRetryable(PosixException e, String address) throws PosixException {
+  private static void requireRetryable(PosixException e, String subject, String address)
+      throws PosixException {
     switch (e.errno()) {
       case EAGAIN, NOT_PRIMARY, ETIMEDOUT -> {}
       case EPROTO ->
           throw new PosixException(
               Errno.EOPNOTSUPP,
-              "cannot change the members while the node at %s runs an older release"
-                  .formatted(address));
+              "cannot change the %s while the node at %s runs an older release"
+                  .formatted(subject, address));
       default -> throw e;
     }
   }

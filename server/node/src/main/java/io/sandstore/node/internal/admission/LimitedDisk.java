@@ -169,17 +169,17 @@ public final class LimitedDisk implements Disk {
     status
         .setDiskLimits(difference(inEffect, DiskLimits.NONE))
         .setDiskLimitsDeferred(deferred())
-        .setDiskShare(share(blocks));
+        .setDiskShare(share(blocks.freeBytes()));
   }
 
-  /** Separates the block plane's figures from those that all nodes on the file system share. */
-  public DiskShare share(BlockPlane.Capacity blocks) throws IOException {
+  @Override
+  public DiskShare share(long storeFreeBytes) throws IOException {
     long shared = sharedFreeBytes();
     long free = withinCapacity(shared);
     return DiskShare.newBuilder()
         .setTotalBytes(sharedTotalBytes())
         .setBeyondCapacityBytes(shared - free)
-        .setAllocatedFreeBytes(Math.max(0, blocks.freeBytes() - free))
+        .setAllocatedFreeBytes(Math.max(0, storeFreeBytes - free))
         .build();
   }
 

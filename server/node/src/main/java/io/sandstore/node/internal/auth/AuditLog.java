@@ -12,6 +12,7 @@ import io.sandstore.tree.internal.TreeListings;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Answer;
 import io.sandstore.wire.Ask;
+import io.sandstore.wire.ChangeDisk;
 import io.sandstore.wire.ChangeMembers;
 import io.sandstore.wire.Command;
 import io.sandstore.wire.Compound;
@@ -102,6 +103,9 @@ public final class AuditLog {
     }
     if (request.hasChangeMembers()) {
       event = event.addKeyValue("members", change(request.getChangeMembers()));
+    }
+    if (request.hasChangeDisk()) {
+      event = event.addKeyValue("disk", change(request.getChangeDisk()));
     }
     event
         .addKeyValue("files", files(asked))
@@ -205,6 +209,12 @@ public final class AuditLog {
     return text.substring(0, Math.min(text.length(), CHANGE_CHARS_MAX));
   }
 
+  private static String change(ChangeDisk request) {
+    String action = request.getAction().name().toLowerCase(Locale.ROOT);
+    String text = String.join(" ", action, request.getNode(), request.getDisk());
+    return text.substring(0, Math.min(text.length(), CHANGE_CHARS_MAX));
+  }
+
   /** Of a change the same wherever a client sends it again; else it is the link's. */
   private static String number(Header request) {
     Command command = request.getMutate().getCommand();
@@ -220,7 +230,7 @@ public final class AuditLog {
 
   private static boolean isChange(Header request) {
     return switch (request.getBodyCase()) {
-      case STEP_ASIDE, BEGIN_ANEW, FINALIZE_UPGRADE, CHANGE_MEMBERS -> true;
+      case STEP_ASIDE, BEGIN_ANEW, FINALIZE_UPGRADE, CHANGE_MEMBERS, CHANGE_DISK -> true;
       case MUTATE -> !Operations.of(request.getMutate().getCommand()).has(Trait.UNAUDITED);
       default -> false;
     };

@@ -78,6 +78,7 @@ public final class Permissions {
       case CHECK_NODE -> request.getCheckNode().getForwarded() ? NODES : WHO_GOVERNS;
       case BEGIN_ANEW, FINALIZE_UPGRADE -> ADMINS;
       case CHANGE_MEMBERS -> request.getChangeMembers().getForwarded() ? NODES : ADMINS;
+      case CHANGE_DISK -> request.getChangeDisk().getForwarded() ? NODES : ADMINS;
       case BLOCK_CALL, LOG_CALL, PROBE, ADOPT, JOIN, CACHE_USE, MAKE_ROOM -> NODES;
       case FAULT,
           HELLO,

@@ -9,8 +9,10 @@ import io.sandstore.node.internal.admission.LimitedDisk;
 import io.sandstore.node.internal.peer.StatusPoll;
 import io.sandstore.replication.BlockCensus;
 import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.BlockPlane.Capacity;
 import io.sandstore.replication.Configurations;
 import io.sandstore.wire.Configuration;
+import io.sandstore.wire.DiskStatus;
 import io.sandstore.wire.FileSystemStats;
 import io.sandstore.wire.HeldSpace;
 import io.sandstore.wire.Member;
@@ -22,7 +24,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
-import java.util.function.ToLongBiFunction;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
@@ -51,6 +54,7 @@ public final class ClusterSpace {
   private final BlockPlane blocks;
   private final Budget budget;
   private final LimitedDisk disk;
+  private final Supplier<List<DiskStatus>> ownDisks;
   private final StatusPoll<List<NodeStatus>> otherNodes;
   private final BooleanSupplier resizable;
   private final boolean inMemory;
@@ -64,6 +68,7 @@ public final class ClusterSpace {
       Namespace namespace,
       Budget budget,
       LimitedDisk disk,
+      Supplier<List<DiskStatus>> ownDisks,
       StatusPoll<List<NodeStatus>> otherNodes,
       BooleanSupplier resizable,
       boolean inMemory) {
@@ -73,6 +78,7 @@ public final class ClusterSpace {
     this.blocks = budget.blocks();
     this.budget = budget;
     this.disk = disk;
+    this.ownDisks = ownDisks;
     this.otherNodes = otherNodes;
     this.resizable = resizable;
     this.inMemory = inMemory;
@@ -84,12 +90,18 @@ public final class ClusterSpace {
       throws IOException, InterruptedException {
     BlockPlane.Capacity own = blocks.capacity();
     List<NodeSpace> spaces = new ArrayList<>();
-    spaces.add(
-        new NodeSpace(
-            memberId, blocks.diskId(), own.totalBytes(), own.availableBytes(), disk.share(own)));
-    boolean degraded = !blocks.degraded().isEmpty();
+    NodeStatus self =
+        NodeStatus.newBuilder()
+            .setMemberId(memberId)
+            .setDiskId(blocks.diskId())
+            .setDiskTotalBytes(own.totalBytes())
+            .setDiskShare(disk.share(own.freeBytes()))
+            .addAllDisks(ownDisks.get())
+            .build();
+    spaces.add(NodeSpace.of(self, own.availableBytes()));
+    boolean degraded = !blocks.degraded().isEmpty() && hasDisk(self);
     for (NodeStatus other : others(deadline)) {
-      degraded |= !other.getDegraded().isEmpty();
+      degraded |= !other.getDegraded().isEmpty() && hasDisk(other);
       // An older release does not report its reserve: assume that it is the same as here.
       long available =
           other.hasDiskAvailableBytes()
@@ -99,14 +111,15 @@ public final class ClusterSpace {
         spaces.add(NodeSpace.of(other, available));
       }
     }
+    spaces.removeIf(space -> space.disks().isEmpty());
     int members = Math.max(1, namespace.configuration().getMembersCount());
     int replicas = blocks.replicas(members);
     if (resizable.getAsBoolean() && members > replicas) {
       describeLarge(stats, spaces, replicas);
     } else {
-      stats.setCapacityBytes(smallestShare(spaces, NodeSpace::totalAmong) * members / replicas);
+      stats.setCapacityBytes(smallestShare(spaces, Capacity::totalBytes) * members / replicas);
       // What a degraded node has left is not even enough for the existing data.
-      long share = degraded ? 0 : smallestShare(spaces, NodeSpace::availableAmong);
+      long share = degraded ? 0 : smallestShare(spaces, Capacity::availableBytes);
       stats.setAvailableBytes(share * members / replicas);
     }
     describeLimits(stats);
@@ -129,7 +142,14 @@ public final class ClusterSpace {
             .map(member -> namespace.census().heldBy(member).bytes())
             .orElse(0L);
     BlockPlane.Capacity own = blocks.capacity();
-    long other = Math.max(0, own.totalBytes() - own.freeBytes() - referenced - files);
+    boolean logIsApart =
+        ownDisks.get().stream()
+            .noneMatch(
+                each ->
+                    each.getState() == DiskStatus.State.ACTIVE
+                        && each.getFileSystem().equals(disk.id()));
+    long known = referenced + (logIsApart && !ownDisks.get().isEmpty() ? 0 : files);
+    long other = Math.max(0, own.totalBytes() - own.freeBytes() - known);
     held.addHoldersBuilder().setKind("other_disk_use").setHeldBytes(other);
     long index = budget.heapUsage().indexBytes();
     if (index > 0) {
@@ -172,11 +192,10 @@ public final class ClusterSpace {
             .filter(Member::getDraining)
             .mapToLong(member -> census.heldBy(member).bytes())
             .sum();
-    stats.setCapacityBytes(storable(shares(active, NodeSpace::totalAmong), replicas));
+    stats.setCapacityBytes(storable(shares(active, Capacity::totalBytes), replicas));
     stats.setAvailableBytes(
         Math.max(
-            0,
-            storable(shares(active, NodeSpace::availableAmong), replicas) - arriving / replicas));
+            0, storable(shares(active, Capacity::availableBytes), replicas) - arriving / replicas));
   }
 
   /**
@@ -196,20 +215,17 @@ public final class ClusterSpace {
             .orElse(0);
   }
 
-  private static long smallestShare(
-      List<NodeSpace> spaces, ToLongBiFunction<NodeSpace, Long> bytes) {
-    return shares(spaces, bytes).min().orElseThrow();
+  private static long smallestShare(List<NodeSpace> spaces, ToLongFunction<Capacity> bytes) {
+    return shares(spaces, bytes).min().orElse(0);
   }
 
-  private static LongStream shares(
-      List<NodeSpace> spaces, ToLongBiFunction<NodeSpace, Long> bytes) {
-    return spaces.stream().mapToLong(space -> bytes.applyAsLong(space, sharers(space, spaces)));
+  private static LongStream shares(List<NodeSpace> spaces, ToLongFunction<Capacity> bytes) {
+    return spaces.stream().map(space -> space.among(spaces)).mapToLong(bytes);
   }
 
-  private static long sharers(NodeSpace space, List<NodeSpace> spaces) {
-    return space.diskId().isEmpty()
-        ? 1
-        : spaces.stream().filter(other -> other.diskId().equals(space.diskId())).count();
+  /** A node that has lost all its disks is left out, like one that is down. */
+  private static boolean hasDisk(NodeStatus node) {
+    return !NodeSpace.of(node, 0).disks().isEmpty();
   }
 
   private List<NodeStatus> others(Deadline deadline) throws IOException, InterruptedException {

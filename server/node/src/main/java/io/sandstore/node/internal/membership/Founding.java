@@ -36,6 +36,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,7 +70,7 @@ public final class Founding {
   private final Profile profile;
   private final FeatureLevel known;
   private final FeatureLevel floor;
-  private final Member description;
+  private volatile Member description;
 
   /** Held while the identity changes, on the disk first. */
   private final ReentrantLock changing = new ReentrantLock();
@@ -130,6 +131,24 @@ public final class Founding {
   /** Returns this node's address, zone, host and weight. */
   public Member description() {
     return description;
+  }
+
+  /** Changes the weight, which the membership loop then publishes. */
+  public void reweigh(long weight) {
+    description = description.toBuilder().setWeight(weight).build();
+  }
+
+  /** Changes what the identity records of this node's disks, durably. */
+  public void recordDisks(UnaryOperator<Identity.Builder> change) throws IOException {
+    changing.lock();
+    try {
+      Identity next = change.apply(identity.toBuilder()).build();
+      if (!next.equals(identity)) {
+        save(next);
+      }
+    } finally {
+      changing.unlock();
+    }
   }
 
   Join.Builder joinRequest() {

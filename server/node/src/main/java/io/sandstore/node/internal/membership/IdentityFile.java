@@ -24,9 +24,9 @@ public final class IdentityFile {
 
   private static final Logger log = LoggerFactory.getLogger(IdentityFile.class);
 
-  /** Of a converted node only. An earlier release would start there and find no blocks. */
-  static final int VERSION = 2;
-
+  // A node gets the lowest version that keeps out the releases that would not find its blocks.
+  static final int VERSION = 3;
+  private static final int VERSION_CONVERTED = 2;
   private static final int VERSION_UNCONVERTED = 1;
   private static final long MAGIC = 0x53414E444E4F4431L; // SANDNOD1
   private static final String FILE = "identity";
@@ -46,6 +46,21 @@ public final class IdentityFile {
 
   public static Identity loadOrCreate(
       Disk disk, String name, Profile profile, String release, RandomGenerator random)
+      throws IOException {
+    return loadOrCreate(disk, name, profile, release, "", random);
+  }
+
+  /**
+   * @param formerCluster whose blocks are on the other disks of a node whose disk is blank; or
+   *     empty
+   */
+  public static Identity loadOrCreate(
+      Disk disk,
+      String name,
+      Profile profile,
+      String release,
+      String formerCluster,
+      RandomGenerator random)
       throws IOException {
     disk.delete(TEMPORARY); // of one that was never taken
     disk.forceDirectory(""); // of one that was taken, and acted by, from now on
@@ -67,12 +82,18 @@ public final class IdentityFile {
           ? running(disk, identity, same, release)
           : renew(disk, name, same, "", release, random); // what the member before promised is gone
     }
-    if (!disk.list("raft").isEmpty() || !disk.list("blocks").isEmpty()) {
+    if (!disk.list("raft").isEmpty() || !isBlank(disk, "blocks")) {
       throw new IOException(
           "the data directory has a log or blocks but no identity file: restore"
               + " that file, or empty the directory to start as a new node");
     }
-    return renew(disk, name, profile.id(), "", release, random);
+    return renew(disk, name, profile.id(), formerCluster, release, random);
+  }
+
+  /** Returns true if a directory has no more than what a new file system may have. */
+  public static boolean isBlank(Disk disk, String directory) throws IOException {
+    return disk.list(directory).stream()
+        .allMatch(name -> name.equals("lost+found") || name.startsWith("."));
   }
 
   /** The disk may have filled since the cluster checked it. Rows grow when they are unpacked. */
@@ -175,7 +196,7 @@ public final class IdentityFile {
     do {
       id = random.nextLong();
     } while (id == 0);
-    Identity identity =
+    Identity.Builder renewed =
         Identity.newBuilder()
             .setName(old.getName())
             .setMemberId(id)
@@ -184,7 +205,8 @@ public final class IdentityFile {
             .setConverted(old.getConverted())
             .setFormerCluster(formerCluster)
             .setRelease(release)
-            .build();
+            .setBlocksLabeled(old.getBlocksLabeled());
+    Identity identity = (old.hasDisks() ? renewed.setDisks(old.getDisks()) : renewed).build();
     save(disk, identity);
     return identity;
   }
@@ -229,7 +251,10 @@ public final class IdentityFile {
   static void save(Disk disk, Identity identity) throws IOException {
     byte[] record = identity.toByteArray();
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + record.length);
-    int version = identity.getConverted() ? VERSION : VERSION_UNCONVERTED;
+    int version =
+        identity.getDisks().getDisksList().stream().anyMatch(each -> !each.getDrained())
+            ? VERSION
+            : identity.getConverted() ? VERSION_CONVERTED : VERSION_UNCONVERTED;
     bytes.putLong(MAGIC).putInt(version).putInt(0).put(record).flip();
     bytes.putInt(12, crc(bytes));
     disk.delete(TEMPORARY);

@@ -1,28 +1,35 @@
 package io.sandstore.node.internal.membership;
 
-import io.sandstore.wire.DiskShare;
+import io.sandstore.replication.BlockDisks;
+import io.sandstore.replication.BlockPlane;
+import io.sandstore.wire.DiskStatus;
 import io.sandstore.wire.NodeStatus;
+import java.util.List;
 
-/** One node's disk space, and its part of it if several nodes fill the file system evenly. */
-record NodeSpace(
-    long member, String diskId, long totalBytes, long availableBytes, DiskShare share) {
+/** The disks on which one node stores new blocks. */
+record NodeSpace(long member, List<DiskStatus> disks) {
 
+  /** Counts a node that lists no disks as one. */
   static NodeSpace of(NodeStatus node, long availableBytes) {
-    return new NodeSpace(
-        node.getMemberId(),
-        node.getDiskId(),
-        node.getDiskTotalBytes(),
-        availableBytes,
-        node.getDiskShare());
+    return node.getDisksCount() > 0
+        ? new NodeSpace(
+            node.getMemberId(),
+            node.getDisksList().stream()
+                .filter(disk -> disk.getState() == DiskStatus.State.ACTIVE)
+                .toList())
+        : new NodeSpace(
+            node.getMemberId(),
+            List.of(
+                DiskStatus.newBuilder()
+                    .setFileSystem(node.getDiskId())
+                    .setTotalBytes(node.getDiskTotalBytes())
+                    .setAvailableBytes(availableBytes)
+                    .setShare(node.getDiskShare())
+                    .build()));
   }
 
-  long totalAmong(long nodes) {
-    return Math.min(totalBytes, Math.max(totalBytes, share.getTotalBytes()) / nodes);
-  }
-
-  long availableAmong(long nodes) {
-    long own = share.getAllocatedFreeBytes();
-    long shared = availableBytes + share.getBeyondCapacityBytes() - own;
-    return Math.min(availableBytes, own + shared / nodes);
+  /** Returns this node's part of the space, if all disks on a file system fill it evenly. */
+  BlockPlane.Capacity among(List<NodeSpace> nodes) {
+    return BlockDisks.capacity(disks, nodes.stream().flatMap(node -> node.disks.stream()).toList());
   }
 }

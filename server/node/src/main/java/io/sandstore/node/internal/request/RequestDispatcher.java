@@ -3,15 +3,21 @@ package io.sandstore.node.internal.request;
 import com.google.protobuf.ByteString;
 import io.sandstore.host.Deadline;
 import io.sandstore.node.internal.auth.Login.Principal;
+import io.sandstore.node.internal.disk.DiskCommands.Holdings;
+import io.sandstore.node.internal.disk.Storage;
 import io.sandstore.node.internal.membership.DrainRules;
 import io.sandstore.node.internal.membership.Founding;
 import io.sandstore.node.internal.membership.MemberChanges;
 import io.sandstore.node.internal.peer.QueuedTraffic;
+import io.sandstore.replication.Configurations;
 import io.sandstore.rpc.Payloads;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.Reply;
+import io.sandstore.wire.ChangeDisk;
 import io.sandstore.wire.Done;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header;
+import io.sandstore.wire.Member;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.StatusRequest;
 import java.io.IOException;
@@ -25,6 +31,7 @@ public record RequestDispatcher(
     Founding founding,
     QueuedTraffic traffic,
     Doors doors,
+    Storage storage,
     StatusRequests status) {
 
   /** Responds with the status of this node, or of all nodes that respond before the deadline. */
@@ -107,6 +114,10 @@ public record RequestDispatcher(
         node.serving().members().changeMembers(request.getChangeMembers(), deadline);
         yield done();
       }
+      case CHANGE_DISK -> {
+        changeDisk(request.getChangeDisk(), deadline);
+        yield done();
+      }
       case CACHE_USE -> {
         node.serving().evictor().uses().heard(request.getCacheUse());
         yield done();
@@ -143,6 +154,29 @@ public record RequestDispatcher(
           BODY_NOT_SET ->
           throw new IllegalStateException("not a request: " + request.getBodyCase());
     };
+  }
+
+  /** Passes the request on if it is for another node, since a client may reach only one. */
+  private void changeDisk(ChangeDisk request, Deadline deadline)
+      throws IOException, InterruptedException {
+    ServingState.Parts parts = node.serving();
+    Member member =
+        Configurations.byName(parts.namespace().configuration(), request.getNode())
+            .orElseThrow(
+                () ->
+                    new PosixException(
+                        Errno.ENOENT,
+                        "there is no node '%s': see 'sandstore status'"
+                            .formatted(request.getNode())));
+    if (request.getForwarded() || request.getNode().equals(parts.router().self())) {
+      long bytes = parts.namespace().census().heldBy(member).bytes();
+      Holdings held = new Holdings(bytes, parts.blocks().health().complete());
+      storage.commands().execute(request, held, deadline);
+    } else {
+      Header.Builder forwarded =
+          Header.newBuilder().setChangeDisk(request.toBuilder().setForwarded(true));
+      parts.router().peer(request.getNode()).call(forwarded, deadline).close();
+    }
   }
 
   private CheckRequests checks() throws PosixException {

@@ -56,6 +56,7 @@ class PermissionsTest {
       step_aside                  -      -      x       -        x     -      -      -
       begin_anew                  -      -      x       -        -     -      -      -
       change_members              -      -      x       -        -     -      -      -
+      change_disk                 -      -      x       -        -     -      -      -
       finalize_upgrade            -      -      x       -        -     -      -      -
       check_node                  x      x      x       -        -     -      -      -
       read_block                  x      x      x       -        -     x      x      -

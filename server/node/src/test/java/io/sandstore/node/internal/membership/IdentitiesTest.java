@@ -8,6 +8,8 @@ import io.sandstore.host.jvm.FileDisk;
 import io.sandstore.node.Identities;
 import io.sandstore.node.Node;
 import io.sandstore.replication.Profile;
+import io.sandstore.wire.DiskRecord;
+import io.sandstore.wire.DiskRecords;
 import io.sandstore.wire.Identity;
 import java.io.IOException;
 import java.io.InputStream;
@@ -60,11 +62,11 @@ class IdentitiesTest {
     load();
     Path file = directory.resolve("identity");
     byte[] bytes = Files.readAllBytes(file);
-    bytes[11] = 3;
+    bytes[11] = 4;
     Files.write(file, bytes);
     assertThatThrownBy(this::load)
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("format version 3; this release reads versions 1 to 2");
+        .hasMessageContaining("format version 4; this release reads versions 1 to 3");
   }
 
   private Identity load(String profile) throws IOException {
@@ -100,6 +102,32 @@ class IdentitiesTest {
     assertThat(rejoining.getMemberId()).isNotEqualTo(member.getMemberId());
     assertThat(rejoining.getProfile()).isEqualTo(RAFT.id());
     assertThat(rejoining.getConverted()).isTrue();
+  }
+
+  @Test
+  void nodeWithAnotherDiskKeepsEarlierReleasesOutAndItsDisksAfterARejoin() throws IOException {
+    DiskRecords disks =
+        DiskRecords.newBuilder()
+            .addDisks(DiskRecord.newBuilder().setId("0123456789abcdef").setPath("/a"))
+            .build();
+    IdentityFile.save(disk, load().toBuilder().setClusterId("00c1").setDisks(disks).build());
+    assertThat(version()).isEqualTo(3);
+    Path fixture = Path.of("src/test/resources/formats/identity-v3");
+    if (Boolean.getBoolean("formats.write") && Files.notExists(fixture)) {
+      Files.copy(directory.resolve("identity"), fixture);
+    }
+    Files.write(directory.resolve("identity"), Files.readAllBytes(fixture));
+    Identities.rejoin(disk, RAFT, new Random(3));
+    assertThat(load().getDisks()).isEqualTo(disks);
+  }
+
+  @Test
+  void newFileSystemAtBlocksIsBlankButOneWithBlocksIsNot() throws IOException {
+    Files.createDirectories(directory.resolve("blocks/lost+found"));
+    assertThat(load().getName()).isEqualTo("n-0");
+    Files.delete(directory.resolve("identity"));
+    Files.createDirectories(directory.resolve("blocks/00"));
+    assertThatThrownBy(this::load).hasMessageContaining("no identity file");
   }
 
   private void setFreeBytes(long bytes) throws IOException {

@@ -146,7 +146,15 @@ public final class MembershipProgress {
         1,
         view -> {
           long blocks = Health.repairableBlocks(view.source());
-          return blocks == 0 ? "" : "repairing: " + blocks + " blocks lack a replica";
+          return blocks > 0
+              ? "repairing: " + blocks + " blocks lack a replica"
+              : view.responding().stream()
+                  .filter(NodeStatus::getRestoring)
+                  .map(
+                      node ->
+                          "%s is restoring the blocks of a disk, and has %d"
+                              .formatted(node.getName(), node.getBlocks()))
+                  .collect(Collectors.joining("; "));
         });
     awaitBalanced();
   }

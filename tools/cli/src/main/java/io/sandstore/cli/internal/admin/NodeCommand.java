@@ -6,6 +6,7 @@ import io.sandstore.client.ClientConfig;
 import io.sandstore.client.OpenFlag;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.config.DiskSetting;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.config.TlsFiles;
 import io.sandstore.control.Metrics;
@@ -23,6 +24,8 @@ import io.sandstore.host.jvm.JvmHost;
 import io.sandstore.host.jvm.TcpNetwork;
 import io.sandstore.kubernetes.ApiServer;
 import io.sandstore.kubernetes.MachineZone;
+import io.sandstore.node.Build;
+import io.sandstore.node.DiskSource;
 import io.sandstore.node.Node;
 import io.sandstore.replication.LeftOutException;
 import io.sandstore.replication.Views;
@@ -69,6 +72,7 @@ import picocli.CommandLine.Command;
       "  SANDSTORE_NAME            this node's name",
       "  SANDSTORE_MEMBERS         all nodes, as comma-separated name=host:port",
       "  SANDSTORE_DATA_DIR        this node's data directory",
+      "  SANDSTORE_DISKS           its directories for blocks, as [CLASS=]DIR,...",
       "  SANDSTORE_CERTS           its certificate directory; see 'sandstore certs'",
       "  SANDSTORE_HEAP            its Java heap, such as 2GiB (default: 364MiB)",
       "  'sandstore node --variables' lists all settings and their defaults."
@@ -109,6 +113,12 @@ public final class NodeCommand implements Callable<Integer> {
       description = "read settings from NAME=VALUE lines, which override the environment")
   String configFile = "";
 
+  @picocli.CommandLine.Option(
+      names = "--new-log",
+      description =
+          "accept an empty data directory although the disks have blocks, and rejoin with those")
+  boolean newLog;
+
   /** Wraps the data directory. The chaos harness injects faults here. */
   public UnaryOperator<Disk> diskWrapper = UnaryOperator.identity();
 
@@ -144,13 +154,16 @@ public final class NodeCommand implements Callable<Integer> {
               + "who can connect");
     }
     Path data = Path.of(config.dataDir());
+    LocalDisks disks = new LocalDisks(data, DiskSetting.of(settings));
+    // A pod does not start without its mounts.
+    disks.requireDataDirectory(config.name(), newLog || ApiServer.isThere());
     DataDirectory.prepare(data);
     try (RandomAccessFile file = DataDirectory.lockFile(data)) {
       if (!DataDirectory.tryLock(file)) {
         throw new IOException(
             data + " is in use by another node; stop it or set another SANDSTORE_DATA_DIR");
       }
-      run(config, settings, diskWrapper.apply(new FileDisk(data)));
+      run(config, settings, diskWrapper.apply(new FileDisk(data)), disks);
     }
     return 0;
   }
@@ -265,12 +278,13 @@ public final class NodeCommand implements Callable<Integer> {
   }
 
   /** Until it is told to stop: one that the others left out begins again, as a new member. */
-  private static void run(NodeConfig config, Map<String, String> settings, Disk disk)
+  private static void run(
+      NodeConfig config, Map<String, String> settings, Disk disk, DiskSource disks)
       throws Exception {
     AtomicReference<@Nullable Running> running = new AtomicReference<>();
     OnSignal.orExit(() -> Optional.ofNullable(running.get()).ifPresent(Running::stop));
     while (true) {
-      Running now = Running.begin(config, settings, disk, running::set);
+      Running now = Running.begin(config, settings, disk, disks, running::set);
       now.leftOut.await();
       log.warn("{} is restarting as a new member with empty state", config.name());
       now.close();
@@ -281,7 +295,11 @@ public final class NodeCommand implements Callable<Integer> {
   private record Running(Node node, NodeServices services, CountDownLatch leftOut) {
 
     static Running begin(
-        NodeConfig config, Map<String, String> settings, Disk disk, Consumer<Running> begun)
+        NodeConfig config,
+        Map<String, String> settings,
+        Disk disk,
+        DiskSource disks,
+        Consumer<Running> begun)
         throws Exception {
       Metrics metrics = new Metrics(config.operations().slow());
       Telemetry telemetry = config.operations().metrics() ? metrics : Telemetry.NONE;
@@ -303,7 +321,8 @@ public final class NodeCommand implements Callable<Integer> {
                 }
               });
       NodeServices services = new NodeServices(config, settings, metrics);
-      Node node = new Node(host, disk, config, services.discovery(), services.views());
+      Node node =
+          new Node(host, disk, disks, config, services.discovery(), services.views(), Build.THIS);
       node.status().reportSettings(() -> EffectiveSettings.of(config, settings));
       Running running = new Running(node, services, leftOut);
       begun.accept(running);

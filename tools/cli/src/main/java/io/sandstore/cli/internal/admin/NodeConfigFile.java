@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.admin;
 
+import io.sandstore.config.DiskSetting;
 import io.sandstore.host.jvm.TcpNetwork;
 import io.sandstore.replication.Profile;
 import io.sandstore.text.TextFile;
@@ -8,6 +9,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /** Combines a node's environment with the file of {@code node --config}. */
 final class NodeConfigFile {
@@ -55,6 +57,17 @@ final class NodeConfigFile {
                     "'%s' is not a setting: see 'sandstore node --variables'".formatted(name));
               }
               String value = line.text();
+              if (name.equals(DiskSetting.VARIABLE)) {
+                value =
+                    DiskSetting.parse(value).stream()
+                        .map(
+                            disk ->
+                                disk.path().equals(DiskSetting.DATA)
+                                    ? disk
+                                    : disk.at(path.resolveSibling(disk.path()).toString()))
+                        .map(DiskSetting::toString)
+                        .collect(Collectors.joining(","));
+              }
               settings.put(
                   name, isPath(name, value) ? path.resolveSibling(value).toString() : value);
             });

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.admin;
 
 import io.sandstore.cli.internal.connection.FileCommand;
+import io.sandstore.cli.internal.output.DiskTable;
 import io.sandstore.cli.internal.output.EscapingPrintStream;
 import io.sandstore.cli.internal.output.ExitCode;
 import io.sandstore.cli.internal.output.Table;
@@ -143,6 +144,7 @@ public final class StatusCommand extends FileCommand {
           String.join(", ", members));
     }
     table.print();
+    DiskTable.printIfSeveral(all);
     healthLines(Health.of(all)).forEach(System.out::println);
     MemberView view = new MemberView(all);
     MemberTable.lines(view).forEach(System.out::println);

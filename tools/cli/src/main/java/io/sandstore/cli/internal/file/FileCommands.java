@@ -2,6 +2,7 @@ package io.sandstore.cli.internal.file;
 
 import io.sandstore.cli.internal.connection.FileCommand;
 import io.sandstore.cli.internal.connection.Patterns;
+import io.sandstore.cli.internal.output.DiskTable;
 import io.sandstore.cli.internal.output.Output;
 import io.sandstore.cli.internal.output.Table;
 import io.sandstore.cli.internal.transfer.UndoSnapshots;
@@ -21,6 +22,7 @@ import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.ClusterFiles;
 import io.sandstore.trees.Moves;
 import io.sandstore.trees.check.SpaceReport;
+import io.sandstore.wire.ClusterStatus;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileSystemStats;
 import java.io.IOException;
@@ -341,6 +343,7 @@ public final class FileCommands {
           path == null ? client.statfs() : new Quotas(client).statfs(absolute(path));
       Snapshots.Held held = new Snapshots(client).held();
       List<SpaceReport.Holder> holders = SpaceReport.holders(client);
+      ClusterStatus nodes = path == null ? client.status() : ClusterStatus.getDefaultInstance();
       if (json) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("capacity_bytes", s.getCapacityBytes());
@@ -353,6 +356,7 @@ public final class FileCommands {
         fields.put("largest_snapshots", held.largest().stream().map(Df::fields).toList());
         fields.put("holders", holders.stream().map(Df::holderFields).toList());
         FirstLimit.of(s).ifPresent(first -> fields.put("first_limit", first.fields()));
+        fields.put("disks", DiskTable.fields(nodes));
         Output.json(fields);
       } else {
         Table table =
@@ -372,6 +376,7 @@ public final class FileCommands {
             s.getUnderReplicatedBlocks());
         table.print();
         FirstLimit.of(s).ifPresent(first -> System.out.println(first.line()));
+        DiskTable.printIfSeveral(nodes);
         print(held);
         boolean nearlyFull = s.getAvailableBytes() <= s.getCapacityBytes() / 10;
         if (holders.stream().anyMatch(holder -> nearlyFull || !holder.path().isEmpty())) {

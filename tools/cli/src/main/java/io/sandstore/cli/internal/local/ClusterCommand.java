@@ -121,6 +121,7 @@ public final class ClusterCommand {
     LocalNodes.warnings(profile, caller).forEach(Output::warn);
     Map<String, String> environment = LocalNodes.environment(profile, 0, caller);
     clusterSize.validate(cluster(directory, environment), Profile.named(profile));
+    clusterSize.validateDisks(cluster(directory, environment), Profile.named(profile));
     return alone(
         directory,
         () -> {
@@ -182,7 +183,8 @@ public final class ClusterCommand {
       LocalSize size)
       throws Exception {
     long begin = System.nanoTime();
-    LocalCluster cluster = LocalNodes.complete(cluster(directory, environment), profile);
+    LocalCluster cluster =
+        size.withDisks(LocalNodes.complete(cluster(directory, environment), profile));
     if (!insecure) {
       cluster.secure();
     } else if (Files.exists(LocalCluster.certificates(directory))) {

@@ -1,6 +1,7 @@
 package io.sandstore.cli.internal.local;
 
 import io.sandstore.cli.internal.output.Output;
+import io.sandstore.config.DiskSetting;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.devcluster.NodeMemory;
@@ -135,6 +136,9 @@ public final class LocalNodes {
     if (name.equals(PROFILE)) {
       return Optional.of(
           "the profile is '%s'; choose it with %s or make's PROFILE=".formatted(profile, OPTION));
+    }
+    if (name.equals(DiskSetting.VARIABLE)) {
+      return Optional.of("each node needs its own; use --disks");
     }
     if (FIXED.contains(name.substring(PREFIX.length()))) {
       return Optional.of("a local cluster chooses it for each node");

@@ -33,6 +33,35 @@ final class LocalSize {
       description = "number of nodes that vote, 3 or 5 (default: unchanged, at first 3)")
   @Nullable Integer voters;
 
+  @Option(
+      names = "--disks",
+      paramLabel = "LIST",
+      description =
+          "disks of each node: a number, or a list of CLASS, [CLASS=]/DIR (for /DIR/NODE) and CLASS=data, such as ssd=data,hdd (default: unchanged, at first none)")
+  String disks = "";
+
+  /** Rejects a list of disks before any node is started. */
+  void validateDisks(LocalCluster cluster, Profile profile) {
+    var _ = cluster.withDisks(disks);
+    if (!disks.isEmpty() && !profile.survivesRestart()) {
+      throw new IllegalArgumentException(
+          "profile '%s' stores nothing on disks: omit --disks".formatted(profile.name()));
+    }
+  }
+
+  /** Returns the cluster with the requested disks, or else its last ones, and records them. */
+  LocalCluster withDisks(LocalCluster cluster) throws IOException {
+    StartSettings last = new StartSettings(cluster.directory());
+    if (!disks.isEmpty() && !disks.equals(last.disks())) {
+      if (cluster.isRunning()) {
+        throw new IllegalArgumentException(
+            "cannot apply --disks to running nodes: stop them first (sandstore cluster down), or use 'sandstore disk add'");
+      }
+      last.recordDisks(disks);
+    }
+    return cluster.withDisks(last.disks());
+  }
+
   private int wanted(LocalCluster cluster) {
     return nodes == null ? cluster.names().size() : nodes;
   }

@@ -22,7 +22,10 @@ final class StartSettings {
   /** Maps the name of the profile that the cluster has left to the name or file of its new one. */
   private final Path change;
 
+  private final Path disks;
+
   StartSettings(Path directory) {
+    this.disks = directory.resolve("started-with.disks");
     this.file = directory.resolve("started-with.properties");
     this.change = directory.resolve("profile-change.properties");
   }
@@ -89,7 +92,17 @@ final class StartSettings {
         .toList();
   }
 
+  /** Returns the last value of {@code --disks}; empty if there was none. */
+  String disks() throws IOException {
+    return Files.exists(disks) ? Files.readString(disks) : "";
+  }
+
+  void recordDisks(String list) throws IOException {
+    Files.writeString(disks, list);
+  }
+
   void delete() throws IOException {
+    Files.deleteIfExists(disks);
     Files.deleteIfExists(file);
     Files.deleteIfExists(change);
   }
