@@ -5,8 +5,8 @@ import java.util.Map;
 
 /**
  * Describes a component, and is what {@link java.util.ServiceLoader} finds. Implement {@link
- * BlockMedium.Provider}, {@link BlockCodec.Provider} or {@link EvictionPolicy.Provider} in a public
- * class whose constructor has no parameters and does no I/O.
+ * BlockMedium.Provider}, {@link BlockCodec.Provider}, {@link EvictionPolicy.Provider} or {@link
+ * PlacementPolicy.Provider} in a public class whose constructor has no parameters and does no I/O.
  */
 public interface Component {
 

@@ -1,6 +1,6 @@
 /**
- * Interfaces for components in your own jar: a {@link BlockMedium}, a {@link BlockCodec} or an
- * {@link EvictionPolicy}.
+ * Interfaces for components in your own jar: a {@link BlockMedium}, a {@link BlockCodec}, an {@link
+ * EvictionPolicy} or a {@link PlacementPolicy}.
  *
  * <p>Implement the interface and its {@code Provider}, list the provider's class in {@code
  * META-INF/services/io.sandstore.component.Component}, put the jar in {@code extensions/}, and name

@@ -54,10 +54,10 @@ public interface Profile {
         .collect(Collectors.joining(","));
   }
 
-  /** The node variable with the eviction policy and the options of components. */
+  /** The node variable with the policies and the options of components. */
   String OPTIONS = "SANDSTORE_PROFILE_OPTIONS";
 
-  /** Lists the eviction policy, unless it is the default, and the options of components. */
+  /** Lists the policies, unless they are the defaults, and the options of components. */
   default List<Part> options() {
     return List.of();
   }
@@ -73,7 +73,7 @@ public interface Profile {
   }
 
   /**
-   * Tries the codec and the eviction policy, before a node writes anything or joins a cluster.
+   * Tries the codec and the policies, before a node writes anything or joins a cluster.
    *
    * @throws IOException if one cannot run on this machine
    */

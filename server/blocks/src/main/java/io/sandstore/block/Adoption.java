@@ -31,6 +31,8 @@ final class Adoption {
   private final LocalMember local;
   private final BlockFetcher fetcher;
   private final PeerSpace peers;
+  private final Standstill standstill;
+  private boolean stalled;
   private long cursor;
   private boolean obtainedAll = true;
   private boolean busy;
@@ -47,6 +49,7 @@ final class Adoption {
     this.local = local;
     this.fetcher = fetcher;
     this.peers = peers;
+    this.standstill = new Standstill(local.clock);
     this.overdue = local.clock.deadline(OVERDUE);
     this.nextSearch = local.clock.deadline(Duration.ZERO);
   }
@@ -92,7 +95,9 @@ final class Adoption {
   }
 
   private void beginPass() {
-    long lost = local.catalog.census().lost().blocks();
+    BlockCensus census = local.catalog.census();
+    long lost = census.lost().blocks();
+    stalled = standstill.observe(local.topology(), census.underReplicated().blocks() - lost);
     obtainedAll = true;
     // A search that an error has interrupted is repeated.
     searching |= !local.refilled || lost > lostAtPassStart || nextSearch.passed();
@@ -147,6 +152,12 @@ final class Adoption {
     return searching && local.isLost(block) && local.store.has(block);
   }
 
+  private Ranking ranking(Topology topology, long block) {
+    return stalled
+        ? local.ranker.agreed(topology, block)
+        : local.ranker.rank(topology, block, Math.max(1, local.catalog.blockLength(block)));
+  }
+
   private boolean shouldHold(long block, long unavailable) {
     long where = local.catalog.where(block).orElse(0);
     if (where == 0) {
@@ -158,7 +169,7 @@ final class Adoption {
       // If all holders are out, there is no source. Trying would make every candidate unready.
       boolean hasSource = (where & topology.counted) != 0;
       return hasSource
-          ? (topology.additions(block, where, unavailable) & own) != 0
+          ? (topology.additions(ranking(topology, block), where, unavailable) & own) != 0
           : (own & topology.counted) != 0 && local.store.has(block);
     }
     if (local.placement.isLossy() && !local.refilled) {

@@ -175,6 +175,7 @@ public final class BlockWriter {
    */
   private long writeToAny(Block block, Deadline deadline) throws IOException, InterruptedException {
     Topology topology = local.topology();
+    Ranking ranking = local.ranker.rank(topology, block.id, block.data.remaining());
     long healthy =
         HolderMask.of(
             topology.members(topology.active).stream()
@@ -190,13 +191,13 @@ public final class BlockWriter {
         long stored = HolderMask.of(result.having);
         long next =
             topology.choose(
-                block.id, topology.replicas - result.having.size(), stored, healthy & untried, 0);
+                ranking, topology.replicas - result.having.size(), stored, healthy & untried, 0);
         if (!topology.isEnough(stored | next)) {
           long others = untried & (result.full ? topology.active : topology.all);
           others &= result.having.size() > 1 ? ~topology.inZonesOf(stored) : others;
           next =
               topology.choose(
-                  block.id,
+                  ranking,
                   Math.max(1, topology.replicas - result.having.size()),
                   stored,
                   Topology.narrow(others, topology.active),

@@ -27,7 +27,7 @@ final class DirectUploads {
       return "";
     }
     Topology topology = local.topology();
-    long holder = topology.first(draws.getAndIncrement(), topology.active);
+    long holder = topology.byWeight(draws.getAndIncrement()).first(topology.active);
     return holder == 0 ? "" : topology.members(holder).getFirst().getName();
   }
 
@@ -37,7 +37,7 @@ final class DirectUploads {
       Topology topology = local.topology();
       for (Member member : topology.members(topology.active)) {
         if (member.getName().equals(name)) {
-          return id -> topology.first(id, topology.active) == HolderMask.bit(member);
+          return id -> topology.byWeight(id).first(topology.active) == HolderMask.bit(member);
         }
       }
     }

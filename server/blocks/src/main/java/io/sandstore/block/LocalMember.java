@@ -29,6 +29,8 @@ final class LocalMember {
   final BlockStore store;
   final Placement placement;
   final BackgroundBudget budget;
+  final PeerSpace peers;
+  final NodeRanker ranker;
   private volatile Topology topology;
   volatile boolean running = true;
 
@@ -55,6 +57,8 @@ final class LocalMember {
     this.placement = placement;
     this.budget = budget;
     this.topology = new Topology(Configuration.getDefaultInstance(), placement.replicas());
+    this.peers = new PeerSpace(this);
+    this.ranker = new NodeRanker(placement.placer(), new PeerDisks(this, peers));
   }
 
   /** Returns this member as the threads of one disk see it. They stop independently. */

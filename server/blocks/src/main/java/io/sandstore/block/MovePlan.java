@@ -7,8 +7,9 @@ import java.util.List;
 import java.util.function.LongUnaryOperator;
 
 /**
- * Decides which replicas of a block move where. Every member computes the same plan and carries out
- * the moves of which it is the target. The moves of one block may commit in any order.
+ * Decides which replicas of a block move where. Every member computes the plan and carries out the
+ * moves of which it is the target. The moves of one block may commit in any order, even if they
+ * come from different rankings.
  */
 final class MovePlan {
   /** One target replaces one source, or is a holder already and trims any number of them. */
@@ -60,25 +61,25 @@ final class MovePlan {
    *
    * @param unavailable full or unresponsive members; a move for balance waits for them
    */
-  static long desired(Topology topology, Catalog.Row row, long unavailable) {
+  static long desired(Topology topology, Ranking ranking, Catalog.Row row, long unavailable) {
     boolean small = BlockUsage.isSmall(row.length());
     long inline = inline(topology, row.where(), small);
     if (inline != 0) {
       return inline;
     }
     long skipped = isMisplaced(topology, row.where(), small) ? unavailable & ~row.where() : 0;
-    return topology.choose(
-        row.block(), topology.replicas, 0, topology.active & ~skipped, small ? row.where() : 0);
+    long preferred = small || !ranking.balances ? row.where() : 0;
+    return topology.choose(ranking, topology.replicas, 0, topology.active & ~skipped, preferred);
   }
 
   /** Returns no moves for an under-replicated block: repair comes first. */
-  static List<Move> of(Topology topology, Catalog.Row row, long unavailable) {
+  static List<Move> of(Topology topology, Ranking ranking, Catalog.Row row, long unavailable) {
     List<Move> moves = new ArrayList<>();
     long held = row.where() & topology.counted;
     if (Long.bitCount(held) < topology.replicas) {
       return moves;
     }
-    long desired = desired(topology, row, unavailable);
+    long desired = desired(topology, ranking, row, unavailable);
     long sources = held & ~desired;
     long targets = desired & ~held;
     if (targets == 0 && desired != 0) {
@@ -86,9 +87,7 @@ final class MovePlan {
       for (int n = Long.bitCount(held); n > topology.replicas; n--) {
         dropped |= Long.lowestOneBit(sources & ~dropped);
       }
-      return dropped == 0
-          ? moves
-          : List.of(new Move(dropped, topology.first(row.block(), desired)));
+      return dropped == 0 ? moves : List.of(new Move(dropped, ranking.first(desired)));
     }
     // Neighbors are paired first, so that no single move reduces the number of hosts or zones.
     for (LongUnaryOperator near :

@@ -64,6 +64,18 @@ final class PeerSpace {
     }
   }
 
+  /** Queries the other active members now. Returns the responses by member id. */
+  Map<Long, BlockSpace> current(Topology topology) throws InterruptedException {
+    lock.lockInterruptibly();
+    try {
+      expires = local.clock.deadline(Duration.ZERO);
+      refresh(topology);
+      return spaces;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   private boolean isUnavailable(Member member) {
     BlockSpace space = spaces.get(member.getId());
     Deadline patience = unresponsive.get(member.getId());

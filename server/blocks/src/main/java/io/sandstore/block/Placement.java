@@ -15,8 +15,9 @@ import java.util.stream.Stream;
  * full, and hashing fills members unevenly.
  *
  * @param replicas the number of members that should hold each block, as the profile sets it
+ * @param placer ranks the members where blocks can move
  */
-record Placement(int replicas, boolean inMemory) {
+record Placement(int replicas, boolean inMemory, Placer placer) {
 
   /** The default, which is also the maximum. */
   static final int REPLICAS_MAX = 3;
@@ -27,6 +28,10 @@ record Placement(int replicas, boolean inMemory) {
     if (replicas < 1 || replicas > REPLICAS_MAX) {
       throw new IllegalArgumentException("replicas must be 1, 2 or 3, not " + replicas);
     }
+  }
+
+  Placement(int replicas, boolean inMemory) {
+    this(replicas, inMemory, Placer.DEFAULT);
   }
 
   /** Returns true if losing blocks is expected, so that nothing may wait for their repair. */

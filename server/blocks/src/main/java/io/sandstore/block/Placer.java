@@ -70,6 +70,9 @@ public final class Placer {
 
   private static <T> List<T> permutation(
       List<T> given, List<? extends @Nullable T> ranked, Function<T, String> name) {
+    if (ranked == given) {
+      return given;
+    }
     List<T> left = new ArrayList<>(given);
     List<T> order = new ArrayList<>(given.size());
     for (T entry : ranked) {

@@ -38,6 +38,7 @@ final class Rebalancer {
   private final MoveThrottle throttle;
   private final PeerSpace peers;
   private final SurplusCopies surplus;
+  private final Standstill standstill;
   private volatile Configuration members = Configuration.getDefaultInstance();
 
   /** The imbalance that moves to this member cannot remove. */
@@ -46,6 +47,7 @@ final class Rebalancer {
   /** True from a pass's first move until a pass leaves nothing undone. */
   private volatile boolean unfinished;
 
+  private boolean stalled;
   private Deadline settled;
   private Deadline retry;
   private @Nullable Situation fruitless;
@@ -61,6 +63,7 @@ final class Rebalancer {
     this.throttle = new MoveThrottle(local, bytesPerSecond);
     this.peers = peers;
     this.surplus = surplus;
+    this.standstill = new Standstill(local.clock);
     this.settled = local.clock.deadline(SETTLE);
     this.retry = settled;
   }
@@ -82,9 +85,8 @@ final class Rebalancer {
   }
 
   private boolean needsBalancing(Topology topology, MoveBacklog backlog) {
-    return unfinished
-        || backlog.imbalance()
-            > TOLERANCE + (topology.configuration.equals(members) ? residual : 0);
+    double tolerated = TOLERANCE + (topology.configuration.equals(members) ? residual : 0);
+    return local.ranker.isStable() && (unfinished || backlog.imbalance() > tolerated);
   }
 
   void run() {
@@ -115,6 +117,10 @@ final class Rebalancer {
       finishInterruptedMoves(topology);
       MoveBacklog backlog = backlog(topology);
       residual = Math.min(residual, backlog.imbalance());
+      // Moves wait for repair, so its progress counts too.
+      long repairs =
+          backlog.misplacedBlocks() == 0 ? 0 : local.catalog.census().underReplicated().blocks();
+      stalled = standstill.observe(topology, backlog.misplacedBlocks() + repairs);
       boolean balancing = needsBalancing(topology, backlog);
       if (backlog.misplacedBlocks() > 0 || balancing) {
         scan(
@@ -189,12 +195,18 @@ final class Rebalancer {
       for (Catalog.Row row : rows) {
         int copies = Long.bitCount(row.where() & topology.counted);
         skipped |= copies > 0 && copies < topology.replicas;
-        if (!balancing
-            && !MovePlan.isMisplaced(topology, row.where(), BlockUsage.isSmall(row.length()))) {
+        boolean misplaced =
+            MovePlan.isMisplaced(topology, row.where(), BlockUsage.isSmall(row.length()));
+        if (!balancing && !misplaced) {
           continue;
         }
+        Ranking ranking =
+            misplaced && stalled
+                ? local.ranker.agreed(topology, row.block())
+                : local.ranker.rank(topology, row.block(), row.length());
+        skipped |= !ranking.balances;
         long sources = 0;
-        for (MovePlan.Move move : MovePlan.of(topology, row, unavailable)) {
+        for (MovePlan.Move move : MovePlan.of(topology, ranking, row, unavailable)) {
           sources |= move.target() == own ? move.sources() : 0;
         }
         if (sources != 0 && ((row.where() & own) != 0 || local.store.hasRoom(row.length()))) {

@@ -90,7 +90,7 @@ public final class Repair {
     this.pace = pace;
     this.damaged = new Mailbox<>(clock, DAMAGED_MAX);
     this.fetcher = new BlockFetcher(local, lostItsLog, damaged::offer);
-    this.peers = new PeerSpace(local);
+    this.peers = local.peers;
     this.presence = new PresenceCheck(local, fetcher);
     this.adoption = new Adoption(local, fetcher, peers);
     this.corrupt = new CorruptBlocks(local, fetcher, presence);

@@ -140,7 +140,12 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   /** As {@link #ReplicatedBlocks(Site, BlockStore)}, with one to three replicas. */
   public ReplicatedBlocks(Site site, BlockStore store, int replicas) {
-    this(site, store, new Placement(replicas, false), false);
+    this(site, store, replicas, Placer.DEFAULT);
+  }
+
+  /** Likewise, with the placer that ranks the members. It is closed with the store. */
+  public ReplicatedBlocks(Site site, BlockStore store, int replicas, Placer placer) {
+    this(site, store, new Placement(replicas, false, placer), false);
   }
 
   /**
@@ -489,6 +494,7 @@ public final class ReplicatedBlocks implements BlockPlane {
 
   @Override
   public void closeStore() throws IOException {
+    placement.placer().close();
     store.close();
   }
 }

@@ -195,7 +195,8 @@ final class SurplusCopies {
 
   /** Unlike a pin, this also holds after a restart, and while this member's log lags. */
   private boolean mayMoveHere(Topology topology, Catalog.Row row, long own) {
-    if ((MovePlan.desired(topology, row, 0) & own) != 0) {
+    Ranking ranking = local.ranker.rank(topology, row.block(), row.length());
+    if ((MovePlan.desired(topology, ranking, row, 0) & own) != 0) {
       unrecorded.offer(row.block());
       return true;
     }

@@ -9,8 +9,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Places blocks in a cluster that can be resized, by weighted rendezvous hashing over distinct
- * zones first and distinct hosts second. Sets of members are holder masks. Thread-safe.
+ * Chooses a block's holders from a {@link Ranking} in a cluster that can be resized: in distinct
+ * zones first and on distinct hosts second. Sets of members are holder masks. Thread-safe.
  */
 final class Topology {
   private static final int SLOTS = Configurations.SLOTS_MAX;
@@ -159,9 +159,9 @@ final class Topology {
   }
 
   /** Returns the active members that should add the replicas which a block lacks. */
-  long additions(long block, long where, long excluded) {
+  long additions(Ranking ranking, long where, long excluded) {
     int missing = replicas - Long.bitCount(where & counted);
-    return choose(block, missing, where & active, active & ~excluded, 0);
+    return choose(ranking, missing, where & active, active & ~excluded, 0);
   }
 
   /**
@@ -169,11 +169,11 @@ final class Topology {
    *
    * @param preferred win against others unless those add a zone or a host
    */
-  long choose(long block, int count, long kept, long eligible, long preferred) {
+  long choose(Ranking ranking, int count, long kept, long eligible, long preferred) {
     long taken = kept;
     for (int i = 0; i < count; i++) {
       long apart = narrow(narrow(eligible & ~taken, ~inZonesOf(taken)), ~onHostsOf(taken));
-      taken |= first(block, narrow(apart, preferred));
+      taken |= ranking.first(narrow(apart, preferred));
     }
     return taken & ~kept;
   }
@@ -184,22 +184,36 @@ final class Topology {
   }
 
   /**
-   * Returns the highest ranked of some members. Exponential keys are proportional to the weights
-   * when one member of a domain is chosen; uniform keys are much closer when several are.
+   * Returns all slots in the order of weighted rendezvous hashing. Exponential keys are
+   * proportional to the weights when one member of a domain is chosen; uniform keys are much closer
+   * when several are.
    */
-  long first(long block, long mask) {
-    long best = 0;
-    double lowest = Double.POSITIVE_INFINITY;
-    for (long left = mask; left != 0; left &= left - 1) {
+  int[] drawn(long block) {
+    int[] order = new int[Long.bitCount(all)];
+    double[] keys = new double[order.length];
+    int count = 0;
+    for (long left = all; left != 0; left &= left - 1) {
       int slot = Long.numberOfTrailingZeros(left);
       double draw = draw(block, seeds[slot]);
       double key = (onePerDomain ? -StrictMath.log(1 - draw) : draw) / weights[slot];
-      if (key < lowest) {
-        lowest = key;
-        best = 1L << slot;
+      int at = count++;
+      for (; at > 0 && keys[at - 1] > key; at--) {
+        keys[at] = keys[at - 1];
+        order[at] = order[at - 1];
       }
+      keys[at] = key;
+      order[at] = slot;
     }
-    return best;
+    return order;
+  }
+
+  /** Returns the ranking of the default policy. */
+  Ranking byWeight(long block) {
+    return new Ranking(drawn(block), true);
+  }
+
+  double weight(Member member) {
+    return weights[member.getSlot()];
   }
 
   /**
@@ -218,14 +232,17 @@ final class Topology {
     return (interval + (Placement.hash(block, seed) >>> 24) * 0x1p-40) / RUN;
   }
 
-  /** Returns the fraction of all replicas that belongs on a member, estimated by sampling. */
+  /**
+   * Returns the fraction of all replicas that belongs on a member by its weight, estimated by
+   * sampling.
+   */
   synchronized double share(Member member) {
     double[] known = shares;
     if (known == null) {
       known = new double[SLOTS];
       int samples = SAMPLES_PER_MEMBER * Long.bitCount(active);
       for (int block = 0; block < samples; block++) {
-        List<Member> holders = members(additions(block, 0, 0));
+        List<Member> holders = members(additions(byWeight(block), 0, 0));
         for (Member holder : holders) {
           known[holder.getSlot()] += 1.0 / samples / holders.size();
         }

@@ -30,7 +30,8 @@ class TopologyTest {
     for (long first = 1; first < 100_000; first += 1000) {
       int[] held = new int[9];
       for (long block = first; block < first + 512; block++) {
-        nine.members(nine.additions(block, 0, 0)).forEach(member -> held[member.getSlot()]++);
+        nine.members(nine.additions(nine.byWeight(block), 0, 0))
+            .forEach(member -> held[member.getSlot()]++);
       }
       assertThat(IntStream.of(held))
           .allSatisfy(blocks -> assertThat(blocks).isCloseTo(171, withinPercentage(15)));
@@ -62,7 +63,7 @@ class TopologyTest {
                 member.setZone("z" + member.getSlot() % 2).setHost("h" + member.getSlot() % 4));
     long used = 0;
     for (long block = 1; block < 500; block++) {
-      long where = full.additions(block, 0, 0);
+      long where = full.additions(full.byWeight(block), 0, 0);
       used |= where;
       assertThat(full.members(where)).extracting(Member::getZone).contains("z0", "z1");
       assertThat(full.members(where))
@@ -75,8 +76,8 @@ class TopologyTest {
 
   @Test
   void membersOnOneHostStillGetThreeReplicas() {
-    assertThat(Long.bitCount(topology(5, member -> member.setHost("h")).additions(1, 0, 0)))
-        .isEqualTo(3);
+    Topology five = topology(5, member -> member.setHost("h"));
+    assertThat(Long.bitCount(five.additions(five.byWeight(1), 0, 0))).isEqualTo(3);
   }
 
   @Test
@@ -103,9 +104,11 @@ class TopologyTest {
       int length = random.nextBoolean() ? 1 : 1 << 20;
       long unavailable = random.nextBoolean() ? 0 : 1L << random.nextInt(9);
       long visited = where;
+      Ranking ranking = new Ranking(topology.drawn(block), random.nextBoolean());
       for (List<MovePlan.Move> moves;
           !(moves =
-                  MovePlan.of(topology, new Catalog.Row(block, length, where), unavailable).stream()
+                  MovePlan.of(topology, ranking, new Catalog.Row(block, length, where), unavailable)
+                      .stream()
                       .filter(move -> move.target() != unavailable)
                       .toList())
               .isEmpty(); ) {

@@ -133,8 +133,9 @@ class FileBlocks implements BlockKind {
                 new Site(
                     host, disk, site.identity(), site.settings(), site.traffic(), site.views()),
                 components);
-    DiskSet disks = new DiskSet(site.host(), site.disk(), opener, Placer.DEFAULT);
-    return new ReplicatedBlocks(site, disks, replicas);
+    Placer placer = components.openPlacer(site.host());
+    DiskSet disks = new DiskSet(site.host(), site.disk(), opener, placer);
+    return new ReplicatedBlocks(site, disks, replicas, placer);
   }
 
   /** Opens the store on one disk. */

@@ -87,7 +87,7 @@ final class ProfileFile {
           }
           if (Parts.KEYS.contains(key)) {
             chosen.put(key, entry.text().toLowerCase(Locale.ROOT));
-          } else if (key.equals(ChosenComponents.EVICTION)) {
+          } else if (ChosenComponents.isPolicy(key)) {
             options.put(key, entry.text().toLowerCase(Locale.ROOT));
           } else if (ChosenComponents.isOption(key)) {
             options.put(key, entry.text());
@@ -95,7 +95,7 @@ final class ProfileFile {
             tuning.put(key, entry.text());
           } else if (!key.equals(DESCRIPTION)) {
             throw entry.error(
-                "unknown key '%s'; valid keys are %s, eviction, %s, options (codec.level...) and settings (%s...)"
+                "unknown key '%s'; valid keys are %s, eviction, placement, %s, options (codec.level...) and settings (%s...)"
                     .formatted(key, String.join(", ", Parts.KEYS), DESCRIPTION, SETTING));
           }
         });

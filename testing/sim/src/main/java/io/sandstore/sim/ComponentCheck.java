@@ -22,7 +22,7 @@ import java.util.function.LongFunction;
 import java.util.stream.Stream;
 
 /**
- * Checks the medium, codec and eviction policy that a profile names: against their contracts, under
+ * Checks the medium, codec and policies that a profile names: against their contracts, under
  * crashes, and in simulated clusters. {@code make check-component} runs it, and so can a
  * component's own tests, in a JVM with {@code --add-opens java.base/java.lang=ALL-UNNAMED}.
  */
@@ -60,11 +60,13 @@ public final class ComponentCheck {
     this.components =
         componentsOf(profile)
             .filter(
-                c -> c.medium().isPresent() || c.codec().isPresent() || c.eviction().isPresent())
+                c ->
+                    Stream.of(c.medium(), c.codec(), c.eviction(), c.placement())
+                        .anyMatch(Optional::isPresent))
             .orElseThrow(
                 () ->
                     new IllegalArgumentException(
-                        "profile %s names no component: set blocks, codec or eviction to one"
+                        "profile %s names no component: set blocks, codec, eviction or placement to one"
                             .formatted(profileName)));
     this.stageLimit = stageLimit;
     this.progress = progress;
@@ -139,7 +141,7 @@ public final class ComponentCheck {
     if (hasMedium(profile)) {
       checkCrashes(first, seeds);
     }
-    if (hasMedium(profile) || hasCodec(profile)) {
+    if (hasMedium(profile) || hasCodec(profile) || components.placement().isPresent()) {
       checkClusters(first, seeds);
     }
     progress.accept(
@@ -179,6 +181,18 @@ public final class ComponentCheck {
               () -> {
                 ProviderContract.check(policy.provider(), policy.options());
                 new PolicyContract(policy.provider(), policy.options(), seed).check(host.threads());
+              });
+    }
+    if (components.placement().isPresent()) {
+      var policy = components.placement().get();
+      checkContract(
+          "placement " + policy.provider().name(),
+          first,
+          seeds,
+          seed ->
+              () -> {
+                ProviderContract.check(policy.provider(), policy.options());
+                new PlacementContract(policy.provider(), policy.options(), seed).check();
               });
     }
     if (components.codec().isPresent()) {
@@ -263,7 +277,9 @@ public final class ComponentCheck {
   }
 
   private void simulate(long seed) {
-    boolean resizes = seed % RESIZING == 0 && profile.isResizable();
+    // A policy ranks nodes only if there are more than three.
+    boolean resizes =
+        (seed % RESIZING == 0 || components.placement().isPresent()) && profile.isResizable();
     Simulation.Summary summary;
     try {
       summary = new Simulation(seed, withThreeReplicas(), resizes, true).run(CLUSTER_STEPS);

@@ -62,7 +62,13 @@ class ComponentCheckTest {
     "codec, format-by-option, AnyOptions",
     "codec, trusts-length, CorruptInput",
     "eviction, divides, RanksEveryFile",
-    "eviction, counts, SameRank"
+    "eviction, counts, SameRank",
+    "placement, throws, RanksEveryBlock",
+    "placement, repeats, EachOnce",
+    "placement, omits, EachOnce",
+    "placement, invents, EachOnce",
+    "placement, null, EachOnce",
+    "placement, shuffles, Stable"
   })
   void faultyComponentIsRejectedWithItsRuleAndSeed(String key, String fault, String rule)
       throws Exception {
@@ -96,10 +102,11 @@ class ComponentCheckTest {
     assertThat(FaultyPolicy.opened() - before).isEqualTo(4 * forOne);
   }
 
-  @Test
-  void componentThatBlocksInRealTimeFailsAtTheDeadline() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"eviction", "placement"})
+  void componentThatBlocksInRealTimeFailsAtTheDeadline(String key) throws Exception {
     ComponentCheck check =
-        new ComponentCheck(faulty("eviction", "hangs"), Duration.ofSeconds(1), progress::add);
+        new ComponentCheck(faulty(key, "hangs"), Duration.ofSeconds(1), progress::add);
 
     assertThatThrownBy(() -> check.check(1, 1)).hasMessageContaining("Terminates: no result");
   }
@@ -126,7 +133,8 @@ class ComponentCheckTest {
       strings = {
         "blocks = faulty",
         "blocks = appended;codec = zstd",
-        "blocks = files;codec = zstd"
+        "blocks = files;codec = zstd",
+        "blocks = segments;placement = by-size"
       })
   void correctComponentsPassManySeedsWithResizing(String lines) throws Exception {
     int seeds = Math.max(4, Integer.getInteger("check.seeds", 24)); // Every fourth seed resizes.
