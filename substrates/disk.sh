@@ -3,6 +3,7 @@
 # that has the disk, so it must not use another file.
 #   disk.sh attach IMAGE on|off   attaches a loop device with or without direct I/O, and prints its name
 #   disk.sh detach IMAGE          detaches the loop devices of this image, and no others
+#   disk.sh emulate IMAGE GIB MICROSECONDS MB_PER_S SOURCE   mounts the program in SOURCE, slow-device.c, over IMAGE
 #   disk.sh remove HOME           removes a substrate, however much of it was created
 set -eu
 
@@ -41,6 +42,26 @@ detach() {
   done
 }
 
+emulate() {
+  program=${1%/*}/../slow-device
+  [ -e "$program" ] || printf '%s\n' "$5" | cc -O1 -x c -o "$program" -
+  echo "$3" >"$1.delay"
+  : >"$1"
+  # In a session of its own, so that Ctrl-C does not take the device from under its file system.
+  setsid "$program" "$1" "$2" "$1.delay" "$4" </dev/null >"$1.log" 2>&1 &
+  until [ -s "$1" ]; do
+    [ ! -s "$1.log" ] || { cat "$1.log" >&2 && exit 1; }
+    sleep 0.02
+  done
+}
+
+# The image of one node's disk. It may be emulated, or a link to another drive.
+remove_disk() {
+  detach "$1" >/dev/null
+  if mountpoint -q "$1"; then umount --lazy "$1"; fi
+  [ ! -L "$1" ] || rm -f "$(readlink "$1")"
+}
+
 remove() {
   case ${1##*/} in
   sandstore-experiment-*) ;;
@@ -49,9 +70,12 @@ remove() {
   [ -e "$1" ] || return 0
   # macOS has no such program, and nothing is mounted there.
   if mountpoint -q "$1/mount" 2>/dev/null; then
-    umount "$1/mount"
+    umount --recursive "$1/mount"
     echo "unmounted $1/mount"
   fi
+  for image in "$1"/disks/*.image; do
+    [ ! -e "$image" ] || remove_disk "$image"
+  done
   detach "$1/image"
   rm -rf "$1"
   echo "removed $1"
@@ -60,6 +84,7 @@ remove() {
 case ${1:-}:$# in
 attach:3) attach "$2" "$3" ;;
 detach:2) detach "$2" ;;
+emulate:6) emulate "$2" "$3" "$4" "$5" "$6" ;;
 remove:2) remove "$2" ;;
-*) echo "usage: disk.sh attach IMAGE on|off, detach IMAGE, or remove HOME" >&2 && exit 64 ;;
+*) echo "usage: disk.sh attach IMAGE on|off, detach IMAGE, emulate IMAGE ..., or remove HOME" >&2 && exit 64 ;;
 esac

@@ -78,9 +78,60 @@ final class Disk implements AutoCloseable {
     if (whole.isEmpty()) {
       loop.reserve(bytes); // Formatting discards the device, which punches holes into its image.
     }
+    mount(device, mount, whole.isEmpty());
+  }
+
+  /**
+   * Gives each node the disks of the substrate's layout, as images that are mounted below {@link
+   * #directory}. Call {@link #make} first.
+   *
+   * @param nodes the directory that has the nodes' own, relative to {@link #directory}
+   * @param bytes of each disk, for all nodes together
+   */
+  synchronized void addLayout(Mkfs mkfs, String nodes, long bytes) throws IOException {
+    if (gone) {
+      throw new IOException("interrupted");
+    }
+    for (Layout.Entry entry : substrate.layout().entries()) {
+      if (!entry.isData() || entry.speed().isPresent()) {
+        for (String node : Pods.NAMES) {
+          Path point = mount.resolve(entry.isData() ? nodes : entry.name()).resolve(node);
+          addImage(mkfs, entry, point, bytes / Pods.NAMES.size());
+        }
+      }
+    }
+  }
+
+  private void addImage(Mkfs mkfs, Layout.Entry entry, Path point, long bytes) throws IOException {
+    String name = "%s-%s.image".formatted(entry.name(), point.getFileName());
+    Path images = home.resolve("disks");
+    LoopDevice loop = new LoopDevice(shell, images.resolve(name));
+    shell.run("mkdir", "-p", images.toString(), point.toString());
+    String attached;
+    if (entry.speed().isPresent()) {
+      attached = loop.attachEmulated(bytes, entry.speed().get());
+      mkfs.format(substrate, attached);
+    } else {
+      if (!entry.directory().isEmpty()) {
+        String elsewhere = "%s/%s-%s".formatted(entry.directory(), home.getFileName(), name);
+        shell.script("ln -s \"$1\" \"$2\"; : >\"$1\"", elsewhere, loop.image().toString());
+      }
+      attached = loop.attach(bytes, LoopDevice.Mode.PREALLOCATED);
+      mkfs.format(substrate, attached);
+      loop.reserve(bytes);
+    }
+    mount(attached, point, true);
+    shell.run("chmod", "777", point.toString()); // Nodes in pods are not root.
+  }
+
+  Layout layout() {
+    return substrate.layout();
+  }
+
+  private void mount(String source, Path point, boolean isImage) throws IOException {
     List<String> command = new ArrayList<>(List.of("mount", "-t", substrate.type()));
     // The substrate's own options come last, and so take precedence.
-    String first = whole.isEmpty() ? KEEP_RESERVATION.getOrDefault(substrate.type(), "") : "";
+    String first = isImage ? KEEP_RESERVATION.getOrDefault(substrate.type(), "") : "";
     String options =
         Stream.of(first, substrate.options())
             .filter(option -> !option.isEmpty())
@@ -88,7 +139,7 @@ final class Disk implements AutoCloseable {
     if (!options.isEmpty()) {
       command.addAll(List.of("-o", options));
     }
-    command.addAll(List.of(device, mount.toString()));
+    command.addAll(List.of(source, point.toString()));
     shell.run(command);
   }
 

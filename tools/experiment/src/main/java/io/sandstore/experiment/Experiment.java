@@ -233,6 +233,7 @@ final class Experiment implements Callable<Integer> {
             .addSubcommand(new History())
             .addSubcommand(new TablesCommand())
             .addSubcommand(new WorkloadsCommand())
+            .addSubcommand(new DisksCommand())
             .addSubcommand(new PageCommand())
             .setCaseInsensitiveEnumValuesAllowed(true)
             .setExecutionExceptionHandler(
@@ -387,6 +388,10 @@ final class Experiment implements Callable<Integer> {
     for (String substrate : substrates) {
       Substrate read = Substrate.read(SiteAttempts.SUBSTRATES, substrate);
       described.add(read);
+      if (!read.layout().isEmpty() && (aged || !workloads.isEmpty())) {
+        throw new IllegalArgumentException(
+            "--aged and --workloads need a substrate without disks, not " + substrate);
+      }
       if (aged && read.isPlain()) {
         throw new IllegalArgumentException(
             "--aged fills a file system to 80 % and cannot be used with "

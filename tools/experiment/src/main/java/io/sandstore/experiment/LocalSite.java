@@ -22,6 +22,8 @@ import java.util.stream.Stream;
  */
 record LocalSite(Path directory, int port) implements Site {
 
+  static final String NODES = "cluster";
+
   @Override
   public Map<String, String> open(Setup setup) throws IOException {
     if (!setup.workloads().names().isEmpty()) {
@@ -69,11 +71,25 @@ record LocalSite(Path directory, int port) implements Site {
   }
 
   @Override
+  public String nodesDirectory() {
+    return NODES;
+  }
+
+  /** Returns a cluster on a substrate, with the disks of its layout. */
+  static LocalCluster cluster(Disk disk, int port, Map<String, String> settings) {
+    LocalCluster cluster = new LocalCluster(disk.directory().resolve(NODES), port, settings);
+    return disk.layout().isEmpty()
+        ? cluster
+        : cluster.withDisks(
+            disk.layout().list(entry -> disk.directory().resolve(entry.name()).toString()));
+  }
+
+  @Override
   public Nodes nodes(RunSetup run, Disk disk, OutageWatch watch) throws IOException {
     String profile = run.profile().profile();
     LocalCluster cluster =
-        new LocalCluster(
-                disk.directory().resolve("cluster"),
+        cluster(
+                disk,
                 port,
                 Profile.localEnvironment(profile, Map.of("SANDSTORE_RESERVE_MB", "128")))
             .withEtcd(Profile.named(profile).needsViews());

@@ -37,6 +37,19 @@ public record LoopDevice(Shell shell, Path image) {
     return runScript(shell, "attach", image.toString(), mode == Mode.BUFFERED ? "off" : "on");
   }
 
+  /** Like {@link #attach}, for an image in memory with a limited speed. */
+  String attachEmulated(long bytes, Layout.Speed speed) throws IOException {
+    runScript(
+        shell,
+        "emulate",
+        image.toString(),
+        Long.toString(Math.ceilDiv(bytes, 1L << 30)),
+        Long.toString(speed.micros()),
+        Integer.toString(speed.megabytesPerSecond()),
+        Files.readString(Checkout.resolve("substrates/slow-device.c")));
+    return runScript(shell, "attach", image.toString(), "off");
+  }
+
   /** Allocates all of the image's space, and leaves its content as it is. */
   void reserve(long bytes) throws IOException {
     shell.run("fallocate", "-l", Long.toString(bytes), image.toString());

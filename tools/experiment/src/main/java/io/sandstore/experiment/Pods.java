@@ -65,6 +65,7 @@ final class Pods implements Nodes {
             "PROFILE=" + Checkout.profileForFlows(profile.profile()),
             "EXPERIMENT_IMAGE=" + loadPod.image(),
             "REPLICAS=" + NAMES.size(),
+            "DISKS=" + disk.layout().list(_ -> "sandstore-local-ssd"),
             "SUBSTRATE_MOUNT=" + disk.directory());
     this.flows = memory == 0 ? deploy : deploy.through("CACHE_MB=" + memory);
   }
@@ -76,7 +77,7 @@ final class Pods implements Nodes {
     }
     for (String pod : NAMES) {
       // As the provisioner makes them: the nodes are not root.
-      disk.shell().run("mkdir", "-m", "777", disk.directory().resolve(pod).toString());
+      disk.shell().run("mkdir", "-p", "-m", "777", disk.directory().resolve(pod).toString());
     }
     deployed = true;
     String said = flows.run(Checkout.resolve("deploy/flows/deploy.sh").toString());

@@ -50,6 +50,11 @@ interface Site extends AutoCloseable {
   /** Below that directory; removed before and after each turn, so nobody else's has this name. */
   Path home();
 
+  /** Returns the directory that has the nodes' own, relative to a substrate's. */
+  default String nodesDirectory() {
+    return "";
+  }
+
   /** Nodes that do not run yet. */
   Nodes nodes(RunSetup run, Disk disk, OutageWatch watch) throws IOException;
 

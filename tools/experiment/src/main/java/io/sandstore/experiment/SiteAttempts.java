@@ -74,6 +74,7 @@ record SiteAttempts(
             return Turn.without(round, pair, lacks, true);
           }
           disk.make(site.mkfs(), device, plan.diskGibibytes() * GIBIBYTE);
+          disk.addLayout(site.mkfs(), site.nodesDirectory(), plan.diskGibibytes() * GIBIBYTE);
           return work.run(round).under(pair.version(), run.surroundings().conditions());
         } catch (IOException | IllegalArgumentException e) {
           return Turn.without(round, pair, ErrorText.of(e), false);

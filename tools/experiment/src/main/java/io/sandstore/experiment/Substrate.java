@@ -1,6 +1,7 @@
 package io.sandstore.experiment;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.sandstore.bench.internal.load.Shell;
 import io.sandstore.text.TextFile;
 import io.sandstore.text.internal.ShellSyntax;
@@ -10,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -24,6 +26,7 @@ import java.util.stream.Stream;
  * @param mkfs program and options; the device's name is added
  * @param options of {@code mount}; empty: none
  * @param debianPackage that has the program
+ * @param disks of each node, and {@code emulate} their speeds; see {@link Layout}
  */
 record Substrate(
     String name,
@@ -31,11 +34,18 @@ record Substrate(
     String type,
     String mkfs,
     String options,
-    String debianPackage) {
+    String debianPackage,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) String disks,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) String emulate) {
+
+  Substrate {
+    disks = Objects.requireNonNullElse(disks, "");
+    emulate = Objects.requireNonNullElse(emulate, "");
+  }
 
   private static final String SUFFIX = ".conf";
   private static final Set<String> KEYS =
-      Set.of("description", "type", "mkfs", "options", "package");
+      Set.of("description", "type", "mkfs", "options", "package", "disks", "emulate");
   private static final int MOST_BYTES = 16 << 10;
 
   /** One that needs neither root nor Linux. */
@@ -90,11 +100,24 @@ record Substrate(
             said.getOrDefault("type", ""),
             said.getOrDefault("mkfs", ""),
             said.getOrDefault("options", ""),
-            said.getOrDefault("package", ""));
+            said.getOrDefault("package", ""),
+            said.getOrDefault("disks", ""),
+            said.getOrDefault("emulate", ""));
     if (substrate.isPlain() != substrate.mkfs.isEmpty()) {
       throw new IllegalArgumentException(origin + ": set both type and mkfs, or neither");
     }
+    try {
+      if (!substrate.layout().isEmpty() && substrate.isPlain()) {
+        throw new IllegalArgumentException("disks needs type and mkfs");
+      }
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(origin + ": " + e.getMessage(), e);
+    }
     return substrate;
+  }
+
+  Layout layout() {
+    return Layout.parse(disks, emulate);
   }
 
   private static String checked(String key, TextFile.Line value) {
@@ -149,6 +172,9 @@ record Substrate(
     }
     if (!shell.ask("id", "-u").equals("0")) {
       return "needs root, for a loop device: sudo make experiment ...";
+    }
+    if (layout().isEmulated() && !shell.has("cc")) {
+      return "emulated disks need a C compiler: apt install gcc libc6-dev";
     }
     shell.ask("modprobe", type);
     boolean known =

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -48,6 +49,33 @@ class DiskTest {
       assertThat(surroundings.conditions().image().bytes()).isBetween(1L << 20, 2L << 20);
       assertThat(surroundings.conditions().drive().bytes()).isGreaterThanOrEqualTo(1 << 20);
     }
+  }
+
+  @Test
+  @Tag("slow")
+  void layoutGivesEachNodeItsOwnFileSystemsAndLeavesNothing() throws Exception {
+    Path drive = Files.createDirectory(directory.resolve("drive"));
+    Substrate substrate =
+        Substrate.parse(
+            "mine",
+            List.of(
+                "type = ext4",
+                "mkfs = mkfs.ext4 -q",
+                "disks = ssd=data, hdd=" + drive,
+                "emulate = ssd=1000 MB/s 0 ms"));
+    assumeTrue(Files.isWritable(Path.of("/dev/fuse")) && substrate.lacks(Shell.HERE).isEmpty());
+    Path home = directory.resolve("sandstore-experiment-test");
+    try (Disk disk = new Disk(Shell.HERE, home, substrate)) {
+      disk.make(Mkfs.LOCAL, Optional.empty(), 48 << 20);
+      disk.addLayout(Mkfs.LOCAL, "nodes", 48 << 20);
+
+      String devices = "cd \"$1\"; stat -c %d . nodes/* disk-0/* | sort -u";
+      assertThat(Shell.HERE.script(devices, disk.directory().toString()).lines()).hasSize(7);
+      assertThat(drive.toFile().list()).hasSize(3);
+    }
+    assertThat(home).doesNotExist();
+    assertThat(drive).isEmptyDirectory();
+    assertThat(Files.readString(Path.of("/proc/mounts"))).doesNotContain(home.toString());
   }
 
   @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class SubstrateTest {
@@ -40,7 +41,37 @@ class SubstrateTest {
   @Test
   void aNameThatIsNoneIsAnsweredWithThoseThatAre() {
     assertThatThrownBy(() -> Substrate.read(SHIPPED, "zfs"))
-        .hasMessageContaining("unknown substrate 'zfs'; use one of btrfs, btrfs-nodatacow, ext4");
+        .hasMessageContaining(
+            "unknown substrate 'zfs'; use one of btrfs, btrfs-nodatacow, emulated");
+  }
+
+  private static Layout layout(String... lines) {
+    Stream<String> ext4 = Stream.of("type = ext4", "mkfs = mkfs.ext4");
+    return Substrate.parse("mine", Stream.concat(ext4, Stream.of(lines)).toList()).layout();
+  }
+
+  @Test
+  void layoutNamesItsDisksAsTheDeployDoes() {
+    Layout layout =
+        layout("disks = hdd = /mnt/slow, ssd=data,nvme # three", "emulate = nvme=900MB/s 0.05 ms");
+
+    assertThat(layout.list(entry -> entry.name() + entry.directory()))
+        .isEqualTo("hdd=disk-0/mnt/slow,ssd=data,nvme=disk-1");
+    assertThat(layout.entries().getLast().speed()).contains(new Layout.Speed(900, 50));
+  }
+
+  @Test
+  void invalidLayoutIsRejectedWithItsCause() {
+    assertThatThrownBy(() -> layout("disks = ssd,,hdd"))
+        .hasMessageContaining("mine: each of disks");
+    assertThatThrownBy(() -> layout("disks = a=data,b=data"))
+        .hasMessageContaining("data only once");
+    assertThatThrownBy(() -> layout("disks = ssd", "emulate = hdd=1 MB/s 1 ms"))
+        .hasMessageContaining("'hdd', which disks does not list");
+    assertThatThrownBy(() -> layout("disks = hdd", "emulate = hdd=fast"))
+        .hasMessageContaining("as in hdd=150 MB/s 8 ms");
+    assertThatThrownBy(() -> Substrate.parse("mine", List.of("disks = hdd")))
+        .hasMessageContaining("needs type and mkfs");
   }
 
   @Test

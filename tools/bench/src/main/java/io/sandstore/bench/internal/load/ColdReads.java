@@ -70,7 +70,7 @@ record ColdReads(
       Counters before = Counters.read(machine, placement);
       long start = System.nanoTime();
       long deadline = start + duration.toNanos() - nanos;
-      runConcurrently(concurrency, () -> read(blocks, deadline, micros));
+      runConcurrently(Collections.nCopies(concurrency, () -> read(blocks, deadline, micros)));
       nanos += System.nanoTime() - start;
       spent = spent.plus(Counters.read(machine, placement).since(before));
     }
@@ -120,14 +120,16 @@ record ColdReads(
     return buffer.position();
   }
 
-  private static <T> void runConcurrently(int threads, Callable<T> task)
+  static <T> List<T> runConcurrently(List<Callable<T>> tasks)
       throws IOException, InterruptedException {
     try (ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor()) {
-      for (Future<T> result : pool.invokeAll(Collections.nCopies(threads, task))) {
-        result.get();
+      List<T> results = new ArrayList<>();
+      for (Future<T> result : pool.invokeAll(tasks)) {
+        results.add(result.get());
       }
+      return results;
     } catch (ExecutionException e) {
-      throw new IOException("a cold read failed: " + e.getCause(), e);
+      throw new IOException("the load failed: " + e.getCause(), e);
     }
   }
 }

@@ -1,6 +1,7 @@
-/* slow-device FILE GIB DELAY_FILE: mounts a file in memory over FILE, as the backing of a loop device. Each flush of
- * the device takes the microseconds that DELAY_FILE contains as text. Unlike slow-disk.c, it needs no change to the
- * nodes, and the kernel's counters show the delay. It serves one request at a time, and exits after an unmount. */
+/* slow-device FILE GIB DELAY_FILE [MB_PER_S]: mounts a file in memory over FILE, as the backing of a loop device. Each
+ * flush of the device takes the microseconds that DELAY_FILE contains as text. With MB_PER_S, transfers keep to that
+ * rate, and a read that does not continue the previous one takes the delay too. It needs no change to the nodes, and
+ * the kernel's counters show the time. It serves one request at a time, and exits after an unmount. */
 #define _GNU_SOURCE
 #include <err.h>
 #include <errno.h>
@@ -27,16 +28,18 @@ static void reply(int error, const void *bytes, size_t length) {
   if (writev(channel, parts, 2) < 0 && errno != ENOENT) err(1, "cannot reply");
 }
 
-static void delay(const char *path) {
+static long delay(const char *path) {
   long microseconds;
   FILE *file = fopen(path, "r");
   if (!file || fscanf(file, "%ld", &microseconds) != 1) errx(1, "cannot read a number from %s", path);
   fclose(file);
-  usleep(microseconds);
+  return microseconds;
 }
 
 int main(int count, char **arguments) {
-  if (count != 4) errx(2, "usage: slow-device FILE GIB DELAY_FILE");
+  if (count != 4 && count != 5) errx(2, "usage: slow-device FILE GIB DELAY_FILE [MB_PER_S]");
+  long rate = count == 5 ? atol(arguments[4]) : 0; /* also bytes per microsecond */
+  size_t head = 0;
   size_t size = (size_t)atoi(arguments[2]) << 30;
   char *content = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   if (content == MAP_FAILED) err(1, "cannot allocate %s GiB", arguments[2]);
@@ -63,6 +66,8 @@ int main(int count, char **arguments) {
       reply(0, &(struct fuse_open_out){.open_flags = FOPEN_DIRECT_IO}, sizeof(struct fuse_open_out));
       break;
     case FUSE_READ:
+      if (rate) usleep(reading->size / rate + (reading->offset == head ? 0 : delay(arguments[3])));
+      head = reading->offset + reading->size;
       if (reading->offset + reading->size > size) reply(EIO, NULL, 0);
       else reply(0, content + reading->offset, reading->size);
       break;
@@ -71,11 +76,12 @@ int main(int count, char **arguments) {
         reply(ENOSPC, NULL, 0);
         break;
       }
+      if (rate) usleep(writing->size / rate);
       memcpy(content + writing->offset, writing + 1, writing->size);
       reply(0, &(struct fuse_write_out){.size = writing->size}, sizeof(struct fuse_write_out));
       break;
     case FUSE_FSYNC:
-      delay(arguments[3]);
+      usleep(delay(arguments[3]));
       reply(0, NULL, 0);
       break;
     case FUSE_FORGET:
