@@ -13,7 +13,7 @@ slow-link 4 root weed rsync gcc
 device 6 root weed
 s3 8 wrk weed minio
 s3-remote 5 wrk weed
-s3-one-replica 3 wrk minio
+s3-one-replica 5 wrk minio
 metadata 6 etcd
 profiles 6 etcd
 training 5 root pytorch
@@ -36,7 +36,7 @@ measure() {
   device) bin/compare device --profile large --scale "$(size 1 0.04)" ;;
   s3) bin/compare s3 --scale "$(size 1 0.25)" ;;
   s3-remote) SANDSTORE_SOCKET_DIR=off bin/compare s3 --scale "$(size 1 0.25)" --peers sandstore,seaweedfs ;;
-  s3-one-replica) bin/compare s3 --profile raft-r1 --scale "$(size 0.66 0.25)" --peers sandstore,minio ;;
+  s3-one-replica) bin/compare s3 --profile raft-r1 --scale "$(size 1 0.25)" --peers sandstore,minio ;;
   metadata) bin/compare --peers sandstore_tls,etcd --phases create,stat --warm-up "$(size 24 1)" --duration "$(size 3 1)" ;;
   profiles) TMPDIR=$scratch bin/bench-targets defaults raft flash large chain ;;
   training)

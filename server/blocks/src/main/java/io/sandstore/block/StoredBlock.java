@@ -22,6 +22,9 @@ record StoredBlock(
     long id, DiskFile file, long position, int length, List<Integer> crcs, boolean encoded)
     implements AutoCloseable {
 
+  /** Copying so much out of a pooled buffer costs less than allocating its chunk on the heap. */
+  private static final int COPIED_BYTES_MAX = BlockStore.CHUNK_BYTES / 2;
+
   /** A file with unrelated blocks, in which the kernel's read-ahead would be wasted. */
   interface SharedFile extends ReadOnlyFile {
     void willRead(long position, int length);
@@ -51,16 +54,31 @@ record StoredBlock(
   /** Reads a part and checks it. */
   BufferPool.Lease read(Host host, int offset, int bytes) throws IOException {
     Span span = announce(offset, bytes);
+    if (bytes <= COPIED_BYTES_MAX) {
+      BufferPool.Lease pooled = host.buffers().tryTake(span.length()).orElse(null);
+      if (pooled != null) {
+        try (pooled) {
+          ByteBuffer part = verified(host, span, pooled.buffer(), offset, bytes);
+          return new BufferPool.Lease(ByteBuffer.allocate(bytes).put(part).flip(), () -> {});
+        }
+      }
+    }
     BufferPool.Lease lease = span.takeBuffer(host.buffers());
     try {
-      ByteBuffer all = lease.buffer();
-      readFully(id, file, all, position + span.start());
-      span.check(id, all.flip(), crcs::get, host.telemetry());
-      return new BufferPool.Lease(all.slice(offset - span.start(), bytes), lease.release());
+      return new BufferPool.Lease(
+          verified(host, span, lease.buffer(), offset, bytes), lease.release());
     } catch (IOException | RuntimeException e) {
       lease.close();
       throw e;
     }
+  }
+
+  /** Reads chunks into a buffer, checks them, and returns a part of them. */
+  private ByteBuffer verified(Host host, Span span, ByteBuffer chunks, int offset, int bytes)
+      throws IOException {
+    readFully(id, file, chunks, position + span.start());
+    span.check(id, chunks.flip(), crcs::get, host.telemetry());
+    return chunks.slice(offset - span.start(), bytes);
   }
 
   /**

@@ -3,6 +3,7 @@ package io.sandstore.block;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import io.sandstore.host.BufferPool;
 import io.sandstore.host.ChunkSums;
 import io.sandstore.host.Disk;
@@ -14,6 +15,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.management.ManagementFactory;
 import java.lang.reflect.InvocationTargetException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -77,6 +79,25 @@ class BlockStoreTest {
       assertThat(read(5, at, length)).isEqualTo(Arrays.copyOfRange(data, at, at + length));
     }
     assertThat(store.count()).isEqualTo(1);
+  }
+
+  @Test
+  void aSmallReadAllocatesNoChunkAndKeepsNoPooledBuffer() throws IOException {
+    byte[] data = content(1, 1_000_003);
+    put(store, 5, ByteBuffer.wrap(data));
+    read(5, 0, 4096);
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    long before = threads.getCurrentThreadAllocatedBytes();
+    for (int at = 0; at < 100 * 4096; at += 4096) {
+      store.read(5, at, 4096).close();
+    }
+    assertThat((threads.getCurrentThreadAllocatedBytes() - before) / 100)
+        .isLessThan(BlockStore.CHUNK_BYTES / 2);
+
+    try (BufferPool.Lease acrossChunks = store.read(5, 65_000, 4096)) {
+      assertThat(acrossChunks.buffer()).isEqualTo(ByteBuffer.wrap(data, 65_000, 4096));
+      assertThat(host.buffers().used()).isZero();
+    }
   }
 
   @Test
