@@ -91,6 +91,7 @@ final class FileOperations {
 
   /** Goes on with what programs had open when the process before this one ended. */
   void inherit() throws IOException {
+    kernel.pages().takenOver();
     Map<Long, OpenFile> opened = new HashMap<>();
     List<SandFile> others = new ArrayList<>();
     for (SandFile file : locks.inherit(client.inherited())) {

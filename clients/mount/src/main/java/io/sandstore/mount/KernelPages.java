@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.Consumer;
 
 /**
@@ -23,19 +22,13 @@ import java.util.function.Consumer;
  */
 final class KernelPages {
 
-  /** Inodes are numbered consecutively, so this many files do not displace each other. 8 MiB. */
-  private static final int VERSIONS = 1 << 20;
-
   /** How often to fetch attributes that truncations keep overtaking. */
   private static final int ATTEMPTS = 3;
 
   private final NodeIds ids;
   private final KernelNotifier notifier;
   private final InodeCache inodes;
-
-  /** No page of a file is older than its version here. A version includes the inode's number. */
-  private final AtomicLongArray versions = new AtomicLongArray(VERSIONS);
-
+  private final PageVersions versions = new PageVersions();
   private final Map<Long, KernelFile> open = new ConcurrentHashMap<>();
 
   KernelPages(NodeIds ids, KernelNotifier notifier, InodeCache inodes) {
@@ -60,6 +53,11 @@ final class KernelPages {
     open.computeIfPresent(inode, (_, file) -> file.removeHandle(cached) ? null : file);
   }
 
+  /** An earlier process served the kernel. */
+  void takenOver() {
+    versions.distrustAll();
+  }
+
   /** An earlier process opened the file, so the kernel may have any pages and any size. */
   void inherited(long inode) {
     filled(inode);
@@ -68,16 +66,19 @@ final class KernelPages {
 
   /** The kernel reads or writes pages. Call this before fetching their data. */
   void filled(long inode) {
+    versions.touched(inode);
     ifOpen(inode, KernelFile::setFilled);
   }
 
   /** A local write makes the kernel's size at least this large. */
   void extended(long inode, long size) {
+    versions.extended(inode, size);
     ifOpen(inode, file -> file.extend(size));
   }
 
   /** A local call sets the kernel's size. */
   void truncated(long inode, long size) {
+    versions.touched(inode);
     ifOpen(inode, file -> file.truncate(size));
   }
 
@@ -90,13 +91,14 @@ final class KernelPages {
 
   /** Returns false if the kernel must request the attributes again before it reads. */
   boolean attributesSent(FileStat stat, long version) {
+    versions.sizeSent(stat.inode(), stat.size());
     KernelFile file = open.get(stat.inode());
     if (file == null) {
       return true;
     }
     file.attributesSent(stat);
     return file.size().bytes() == stat.size()
-        && (!file.usesPages() || (version != 0 && versions.get(slot(stat.inode())) == version));
+        && (!file.usesPages() || versions.has(stat.inode(), version));
   }
 
   /**
@@ -143,7 +145,8 @@ final class KernelPages {
     }
     KernelFile.Size before = file.size();
     InodeCache.Inode found = local.over(inode, () -> fetch(inode, file));
-    if (!isCurrent(found, before)) {
+    if (!isCurrent(found, before)
+        && !versions.setIfUnread(inode, found.stat().size(), found.version())) {
       beforeWait.run();
       update(file, found, before);
     }
@@ -186,7 +189,7 @@ final class KernelPages {
   private boolean isCurrent(InodeCache.Inode found, KernelFile.Size before) {
     return found.version() == 0
         ? found.stat().size() <= before.bytes()
-        : found.version() == versions.get(slot(found.stat().inode()));
+        : versions.has(found.stat().inode(), found.version());
   }
 
   /** Returns false if only the pages were dropped, because a truncation intervened. */
@@ -207,7 +210,7 @@ final class KernelPages {
       notifier.dropPages(
           ids.node(inode), () -> file.extendUnlessTruncated(size, before) ? size : 0);
       boolean extended = file.size().truncations() == before.truncations();
-      versions.set(slot(inode), extended ? found.version() : 0);
+      versions.dropped(inode, extended ? found.version() : 0);
       return extended;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -215,9 +218,5 @@ final class KernelPages {
     } finally {
       file.dropping.unlock();
     }
-  }
-
-  private static int slot(long inode) {
-    return (int) inode & (VERSIONS - 1);
   }
 }

@@ -15,6 +15,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.FutureTask;
@@ -117,6 +118,17 @@ class MountKeeperTest {
             });
     Thread.ofPlatform().start(task);
     return task;
+  }
+
+  @Test
+  void pagesOfAClosedFileFromBeforeATakeoverAreDropped() throws Exception {
+    Path path = second.resolve("cached");
+    Files.setLastModifiedTime(Files.writeString(path, "old"), FileTime.fromMillis(0));
+    assertThat(first.resolve("cached")).hasContent("old");
+    replaceServer();
+    Files.setLastModifiedTime(Files.writeString(path, "new"), FileTime.fromMillis(0));
+
+    assertThat(first.resolve("cached")).hasContent("new");
   }
 
   @Test

@@ -89,6 +89,20 @@ class MountPagesTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {100, 5000, 9000})
+  void firstAndSecondOpenShowAnotherMountsChangeThatKeepsTheTime(int size) throws IOException {
+    Path path = here.resolve("unread" + size);
+    Path changed = there.resolve(path.getFileName());
+    Files.setLastModifiedTime(Files.write(changed, new byte[5000]), FileTime.fromMillis(0));
+    assertThat(path).hasSize(5000);
+    for (int open = 0; open < 2; open++) {
+      byte[] content = TestCluster.content(open, size);
+      Files.setLastModifiedTime(Files.write(changed, content), FileTime.fromMillis(0));
+      assertThat(path).hasBinaryContent(content);
+    }
+  }
+
   @Test
   void mappingReachesAnotherMountsAppendAfterARead() throws IOException {
     Path path = Files.write(here.resolve("grown"), new byte[8192]);
