@@ -44,7 +44,7 @@ public interface BlockMedium extends Closeable {
      * <p>For a node's capacity limit to count a file correctly, change its size from one thread at
      * a time, and only after opening it with {@code create}.
      *
-     * @param disk the node's data directory, which also holds its log
+     * @param disk one of the node's disks, which may also hold its log. Each gets its own medium
      * @param options a value for each of {@link #options}, by name
      * @throws IOException to stop the node
      */
@@ -70,7 +70,7 @@ public interface BlockMedium extends Closeable {
    * loss. A block that was deleted meanwhile needs nothing. Clients are acknowledged when this
    * returns.
    *
-   * @throws IOException if that is not certain; the node then halts
+   * @throws IOException if that is not certain; the node then halts, or gives up that disk
    */
   void sync() throws IOException;
 

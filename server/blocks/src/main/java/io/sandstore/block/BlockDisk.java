@@ -126,7 +126,8 @@ final class BlockDisk implements BlockDisks.Attached {
       sample();
       opened.accept(this);
     } catch (IOException | RuntimeException | Error e) {
-      leave(State.MISSING, "cannot open it: " + Failures.describe(e));
+      State state = guard.orElseThrow().hasFailedSync() ? State.FAILED : State.MISSING;
+      leave(state, "cannot open it: " + Failures.describe(e));
     } finally {
       opening = false;
     }

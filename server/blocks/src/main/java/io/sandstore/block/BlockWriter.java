@@ -166,7 +166,8 @@ public final class BlockWriter {
     RequestTimer timer = RequestTimer.current();
     timer.charge(store.isInMemory(id) ? Stage.APPLY : Stage.FSYNC, storing);
     timer.charge(Stage.REPLICATION, copying - storing);
-    return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored);
+    int disks = store instanceof DiskSet set ? set.disksInParallel() : 0;
+    return WriteBlockReply.newBuilder().setBlock(id).setWhere(stored).setDisks(disks);
   }
 
   /**

@@ -71,6 +71,11 @@ public final class DiskSet implements BlockStore {
     return BlockDisks.capacity(active, active);
   }
 
+  /** Returns the number of active disks, or 0 for a node that has only its data directory. */
+  int disksInParallel() {
+    return isSingle() ? 0 : roster.active().size();
+  }
+
   /** Returns the id of the file system that all active disks are on; otherwise empty. */
   String fileSystem() {
     List<String> ids = roster.active().stream().map(disk -> disk.disk.id()).distinct().toList();

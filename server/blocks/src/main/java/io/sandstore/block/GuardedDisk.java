@@ -41,6 +41,7 @@ final class GuardedDisk implements Disk {
   private final AtomicLong finished = new AtomicLong();
   private long finishedAtLastCheck;
   private volatile boolean closed;
+  private volatile boolean syncFailed;
 
   GuardedDisk(Disk disk, Consumer<DiskMissingException> onMissing) {
     this.disk = disk;
@@ -104,6 +105,22 @@ final class GuardedDisk implements Disk {
           change.run();
           return true;
         });
+  }
+
+  private void sync(IoTask sync) throws IOException {
+    try {
+      change(sync);
+    } catch (ClosedException | DiskMissingException e) {
+      throw e;
+    } catch (IOException e) {
+      syncFailed = true;
+      throw e;
+    }
+  }
+
+  /** Returns true if the device has failed an fsync. */
+  boolean hasFailedSync() {
+    return syncFailed;
   }
 
   private DiskFile guarded(DiskFile file) {
@@ -171,7 +188,7 @@ final class GuardedDisk implements Disk {
 
   @Override
   public void forceDirectory(String directory) throws IOException {
-    change(() -> disk.forceDirectory(directory));
+    sync(() -> disk.forceDirectory(directory));
   }
 
   @Override
@@ -181,7 +198,7 @@ final class GuardedDisk implements Disk {
 
   @Override
   public void forceAll() throws IOException {
-    change(disk::forceAll);
+    sync(disk::forceAll);
   }
 
   @Override
@@ -259,7 +276,7 @@ final class GuardedDisk implements Disk {
 
     @Override
     public void force() throws IOException {
-      change(file::force);
+      sync(file::force);
     }
 
     @Override

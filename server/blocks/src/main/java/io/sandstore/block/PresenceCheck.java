@@ -91,7 +91,8 @@ final class PresenceCheck {
     for (int rows = 0; scanning && local.running && rows < STEP_ROWS; rows += PAGE) {
       clean &= checkPage(member.get());
     }
-    trusted = clean && (trusted || (afterStart && passesStarted == 1));
+    boolean ordinaryStart = afterStart && passesStarted == 1 && !local.store.awaitsDisk();
+    trusted = clean && (trusted || ordinaryStart);
     lacksSome = overflowed || !missing.stream().allMatch(fetcher.lost::isUnrecorded);
   }
 

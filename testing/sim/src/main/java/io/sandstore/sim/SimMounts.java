@@ -24,6 +24,9 @@ public final class SimMounts implements DiskSource {
   /** What the next start gets as {@code SANDSTORE_DISKS}. */
   public String setting = "";
 
+  /** Supplies the figures of a file system at {@code blocks/}; its files stay in the data disk. */
+  public Optional<Disk> atBlocks = Optional.empty();
+
   private final Random random;
   private final List<SimDisk> devices = new ArrayList<>();
   private final Map<String, SimDisk> mounted = new TreeMap<>();
@@ -74,6 +77,11 @@ public final class SimMounts implements DiskSource {
   @Override
   public List<DiskSetting> listed() {
     return DiskSetting.of(Map.of("SANDSTORE_DATA_DIR", DATA, DiskSetting.VARIABLE, setting));
+  }
+
+  @Override
+  public Optional<Disk> blocksMount() {
+    return atBlocks;
   }
 
   /** Returns a disk that resolves its path at every call, as a real directory does. */

@@ -22,6 +22,8 @@ import io.sandstore.wire.NodeStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -32,6 +34,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -40,6 +43,9 @@ class DisksTest {
   private static final String NODE = "n-0";
   private static final int FILES = 24;
 
+  private static final String MEDIUM = "an outside medium with a codec";
+
+  @TempDir Path directory;
   private SimCluster cluster;
   private long seed = 1;
 
@@ -49,13 +55,24 @@ class DisksTest {
 
   /** Starts nodes that each have the devices /a, /b and /c, of which the setting names some. */
   private void start(String profile, List<String> names, String setting) {
-    cluster = new SimCluster(seed, names, _ -> profile);
+    String chosen = profile.equals(MEDIUM) ? mediumProfile() : profile;
+    cluster = new SimCluster(seed, names, _ -> chosen);
     for (String name : names) {
       List.of("/a", "/b", "/c").forEach(cluster.mounts(name)::plugIn);
       cluster.mounts(name).setting = setting;
     }
     cluster.inClient(() -> write(0, FILES));
     run(Duration.ofSeconds(5));
+  }
+
+  private String mediumProfile() {
+    try {
+      return Files.writeString(
+              directory.resolve("medium.conf"), "log = raft\nblocks = appended\ncodec = zstd\n")
+          .toString();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** A single node, so that no other replica hides a loss. */
@@ -153,7 +170,7 @@ class DisksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "flash"})
+  @ValueSource(strings = {"raft", "flash", MEDIUM})
   void blocksSpreadOverTheListedDisksAndSurviveAPowerLoss(String profile) {
     startAlone(profile, "/a,/b");
     restart();
@@ -166,7 +183,7 @@ class DisksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "flash"})
+  @ValueSource(strings = {"raft", "flash", MEDIUM})
   void nodeThatGainsADiskMovesItsBlocksThere(String profile) {
     startAlone(profile, "");
     mounts().setting = "hdd=/a";
@@ -201,7 +218,7 @@ class DisksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "flash"})
+  @ValueSource(strings = {"raft", "flash", MEDIUM})
   void drainKeepsTheOnlyReplicaThroughRepeatedPowerLosses(String profile) {
     startAlone(profile, "/a,/b");
     Random random = new Random(1);
@@ -243,7 +260,7 @@ class DisksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "flash"})
+  @ValueSource(strings = {"raft", "flash", MEDIUM})
   void fsyncErrorFailsOnlyItsDiskIsNeverRetriedAndRepairRestoresTheBlocks(String profile) {
     start(profile, SimCluster.NAMES, "/a,/b");
     AtomicInteger forces = new AtomicInteger();
@@ -349,7 +366,7 @@ class DisksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "flash"})
+  @ValueSource(strings = {"raft", "flash", MEDIUM})
   void hungDiskHoldsUpNoWriteAndIsUsedAgainWhenItResponds(String profile) {
     startAlone(profile, "/a,/b");
     AtomicBoolean hangs = new AtomicBoolean(true);
@@ -385,7 +402,7 @@ class DisksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"raft", "flash"})
+  @ValueSource(strings = {"raft", "flash", MEDIUM})
   void fullDiskIsSkippedAndGarbageIsFreedOnEveryDisk(String profile) {
     startAlone(profile, "/a,/b");
     device("/a").capacityBytes = device("/a").used();
@@ -407,6 +424,22 @@ class DisksTest {
     assertThat(device("/b").flipBit("blocks/")).isNotNull();
     await("both blocks are repaired", () -> status().getCorruptRepaired() == 2);
     cluster.awaitWhole();
+  }
+
+  @Test
+  void mountAtBlocksReportsItsOwnSpaceAndIsRequiredAtTheNextStart() {
+    startAlone("raft", "");
+    SimDisk mount = new SimDisk(new Random(1));
+    mount.capacityBytes = 2L << 30;
+    mounts().atBlocks = Optional.of(mount);
+    restart();
+    assertThat(status().getDiskTotalBytes()).isEqualTo(2L << 30);
+    assertThat(identityVersion()).isEqualTo(1);
+    verify(FILES);
+    mounts().atBlocks = Optional.empty();
+    assertThat(cluster.disks.get(NODE).lose("blocks/disk-")).isTrue();
+    restart();
+    assertThat(cluster.haltedBy(NODE)).contains("its disk is not mounted");
   }
 
   @Test

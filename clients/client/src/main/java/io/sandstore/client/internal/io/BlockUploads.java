@@ -244,7 +244,7 @@ public final class BlockUploads {
         return;
       }
       await(open.getFirst().reply);
-      window.waited(host.clock().nanos() - open.getFirst().sentNanos);
+      window.waited(host.clock().nanos() - open.getFirst().sentNanos, cluster.disksPerNode());
     }
   }
 

@@ -33,8 +33,13 @@ final class UploadWindow {
     return blocks;
   }
 
-  /** Records that the writer has waited for an upload, which took this long in total. */
-  void waited(long uploadNanos) {
-    blocks = Math.clamp(blocks + (uploadNanos < SLOW_NANOS ? 2L : -1L), min, max);
+  /**
+   * Records that the writer has waited for an upload, which took this long in total.
+   *
+   * @param disks of a node. Each needs a block to write, and the next one on its way
+   */
+  void waited(long uploadNanos, int disks) {
+    int least = Math.clamp(2L * disks, min, max);
+    blocks = Math.clamp(blocks + (uploadNanos < SLOW_NANOS ? 2L : -1L), least, max);
   }
 }

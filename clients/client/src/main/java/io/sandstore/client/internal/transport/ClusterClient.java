@@ -79,6 +79,8 @@ public final class ClusterClient implements Closeable {
   /** The nodes that replies have named for further blocks. Each upload takes one and adds one. */
   private final Queue<String> nextHolders = new ConcurrentLinkedQueue<>();
 
+  private volatile int disksPerNode;
+
   private final Readers readers;
   private final Transfers uploads;
   private final Transfers downloads;
@@ -335,6 +337,7 @@ public final class ClusterClient implements Closeable {
         uploads.run(
             length, deadline, limit -> call(request, data, limit, uploadPeer(holder), true))) {
       WriteBlockReply stored = answer.header().getWriteBlockReply();
+      disksPerNode = stored.getDisks();
       if (!stored.getNextHolder().isEmpty()) {
         nextHolders.add(stored.getNextHolder());
       }
@@ -346,6 +349,11 @@ public final class ClusterClient implements Closeable {
     } catch (InterruptedException e) {
       throw Waits.interrupted(e);
     }
+  }
+
+  /** Returns the disks of the node that stored the last block; 0 if it has only one. */
+  public int disksPerNode() {
+    return disksPerNode;
   }
 
   private RpcClient uploadPeer(String holder) {

@@ -15,9 +15,19 @@ class UploadWindowTest {
     assertThat(after(window, 1000)).isEqualTo(min);
   }
 
+  @ParameterizedTest
+  @CsvSource({"2, 4", "4, 8", "16, 16"})
+  void slowUploadsKeepTwoBlocksInFlightForEachDisk(int disks, int blocks) {
+    UploadWindow window = new UploadWindow(16, 48);
+    for (int i = 0; i < 20; i++) {
+      window.waited(1_000_000_000, disks);
+    }
+    assertThat(window.blocks()).isEqualTo(blocks);
+  }
+
   private static int after(UploadWindow window, long uploadMillis) {
     for (int i = 0; i < 20; i++) {
-      window.waited(uploadMillis * 1_000_000);
+      window.waited(uploadMillis * 1_000_000, 0);
     }
     return window.blocks();
   }

@@ -54,16 +54,37 @@ public final class DiskCommands {
    * @throws PosixException EINVAL for an unsuitable directory, ENOENT for an unknown disk, EPERM if
    *     blocks could be lost, ENOSPC if they would not fit
    */
-  public void execute(ChangeDisk request, Holdings held, Deadline deadline) throws PosixException {
+  public void execute(ChangeDisk request, Holdings held, Deadline deadline) throws IOException {
     if (!busy.compareAndSet(false, true)) {
       throw new PosixException(Errno.EAGAIN, "another change of this node's disks is in progress");
     }
+    // On its own thread, since the directory may hang. The caller then times out and tries again.
+    CompletableFuture<Boolean> done = new CompletableFuture<>();
+    host.threads()
+        .startDedicated(
+            "change a disk",
+            () -> {
+              try {
+                try {
+                  apply(request, held);
+                } finally {
+                  busy.set(false);
+                }
+                done.complete(true);
+              } catch (PosixException | RuntimeException | Error e) {
+                done.completeExceptionally(e);
+              }
+            });
+    Waits.join(host.clock(), done, deadline.left());
+  }
+
+  private void apply(ChangeDisk request, Holdings held) throws PosixException {
     String verb = request.getAction() == ChangeDisk.Action.ADD ? "add" : "drain";
     String failed =
         "cannot %s disk %s of %s: ".formatted(verb, request.getDisk(), request.getNode());
     try {
       switch (request.getAction()) {
-        case ADD -> add(DiskSetting.of(request.getDisk()), request.getForce(), deadline);
+        case ADD -> add(DiskSetting.of(request.getDisk()), request.getForce());
         case DRAIN -> drain(request.getDisk(), request.getForce(), held);
         default -> throw new PosixException(Errno.EPROTO, "this release has no such action");
       }
@@ -71,12 +92,10 @@ public final class DiskCommands {
       throw new PosixException(e.errno(), failed + e.getMessage());
     } catch (IOException | IllegalArgumentException e) {
       throw new PosixException(Errno.EINVAL, failed + Failures.describe(e));
-    } finally {
-      busy.set(false);
     }
   }
 
-  private void add(DiskSetting given, boolean replaces, Deadline deadline) throws IOException {
+  private void add(DiskSetting given, boolean replaces) throws IOException {
     DiskSetting setting =
         given.path().equals(DiskSetting.DATA) ? given.at(registry.dataPath()) : given;
     String path = setting.path();
@@ -91,19 +110,7 @@ public final class DiskCommands {
       return;
     }
     requireRoomFor(setting);
-    CompletableFuture<Boolean> added = new CompletableFuture<>();
-    host.threads()
-        .startDedicated(
-            "add " + path,
-            () -> {
-              try {
-                admit(setting, replaces);
-                added.complete(true);
-              } catch (IOException | RuntimeException | Error e) {
-                added.completeExceptionally(e);
-              }
-            });
-    Waits.join(host.clock(), added, deadline.left());
+    admit(setting, replaces);
   }
 
   private void requireRoomFor(DiskSetting setting) throws PosixException {

@@ -248,8 +248,11 @@ public final class NodeDisks {
           registry.put(record.toBuilder().setFailure(status.getDetail()).build());
         }
         case DRAINED -> {
-          log.info("disk {} is drained", record.getPath());
-          registry.put(record.toBuilder().setDrained(true).build());
+          if (record
+              .getDraining()) { // Otherwise it was just canceled, and a search finds the disk.
+            log.info("disk {} is drained", record.getPath());
+            registry.put(record.toBuilder().setDrained(true).build());
+          }
         }
         case MISSING -> report(record.getPath(), new Problem(State.MISSING, status.getDetail()));
         default -> {

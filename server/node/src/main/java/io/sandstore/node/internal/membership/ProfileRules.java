@@ -151,6 +151,7 @@ public record ProfileRules(Profile running, List<NodeStatus> nodes) {
   private void requireSpace(List<NodeStatus> all) throws PosixException {
     Map<String, List<NodeStatus>> byDisk = new TreeMap<>();
     for (NodeStatus node : all) {
+      requireSpaceForMetadata(node);
       String disk = node.getDiskId().isEmpty() ? node.getName() : node.getDiskId();
       byDisk.computeIfAbsent(disk, _ -> new ArrayList<>()).add(node);
     }
@@ -170,6 +171,22 @@ public record ProfileRules(Profile running, List<NodeStatus> nodes) {
                     available >> 20,
                     Math.ceilDiv(needed, 1 << 20)));
       }
+    }
+  }
+
+  /** With several disks, the node's figures do not show the space in its data directory. */
+  private void requireSpaceForMetadata(NodeStatus node) throws PosixException {
+    long needed = node.getConversion().getStateBytes() + COMPACTION_BYTES;
+    if (node.getDisksCount() > 1
+        && !hasMetadataOnDisk(running)
+        && node.getDisks(0).getAvailableBytes() < needed) {
+      throw new PosixException(
+          Errno.ENOSPC,
+          "cannot change the profile: the data directory of %s has %d MiB available and needs %d; enlarge it"
+              .formatted(
+                  node.getName(),
+                  node.getDisks(0).getAvailableBytes() >> 20,
+                  Math.ceilDiv(needed, 1 << 20)));
     }
   }
 
