@@ -82,6 +82,12 @@ groups:
         annotations:
           summary: "{{ $labels.node }} was unresponsive and is marked out."
           action: "Its blocks are being replicated elsewhere. Start it, or use sandstore node replace or sandstore node remove."
+      - alert: SandstoreDiskFailed
+        expr: sandstore:health_condition{code="disk_failed"}
+        for: 1m
+        annotations:
+          summary: "A disk of {{ $labels.node }} has failed, is missing or does not respond."
+          action: "sandstore disk ls; mount, replace or drain the disk."
       - alert: SandstoreNotReady
         expr: sandstore:health_condition{code="node_not_ready"}
         for: 2m

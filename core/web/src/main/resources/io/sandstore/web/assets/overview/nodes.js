@@ -1,9 +1,9 @@
 import { bytes, count, duration } from "../lib/format.js";
-import { div, h3 } from "../lib/tags.js";
+import { div, h3, p } from "../lib/tags.js";
 import { badge, facts, meter } from "../lib/widgets.js";
 import { highest, liveNodes, primaryOf } from "./feed.js";
 
-/** @import { ClusterNode, LiveNode, Status } from "./types.js" */
+/** @import { ClusterNode, Disk, LiveNode, Status } from "./types.js" */
 
 /** @param {Status} status */
 export function nodeCards(status) {
@@ -43,6 +43,26 @@ function liveCard(node, lag) {
       disk: `${bytes(node.disk_free_bytes)} free of ${bytes(node.disk_total_bytes)}`,
     }),
     meter(1 - node.disk_free_bytes / node.disk_total_bytes),
+    node.disks.length > 1 && node.disks.map(diskRow),
+  );
+}
+
+/** @param {Disk} disk */
+function diskRow(disk) {
+  const onlyLog = disk.id === "data" && disk.state === "drained";
+  const isLost = ["missing", "failed", "refused"].includes(disk.state);
+  const state = disk.stalled ? "unresponsive" : onlyLog ? "log only" : disk.state;
+  const isMeasured = disk.total_bytes > 0;
+  return div(
+    { class: "disk" },
+    p(disk.path, " ", badge(state, isLost || disk.stalled ? "warning" : "plain")),
+    facts({
+      class: disk.class,
+      space: isMeasured ? `${bytes(disk.free_bytes)} free of ${bytes(disk.total_bytes)}` : "",
+      blocks: isMeasured ? count(disk.blocks) : "",
+      note: disk.detail,
+    }),
+    isMeasured && meter(1 - disk.free_bytes / disk.total_bytes),
   );
 }
 

@@ -51,6 +51,7 @@ export interface LiveNode extends KnownNode {
   bytes_to_move: number;
   disk_free_bytes: number;
   disk_total_bytes: number;
+  disks: Disk[];
   fill: number;
   uptime_ms: number;
   operations_per_second: number;
@@ -60,6 +61,18 @@ export interface LiveNode extends KnownNode {
   network_received_bytes: number;
   doors: { kind: string; name: string; clients: number }[];
   events: { time_ms: number; text: string }[];
+}
+
+export interface Disk {
+  id: string;
+  path: string;
+  class: string;
+  state: string;
+  detail: string;
+  stalled: boolean;
+  total_bytes: number;
+  free_bytes: number;
+  blocks: number;
 }
 
 /** The load of the cluster at one moment. Traffic is in bytes per second. */
