@@ -44,6 +44,9 @@ enum Fault {
   CORRUPT_SNAPSHOT(true),
   CORRUPT_BLOCKS(true),
   WIPE(true),
+  DISK_UNMOUNTED(true),
+  DISK_DIES(true),
+  DISK_DRAIN(true),
   CLOCK_JUMP,
   RESIZE(true);
 
@@ -73,6 +76,7 @@ enum Fault {
   boolean waitsForAllCopies(Profile profile) {
     return switch (this) {
       case CORRUPT_LOG, CORRUPT_SNAPSHOT, CORRUPT_BLOCKS, WIPE, SILENT, RESIZE -> true;
+      case DISK_UNMOUNTED, DISK_DIES, DISK_DRAIN -> true;
       default -> !profile.survivesRestart();
     };
   }
@@ -254,6 +258,9 @@ enum Fault {
         other.wipe();
         return List.of(other);
       }
+      case DISK_UNMOUNTED, DISK_DIES, DISK_DRAIN -> {
+        return List.of(loseDisk(scene, lab.machines.getLast()));
+      }
       case CLOCK_JUMP -> {
         int hours = 1 + scene.random.nextInt(4);
         Files.writeString(
@@ -263,6 +270,29 @@ enum Fault {
       }
     }
     return List.of(any);
+  }
+
+  private Lab.LabNode loseDisk(Scene scene, Lab.LabNode machine)
+      throws IOException, InterruptedException {
+    SecondDisk disk = machine.second.orElseThrow();
+    scene.hold(1000, 3000); // A disk that was just replaced gets some blocks.
+    try (SandstoreClient admin = scene.lab.client(Duration.ofSeconds(30))) {
+      switch (this) {
+        case DISK_UNMOUNTED -> disk.vanish(admin, machine::runs);
+        case DISK_DIES -> {
+          machine.shutDown(disk.mount);
+          disk.replace(admin, machine::runs);
+        }
+        default -> {
+          admin.members().drainDisk(machine.name, disk.mount.toString(), false);
+          scene.hold(0, 2000);
+          machine.losePower();
+          machine.start();
+          disk.replaceWhenDrained(admin, machine::runs);
+        }
+      }
+    }
+    return machine;
   }
 
   /** Durably: a loss of power may be next, and would bring back what filled the disk. */

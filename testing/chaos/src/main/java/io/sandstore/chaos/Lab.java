@@ -34,7 +34,8 @@ import java.util.stream.Stream;
 
 /**
  * Three machines on one: each node is a process in a network namespace of its own, behind a bridge,
- * with an ext4 of its own on a loop device, and a wall clock that can be moved. Needs root.
+ * with an ext4 of its own on a loop device, and a wall clock that can be moved. The last one has a
+ * second disk if the profile uses disks. Needs root.
  */
 final class Lab implements AutoCloseable {
 
@@ -68,6 +69,7 @@ final class Lab implements AutoCloseable {
     final String address;
     final Path directory;
     final Path mount;
+    final Optional<SecondDisk> second;
     private final LoopDevice loop;
     private Optional<Process> process = Optional.empty();
     private String device = "";
@@ -79,6 +81,10 @@ final class Lab implements AutoCloseable {
       this.address = NET + (number + 1);
       this.directory = root.resolve(name);
       this.mount = directory.resolve("disk");
+      this.second =
+          number == NODES - 1 && usesDisks
+              ? Optional.of(new SecondDisk(name, directory))
+              : Optional.empty();
       this.loop =
           new LoopDevice(
               io.sandstore.bench.internal.load.Shell.HERE, directory.resolve("disk.img"));
@@ -125,6 +131,7 @@ final class Lab implements AutoCloseable {
       environment.put("SANDSTORE_NAME", name);
       environment.put("SANDSTORE_LISTEN", endpoint());
       environment.put("SANDSTORE_DATA_DIR", data().toString());
+      second.ifPresent(disk -> environment.put("SANDSTORE_DISKS", "data," + disk.mount));
       environment.put("SANDSTORE_MEMBERS", members());
       if (number >= NODES) {
         environment.put("SANDSTORE_ADDRESS", endpoint());
@@ -170,15 +177,24 @@ final class Lab implements AutoCloseable {
     /** Kills the process and takes the disk away without a flush: what was not forced is gone. */
     void losePower() throws IOException {
       kill();
+      shutDown(mount);
+      if (second.isPresent()) {
+        shutDown(second.get().mount);
+        second.get().remount();
+      }
+      Shell.run("umount " + mount);
+      mount();
+    }
+
+    /** Makes a file system drop what is not durable, and fail all further calls. */
+    void shutDown(Path fileSystem) throws IOException {
       // EXT4_IOC_SHUTDOWN, _IOR('X', 125, __u32), with EXT4_GOING_FLAGS_NOLOGFLUSH.
       Shell.run(
           List.of(
               "perl",
               "-e",
               "open(F, '<', $ARGV[0]) or die $!; my $f = pack('L', 2); ioctl(F, 0x8004587d, $f) or die $!",
-              mount.toString()));
-      Shell.run("umount " + mount);
-      mount();
+              fileSystem.toString()));
     }
 
     void wipe() throws IOException {
@@ -186,6 +202,9 @@ final class Lab implements AutoCloseable {
       Shell.run("umount " + mount);
       format();
       mount();
+      if (second.isPresent()) {
+        second.get().wipe();
+      }
     }
 
     /** A rule for what comes to or goes from the machine. */
@@ -223,6 +242,9 @@ final class Lab implements AutoCloseable {
       device = loop.attach(DISK_BYTES, LoopDevice.Mode.BUFFERED);
       format();
       mount();
+      if (second.isPresent()) {
+        second.get().create(DISK_BYTES);
+      }
     }
 
     private void inside(String command) throws IOException {
@@ -247,6 +269,9 @@ final class Lab implements AutoCloseable {
       Shell.attempt("umount -l " + mount);
       try {
         loop.detach();
+        if (second.isPresent()) {
+          second.get().remove();
+        }
       } catch (IOException e) {
         System.err.println("cannot detach " + loop.image() + ": " + e.getMessage());
       }
@@ -255,6 +280,7 @@ final class Lab implements AutoCloseable {
   }
 
   private final Path root;
+  private final boolean usesDisks;
   private final Path clockLibrary;
   private final Map<String, String> settings;
 
@@ -282,6 +308,7 @@ final class Lab implements AutoCloseable {
    */
   Lab(Path root, String profile, boolean insecure) throws IOException {
     this.root = root;
+    this.usesDisks = Profile.named(profile).survivesRestart();
     this.settings = new TreeMap<>(Profile.environment(profile, SMALL));
     this.etcd = new LocalEtcd(root.resolve("etcd"), NET + "254");
     this.machines = IntStream.range(0, NODES).mapToObj(LabNode::new).toList();
@@ -381,7 +408,14 @@ final class Lab implements AutoCloseable {
   /** The same, and until every block is where it should be. */
   LabNode awaitHealthy(SandstoreClient client, Duration limit)
       throws IOException, InterruptedException {
-    return await(client, limit, s -> s.getReady() && s.getUnderReplicatedBlocks() == 0);
+    return await(
+        client,
+        limit,
+        s ->
+            s.getReady()
+                && s.getUnderReplicatedBlocks() == 0
+                && named(s.getName()).second.map(disk -> disk.isInUse(client, s)).orElse(true)
+                && !s.getRestoring());
   }
 
   private LabNode await(SandstoreClient client, Duration limit, Predicate<NodeStatus> well)

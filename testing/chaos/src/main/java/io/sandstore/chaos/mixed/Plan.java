@@ -42,6 +42,7 @@ record Plan(long seed, String profile, List<Feature> features, boolean desk) {
         new TopFeature(),
         new CodecFeature(),
         new ScalingFeature(),
+        new DisksFeature(),
         new ProfileChangeFeature(),
         new FullDiskFeature(),
         new FullHeapFeature(),
