@@ -48,7 +48,7 @@ final class SmallBlockRouter implements DiskRoster.Listener {
     }
 
     long cost() {
-      return data.length + OVERHEAD_BYTES;
+      return (long) data.length + OVERHEAD_BYTES;
     }
   }
 

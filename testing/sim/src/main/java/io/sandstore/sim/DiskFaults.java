@@ -41,7 +41,7 @@ final class DiskFaults {
   /** Mounts a new machine's devices. Half of the nodes keep blocks in the data directory too. */
   static void equip(SimMounts mounts, Random random) {
     PATHS.forEach(mounts::plugIn);
-    mounts.setting = String.join(",", PATHS) + (random.nextBoolean() ? ",data" : "");
+    mounts.setting = "ssd=/a,hdd=/b,/c" + (random.nextBoolean() ? ",data" : "");
   }
 
   void begin() {

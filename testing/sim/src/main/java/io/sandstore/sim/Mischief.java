@@ -108,8 +108,11 @@ final class Mischief {
       case STOP -> stop(member);
       case CLOCK_JUMP -> jump(member);
       case BLOCK_DAMAGE -> {
+        List<SimDisk> devices = member.mounts.devices();
+        SimDisk disk =
+            devices.isEmpty() ? member.disk : devices.get(random.nextInt(devices.size()));
         String block =
-            member.disk.damage(
+            disk.damage(
                 path ->
                     path.startsWith("blocks/")
                         && simulation.invariants.mayDamage(member.name, path));

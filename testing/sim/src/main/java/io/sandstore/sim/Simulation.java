@@ -173,7 +173,12 @@ public final class Simulation {
    * @param checksComponents whether disk faults are frequent, and continue until a block is corrupt
    */
   Simulation(long seed, Profile profile, boolean resizes, boolean checksComponents) {
-    this(seed, profile, resizes, checksComponents, false);
+    this(seed, profile, resizes, checksComponents, checksComponents && ranksDisks(profile));
+  }
+
+  private static boolean ranksDisks(Profile profile) {
+    return profile.survivesRestart()
+        && profile.parts().stream().anyMatch(part -> part.key().equals("placement"));
   }
 
   private Simulation(
@@ -393,7 +398,7 @@ public final class Simulation {
     OpenLoop openLoop = openLoop();
     openLoop.begin();
     new Mischief(this, openLoop, client(operator, everywhere(), transferTimeout())).begin();
-    if (hasDisks) {
+    if (hasDisks && !checksComponents) {
       invariants.mayLoseDisks(DiskFaults.VICTIM);
       diskFaults = Optional.of(new DiskFaults(this, client(operator)));
       diskFaults.get().begin();
