@@ -86,7 +86,7 @@ groups:
         for: 1m
         annotations:
           summary: "A disk of {{ $labels.node }} has failed, is missing or does not respond."
-          action: "sandstore disk ls; mount, replace or drain the disk."
+          action: "sandstore disk list; mount, replace or drain the disk."
       - alert: SandstoreNotReady
         expr: sandstore:health_condition{code="node_not_ready"}
         for: 2m

@@ -118,21 +118,23 @@ public final class StatusJson {
     return fields;
   }
 
-  /** Returns the fields of a disk. */
+  /**
+   * Returns the fields of a disk. No name repeats one of its node, for scripts that match lines.
+   */
   public static Map<String, Object> disk(DiskStatus disk) {
     Map<String, Object> fields = new LinkedHashMap<>();
     fields.put("id", disk.getId());
-    fields.put("path", disk.getPath());
+    fields.put("directory", disk.getPath());
     fields.put("class", disk.getDiskClass());
-    fields.put("state", DiskChecks.label(disk.getState()));
+    fields.put("disk_state", DiskChecks.label(disk.getState()));
     fields.put("detail", disk.getDetail());
     fields.put("stalled", disk.getStalled());
     fields.put("total_bytes", disk.getTotalBytes());
     fields.put("free_bytes", disk.getFreeBytes());
-    fields.put("available_bytes", disk.getAvailableBytes());
-    fields.put("blocks", disk.getBlocks());
+    fields.put("usable_bytes", disk.getAvailableBytes());
+    fields.put("stored_blocks", disk.getBlocks());
     fields.put("load", disk.getLoad());
-    fields.put("scrub_age_ms", disk.getScrubAgeMs());
+    fields.put("scrubbed_within_ms", disk.getScrubAgeMs());
     return fields;
   }
 

@@ -113,7 +113,7 @@ final class Commands {
               new Entry(
                   "disk",
                   "List, add and drain the disks of nodes.",
-                  "sandstore disk ls",
+                  "sandstore disk list",
                   "sandstore disk add node1 hdd=/mnt/hdd2",
                   "sandstore disk drain node1 /mnt/hdd1"),
               new Entry(

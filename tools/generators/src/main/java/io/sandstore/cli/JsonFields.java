@@ -123,6 +123,7 @@ final class JsonFields {
     String certificates = cluster.certificates().toString();
     String scratch = cluster.file("").toString();
     add("status", cluster.run("status", "--json"));
+    add("disk list", cluster.run("disk", "list", "--json"));
     add("node settings", cluster.run("node", "settings", "--json"));
     cluster.runWithContexts("context", "add", "lab", "--target", "127.0.0.1");
     add("context list", cluster.runWithContexts("context", "list", "--json"));

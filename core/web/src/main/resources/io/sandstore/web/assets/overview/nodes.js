@@ -49,17 +49,17 @@ function liveCard(node, lag) {
 
 /** @param {Disk} disk */
 function diskRow(disk) {
-  const onlyLog = disk.id === "data" && disk.state === "drained";
-  const isLost = ["missing", "failed", "refused"].includes(disk.state);
-  const state = disk.stalled ? "unresponsive" : onlyLog ? "log only" : disk.state;
+  const onlyLog = disk.id === "data" && disk.disk_state === "drained";
+  const isLost = ["missing", "failed", "refused"].includes(disk.disk_state);
+  const state = disk.stalled ? "unresponsive" : onlyLog ? "log only" : disk.disk_state;
   const isMeasured = disk.total_bytes > 0;
   return div(
     { class: "disk" },
-    p(disk.path, " ", badge(state, isLost || disk.stalled ? "warning" : "plain")),
+    p(disk.directory, " ", badge(state, isLost || disk.stalled ? "warning" : "plain")),
     facts({
       class: disk.class,
       space: isMeasured ? `${bytes(disk.free_bytes)} free of ${bytes(disk.total_bytes)}` : "",
-      blocks: isMeasured ? count(disk.blocks) : "",
+      blocks: isMeasured ? count(disk.stored_blocks) : "",
       note: disk.detail,
     }),
     isMeasured && meter(1 - disk.free_bytes / disk.total_bytes),

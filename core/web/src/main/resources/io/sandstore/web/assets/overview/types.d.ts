@@ -65,14 +65,14 @@ export interface LiveNode extends KnownNode {
 
 export interface Disk {
   id: string;
-  path: string;
+  directory: string;
   class: string;
-  state: string;
+  disk_state: string;
   detail: string;
   stalled: boolean;
   total_bytes: number;
   free_bytes: number;
-  blocks: number;
+  stored_blocks: number;
 }
 
 /** The load of the cluster at one moment. Traffic is in bytes per second. */

@@ -201,7 +201,7 @@ public final class DiskCommands {
             .orElseThrow(
                 () ->
                     new PosixException(
-                        Errno.ENOENT, "there is no such disk: see 'sandstore disk ls'"));
+                        Errno.ENOENT, "there is no such disk: see 'sandstore disk list'"));
     switch (disk.getState()) {
       case ACTIVE -> {
         requireSpaceWithout(disk, all, held.bytes());

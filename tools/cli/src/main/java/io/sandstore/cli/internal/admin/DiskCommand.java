@@ -35,7 +35,7 @@ public final class DiskCommand {
         .findFirst();
   }
 
-  @Command(name = "ls", description = "Show the class, state and space of each node's disks.")
+  @Command(name = "list", description = "Show the class, state and space of each node's disks.")
   static final class Ls extends FileCommand {
 
     @Option(names = "--json", description = "print JSON")
