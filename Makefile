@@ -36,9 +36,12 @@ override ALLOW_LOCAL_CLUSTER := $(call boolean,ALLOW_LOCAL_CLUSTER,%)
 override ALLOW_DOWNTIME := $(call boolean,ALLOW_DOWNTIME,%)
 override FOLLOW := $(if $(and $(strip $(FOLLOW)),$(filter k8s-logs,$(MAKECMDGOALS))),$(or $(call parse_boolean,FOLLOW),0),1)
 
-# Job schedulers export NODES, so only the command line counts.
+# Other tools export NODES and DISKS, so only the command line counts.
 ifeq ($(origin NODES),environment)
 NODES :=
+endif
+ifeq ($(origin DISKS),environment)
+DISKS :=
 endif
 
 # Many shells have a NAMESPACE for other tools. Taken or ignored, it could wipe a store that was not meant.
@@ -57,9 +60,9 @@ help: ## list the targets
 demo: build ## start three nodes, copy files in and out, kill the primary, then clean up: PROFILE=raft
 	@bin/sandstore demo --profile '$(PROFILE)'
 
-up: build ## start a local cluster: NODES=5 grows or shrinks it; VOTERS=3 or 5; PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB; for the gateway: ATTACH=NAME=s3://BUCKET, ATTACH_TTL=3600, ATTACH_IMMUTABLE=1, NO_SIGN_REQUEST=1, BUCKET_MODE=700
+up: build ## start a local cluster: NODES=5 grows or shrinks it; VOTERS=3 or 5; PROFILE=raft or a .conf file; S3=1 adds a gateway; HTTPS=1 encrypts it and the dashboards; INSECURE=1 disables TLS; HEAP=2GiB; DISKS=4 or ssd=data,hdd; for the gateway: ATTACH=NAME=s3://BUCKET, ATTACH_TTL=3600, ATTACH_IMMUTABLE=1, NO_SIGN_REQUEST=1, BUCKET_MODE=700
 	@bin/sandstore cluster up --profile '$(PROFILE)' $(if $(S3),--s3) $(if $(HTTPS),--https) $(if $(INSECURE),--insecure) $(if $(HEAP),--heap '$(HEAP)') \
-	  $(if $(NODES),--nodes '$(NODES)') $(if $(VOTERS),--voters '$(VOTERS)') \
+	  $(if $(DISKS),--disks '$(DISKS)') $(if $(NODES),--nodes '$(NODES)') $(if $(VOTERS),--voters '$(VOTERS)') \
 	  $(foreach bucket,$(ATTACH),--attach '$(bucket)') $(if $(ATTACH_TTL),--attach-ttl '$(ATTACH_TTL)') $(if $(BUCKET_MODE),--bucket-mode '$(BUCKET_MODE)') \
 	  $(if $(ATTACH_IMMUTABLE),--attach-immutable) $(if $(NO_SIGN_REQUEST),--no-sign-request)
 
@@ -173,7 +176,7 @@ sim: build ## run deterministic simulations: SEED=42 (first seed), SEEDS=50 (cou
 	@$(SIMULATE) io.sandstore.sim.Replay $(or $(SEED),1) $(or $(STEPS),2000) $(or $(SEEDS),1) '$(PROFILE)'
 
 .PHONY: check-component
-check-component: build ## check the medium, codec and eviction policy that a profile file names: PROFILE=mine.conf, SEED=1 (first seed), SEEDS=4 (count)
+check-component: build ## check the medium, codec and policies that a profile file names: PROFILE=mine.conf, SEED=1 (first seed), SEEDS=4 (count)
 	@$(SIMULATE) -XX:TieredStopAtLevel=1 -Dsandstore.log=OFF io.sandstore.sim.ComponentCheck '$(PROFILE)' '$(or $(SEED),1)' '$(or $(SEEDS),4)'
 
 .PHONY: fuzz
@@ -255,10 +258,10 @@ k8s-generate: build ## regenerate the manifests in deploy/ from the Helm chart; 
 k8s-destroy: ## remove Sand Store from the cluster of KUBE_CONTEXT, including its data and any experiment substrate
 	@deploy/flows/destroy.sh
 
-k8s-deploy: build ## destroy any existing deployment and its data, deploy the pushed image and verify it: ENVIRONMENT=laptop|edge|cloud, NAMESPACE=default; S3=1 adds gateways
+k8s-deploy: build ## destroy any existing deployment and its data, deploy the pushed image and verify it: ENVIRONMENT=laptop|edge|cloud, NAMESPACE=default; S3=1 adds gateways; DISKS=ssd=data,hdd=STORAGE_CLASS:500 adds claims
 	@deploy/flows/deploy.sh
 
-k8s-update: jars ## build, push and roll out code and configuration under load, one pod at a time
+k8s-update: jars ## build, push and roll out code and configuration under load, one pod at a time; DISKS=... adds disks and keeps the data
 	@JARS=prebuilt deploy/flows/update.sh
 
 k8s-rollback: ## roll back to the image and configuration from before the last update

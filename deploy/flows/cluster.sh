@@ -268,5 +268,5 @@ find_foreign() {
     -l "!$MARK" -o 'jsonpath={range .items[*]}{.metadata.name}|{.metadata.labels.app}|{.kind}{"\n"}{end}'
   foreign=$(printf '%s\n' "$names" | awk -F'|' -v label="${1:-no}" '
     { kind = tolower($3); $1 = (kind == "persistentvolumeclaim" ? "pvc" : kind) "/" $1 }
-    $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-certificates|sandstore-local-ssd|sandstore-pull|sandstore-sockets|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|data-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 }')
+    $2 == label || $1 ~ /\/(sandstore|sandstore-config|sandstore-headless|sandstore-client|sandstore-s3|sandstore-authorities|sandstore-certificates|sandstore-local-ssd|sandstore-pull|sandstore-sockets|sandstore-[0-9]+|etcd-cluster|etcd-cluster-[0-2]|(data|disk-[0-9]+)-sandstore-[0-9]+|data-etcd-cluster-[0-2])$/ { print $1 }')
 }

@@ -38,7 +38,8 @@ render_manifests() {
   edit_manifests "$1" render --image="$2" --etcd-image="${ETCD_IMAGE:-}" --pull-secret="$PULL_SECRET" \
     --checksum="$manifests_sum" --choices="$choices" --founders="$REPLICAS" --prepared="$prepared_nodes" \
     --memory-mb="$pod_mb" --java-options="$java_options" --cpus="$CPUS" --claim-gb="$CLAIM_GB" \
-    --storage-class="$STORAGE_CLASS" --clients="$CLIENTS" ${port:+"--node-port=$port"} ${S3:+"--s3-port=$S3_PORT"} \
+    --storage-class="$STORAGE_CLASS" --clients="$CLIENTS" ${DISKS:+"--disks=$disk_setting"} ${disk_claims:+"--disk-claims=${disk_claims// /,}"} \
+    ${port:+"--node-port=$port"} ${S3:+"--s3-port=$S3_PORT"} \
     ${S3:+"--https-hosts=$https_hosts"} ${copy:+"--overlay=$copy"} "${@:3}"
   [ -n "$copy" ] || return 0
   lay_over "$copy"

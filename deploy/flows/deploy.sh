@@ -26,7 +26,7 @@ apply_prerequisites() {
 # A flow in another namespace deletes the shared StorageClass if it finds no claim that uses it yet.
 restore_storage_class() {
   local class
-  [ "$STORAGE_CLASS" = "$OWN_CLASS" ] || [ -n "$shares_sockets" ] || return 0
+  [ "$STORAGE_CLASS" = "$OWN_CLASS" ] || [[ $disk_claims = *":$OWN_CLASS:"* ]] || [ -n "$shares_sockets" ] || return 0
   ask class get storageclass "$OWN_CLASS" --ignore-not-found -o name
   [ -n "$class" ] || apply_prerequisites
 }
@@ -123,7 +123,8 @@ image=$EXPERIMENT_IMAGE
 [ -n "$image" ] || find_pushed_image
 require_context
 require_architecture
-require_storage_class
+require_storage_class "$STORAGE_CLASS" STORAGE_CLASS
+require_storage_classes
 refuse_disk_pressure
 learn_thresholds
 provide_namespace
@@ -159,8 +160,9 @@ await_set sandstore "$REPLICAS" "$DEPLOY_TIMEOUT"
 # shellcheck disable=SC2046 # the names are words
 await_steady 60 $(all_pods) || die "the nodes were Ready, but now $missing" "see: make k8s-status"
 ask phases get pvc -l "$OURS,component=node" -o 'jsonpath={.items[*].status.phase}'
+claim_count=$((REPLICAS * (1 + $(wc -w <<<"$disk_claims"))))
 # shellcheck disable=SC2154 # ask has set it
-[[ "$phases " =~ ^(Bound.){$REPLICAS}$ ]] || die "not all claims are Bound: $phases" "see: $kube_words get pvc -l app=sandstore"
+[[ "$phases " =~ ^(Bound.){$claim_count}$ ]] || die "not all claims are Bound: $phases" "see: $kube_words get pvc -l app=sandstore"
 kube get pods,pvc -l "$OURS" -o wide || true # for people only
 doing="running the smoke test"
 find_endpoint "$DEPLOY_TIMEOUT"

@@ -3,6 +3,7 @@
 # shellcheck shell=bash
 # shellcheck source=/dev/null
 source "$flows/memory.env"
+source "$flows/disks.sh"
 CHOICES='ENVIRONMENT ARCH REPLICAS NODE_MB CACHE_MB CPUS CLAIM_GB STORAGE_CLASS NODE_PORT CLIENTS'
 
 # Gives each of CHOICES a value, or ends the flow. Sets overlay, the environment's folder, and choices, as
@@ -22,9 +23,10 @@ choose_environment() {
   [ "$NAMESPACE" = default ] || : "${NODE_PORT:=any}"
   : "${ARCH:=amd64}" "${REPLICAS:=3}" "${NODE_PORT:=30080}" "${CACHE_MB:=}" "${STORAGE_CLASS:=}" "${CLIENTS:=}" "${PULL_SECRET:=}"
   check_choices
+  choose_disks
   choices=''
   for name in $CHOICES; do choices="$choices${choices:+ }$name=${!name}"; done
-  choices=$choices${PULL_SECRET:+ PULL_SECRET=$PULL_SECRET}
+  choices=$choices${PULL_SECRET:+ PULL_SECRET=$PULL_SECRET}${DISKS:+ DISKS=$DISKS}
   override SANDSTORE_NODES "$REPLICAS"
   divide_memory
 }

@@ -65,12 +65,17 @@ find_failed_create() {
 trouble_line() { trouble=$trouble${trouble:+$'\n'}$1; }
 
 claim_trouble() { # POD
-  local claim phase uid words
-  ask claim get pvc "data-$1" --ignore-not-found -o 'jsonpath={.status.phase}|{.metadata.uid}'
+  local name=data-$1 claim phase uid words
+  if [ -n "${disk_claims:-}" ] && [[ $1 = sandstore-* ]]; then
+    ask claim get pvc -l "$OURS" -o 'jsonpath={range .items[?(@.status.phase=="Pending")]}{.metadata.name}{"\n"}{end}'
+    claim=$(sed -n "/-$1\$/{p;q;}" <<<"$claim")
+    name=${claim:-$name}
+  fi
+  ask claim get pvc "$name" --ignore-not-found -o 'jsonpath={.status.phase}|{.metadata.uid}'
   IFS='|' read -r phase uid <<<"$claim"
-  find_events "data-$1" "${uid:-none}"
+  find_events "$name" "${uid:-none}"
   words=$(printf '%s\n' "$events" | tail -1)
-  trouble_line "its claim data-$1 is ${phase:-missing}: ${words:-no event yet; is there a provisioner (rancher.io/local-path)?}"
+  trouble_line "its claim $name is ${phase:-missing}: ${words:-no event yet; is there a provisioner (rancher.io/local-path)?}"
 }
 
 # What the user's document wants said of pods that stay Pending.

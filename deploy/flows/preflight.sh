@@ -83,17 +83,6 @@ require_architecture() {
     "build and deploy with ARCH=${found%% *}"
 }
 
-require_storage_class() {
-  local policy names
-  [ "$STORAGE_CLASS" != "$OWN_CLASS" ] || return 0
-  ask policy get storageclass "$STORAGE_CLASS" --ignore-not-found -o 'jsonpath={.reclaimPolicy}'
-  [ "$policy" != Delete ] || return 0
-  ask names get storageclass -o 'jsonpath={.items[?(@.reclaimPolicy=="Delete")].metadata.name}'
-  names="STORAGE_CLASS can be: ${names:-none yet; create one with reclaimPolicy Delete}"
-  [ -n "$policy" ] || die "the cluster has no StorageClass '$STORAGE_CLASS'" "$names"
-  die "the StorageClass '$STORAGE_CLASS' retains volumes ($policy), so k8s-destroy could not delete the data" "$names"
-}
-
 refuse_foreign() {
   find_foreign
   [ -z "$foreign" ] || die "objects with Sand Store's names exist, but no deploy created them (no label $MARK)" \
@@ -128,18 +117,23 @@ excused() {
 # dry_run_pods NAME: a StatefulSet is taken whatever becomes of its pods and claims. Limit ranges, quotas and pod
 # security speak of these.
 dry_run_pods() {
-  local spec labels claim volume='{"name":"data","emptyDir":{}}'
+  local spec labels claims claim name volume=''
   read_template "$1" .spec.template.spec && spec=$answer
   read_template "$1" .spec.template.metadata.labels && labels=$answer
-  read_template "$1" '.spec.volumeClaimTemplates[*].spec' && claim=$answer
-  # The claim's volume comes with the StatefulSet, and the account with the deploy.
+  read_template "$1" '.spec.volumeClaimTemplates[*].spec' && claims=$answer
+  read_template "$1" '.spec.volumeClaimTemplates[*].metadata.name'
+  for name in $answer; do volume=$volume${volume:+,}'{"name":"'$name'","emptyDir":{}}'; done
+  # The claims' volumes come with the StatefulSet, and the account with the deploy.
   spec=$(printf '%s' "$spec" | sed 's/"serviceAccountName":"[^"]*",*//')
   case $spec in
   *'"volumes":['*) spec=${spec/'"volumes":['/'"volumes":['"$volume",} ;;
   *) spec="{\"volumes\":[$volume],${spec#\{}" ;;
   esac
   try_taken "a pod of $1" '{"apiVersion":"v1","kind":"Pod","metadata":{"name":"sandstore-dry-run","labels":'"$labels"'},"spec":'"$spec"'}'
-  try_taken "a claim of $1" '{"apiVersion":"v1","kind":"PersistentVolumeClaim","metadata":{"name":"sandstore-dry-run","labels":'"$labels"'},"spec":'"$claim"'}'
+  read -ra claims <<<"$claims" # JSON without spaces
+  for claim in "${claims[@]}"; do
+    try_taken "a claim of $1" '{"apiVersion":"v1","kind":"PersistentVolumeClaim","metadata":{"name":"sandstore-dry-run","labels":'"$labels"'},"spec":'"$claim"'}'
+  done
 }
 
 read_template() {
@@ -198,7 +192,7 @@ require_quota() {
       if (p[8] != "") claim(comes, p[8])
       for (i = 0; i < p[2] + 0; i++) {
         add(comes, p[3], p[4], p[5], p[6])
-        if (p[7] != "") claim(comes, p[7])
+        for (n = split(p[7], sizes, " "); n > 0; n--) claim(comes, sizes[n])
       }
     }
     /^quota\|/ {

@@ -48,6 +48,19 @@ require_level_unchanged() {
   done
 }
 
+# A node that has used a new disk would be without the blocks on it.
+require_disks_unused() {
+  local pod
+  [ -n "$set_new_disks" ] || return 0
+  see_pods
+  for pod in $(all_pods); do
+    look "$pod"
+    if [ "$pod_revision" = "$set_update" ] && pod_is_ready; then
+      die "$pod uses the disks $set_new_disks, which cannot be undone" "finish the update: make k8s-update"
+    fi
+  done
+}
+
 require_context
 lock k8s-rollback
 require_running
@@ -55,6 +68,7 @@ require_spare_node
 see_settled_set
 require_nothing_converted
 require_level_unchanged
+require_disks_unused
 if [ "$set_current" != "$set_update" ]; then
   # Half-way: all of the template that most pods have, not only its image.
   ask number get controllerrevision "$set_current" -o 'jsonpath={.revision}'
@@ -78,5 +92,6 @@ update_gateway "$set_image"
 update_renewal "$set_image"
 change annotate statefulset sandstore sandstore.io/previous-image- sandstore.io/previous-config- >"$scratch/annotated"
 [ -z "$set_converts" ] || change annotate statefulset sandstore sandstore.io/converts-to- >"$scratch/annotated"
+[ -z "$set_new_disks" ] || change annotate statefulset sandstore sandstore.io/new-disks- >"$scratch/annotated"
 say "all pods run $set_image"
 state='rolled-back'

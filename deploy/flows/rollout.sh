@@ -6,10 +6,10 @@ rolled=   # the pods that this flow has replaced
 # Sets set_... to what the StatefulSet says. set_name is empty where there is none.
 see_set() {
   local seen
-  ask seen get statefulset sandstore --ignore-not-found -o 'jsonpath={.metadata.name}|{.metadata.labels.sandstore\.io/instance}|{.spec.replicas}|{.spec.updateStrategy.rollingUpdate.partition}|{.spec.template.spec.containers[*].image}|{.status.currentRevision}|{.status.updateRevision}|{.metadata.generation}|{.status.observedGeneration}|{.metadata.annotations.sandstore\.io/previous-image}|{.metadata.annotations.sandstore\.io/manifests}|{.metadata.annotations.sandstore\.io/choices}|{.spec.template.spec.containers[*].envFrom[0].configMapRef.name}|{.metadata.annotations.sandstore\.io/previous-config}|{.metadata.annotations.sandstore\.io/nodes}|{.metadata.annotations.sandstore\.io/stopped-gateways}'
+  ask seen get statefulset sandstore --ignore-not-found -o 'jsonpath={.metadata.name}|{.metadata.labels.sandstore\.io/instance}|{.spec.replicas}|{.spec.updateStrategy.rollingUpdate.partition}|{.spec.template.spec.containers[*].image}|{.status.currentRevision}|{.status.updateRevision}|{.metadata.generation}|{.status.observedGeneration}|{.metadata.annotations.sandstore\.io/previous-image}|{.metadata.annotations.sandstore\.io/manifests}|{.metadata.annotations.sandstore\.io/choices}|{.spec.template.spec.containers[*].envFrom[0].configMapRef.name}|{.metadata.annotations.sandstore\.io/previous-config}|{.metadata.annotations.sandstore\.io/nodes}|{.metadata.annotations.sandstore\.io/stopped-gateways}|{.metadata.annotations.sandstore\.io/new-disks}'
   # Which of these a flow reads is its own affair.
   # shellcheck disable=SC2034
-  IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests set_choices set_config set_previous_config set_nodes set_stopped_gateways <<<"$seen"
+  IFS='|' read -r set_name set_instance set_replicas set_partition set_image set_current set_update set_generation set_observed set_previous set_manifests set_choices set_config set_previous_config set_nodes set_stopped_gateways set_new_disks <<<"$seen"
   : "${set_previous_config:=$set_config}"
   # Applied by hand, or before there was a choice.
   : "${set_choices:=ENVIRONMENT=laptop ARCH=amd64 REPLICAS=3 NODE_MB=640 CPUS=2 CLAIM_GB=20 STORAGE_CLASS=$OWN_CLASS NODE_PORT=30080}"

@@ -97,7 +97,7 @@ mount_node_secrets() {
 
 # scale_to NODES: needs see_set, find_endpoint and fetch_client.
 scale_to() {
-  local i claims=''
+  local i name names claims=''
   if [ "$set_replicas" -lt "$node_count" ]; then
     step "starting the nodes that were stopped without draining"
     set_size "$node_count"
@@ -116,6 +116,9 @@ scale_to() {
   step "scaling to $1 nodes"
   membership "$1" || die "scaling is incomplete; no pod was stopped" "see: make k8s-status; then run the same command again"
   [ "$1" -gt "$node_count" ] || set_size "$1"
-  for ((i = $1; i < node_count; i++)); do claims="$claims data-sandstore-$i"; done
+  ask names get statefulset sandstore -o 'jsonpath={.spec.volumeClaimTemplates[*].metadata.name}'
+  for ((i = $1; i < node_count; i++)); do
+    for name in $names; do claims="$claims $name-sandstore-$i"; done
+  done
   [ -z "$claims" ] || say "unless 'make k8s-status' reports data_lost, the removed nodes' volumes are no longer needed: $kube_words delete pvc$claims"
 }

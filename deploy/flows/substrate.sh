@@ -30,23 +30,25 @@ drop_unknown_variables() {
 
 # offer_volumes INSTANCE: a claim takes a volume that is reserved for it, and the provisioner is not asked.
 offer_volumes() {
-  local node hostname pod
+  local node hostname pod claim volume path
   ask node get pod $SUBSTRATE_POD -o 'jsonpath={.spec.nodeName}'
   ask hostname get node "$node" -o 'jsonpath={.metadata.labels.kubernetes\.io/hostname}'
-  for pod in $(all_pods); do
+  for claim in $(for pod in $(all_pods); do claims_of "$pod"; done); do
+    volume=${claim#data-}
+    path=${volume/-sandstore-//sandstore-} # disk-0/sandstore-0
     cat <<YAML
 ---
 apiVersion: v1
 kind: PersistentVolume
 metadata:
-  name: substrate-$NAMESPACE-$pod
+  name: substrate-$NAMESPACE-$volume
   labels: {app: sandstore, $MARK: "$1", $VOLUME_FOR: "$NAMESPACE"}
 spec:
   storageClassName: $OWN_CLASS
   accessModes: [ReadWriteOnce]
   capacity: {storage: ${CLAIM_GB}Gi}
-  claimRef: {namespace: "$NAMESPACE", name: data-$pod}
-  hostPath: {path: "$SUBSTRATE_MOUNT/$pod", type: Directory}
+  claimRef: {namespace: "$NAMESPACE", name: $claim}
+  hostPath: {path: "$SUBSTRATE_MOUNT/$path", type: Directory}
   nodeAffinity:
     required:
       nodeSelectorTerms:

@@ -20,8 +20,8 @@ find_volumes() {
     $1 == "claim" { alive[$2] = 1; if ($3 == "sandstore" && $4 != "" && $5 != "backup") ours[$2] = 1; next }
     $3 != ns { next }
     $2 ~ / Retain$/ && $2 != class " Retain" { next } # the deploy takes no such class: somebody else keeps it
-    ($5 in ours) || (!($5 in alive) && $4 ~ /^(data-sandstore-[0-9]+|data-etcd-cluster-[0-2]|sandstore-sockets)$/) { print "persistentvolume/" $1 }')
-  retained=$(awk -F'|' -v ns="$NAMESPACE" '$3 == ns && $2 ~ / Retain$/ && $4 ~ /^data-sandstore-[0-9]+$/ { printf " %s", $1 }' <<<"$all")
+    ($5 in ours) || (!($5 in alive) && $4 ~ /^((data|disk-[0-9]+)-sandstore-[0-9]+|data-etcd-cluster-[0-2]|sandstore-sockets)$/) { print "persistentvolume/" $1 }')
+  retained=$(awk -F'|' -v ns="$NAMESPACE" '$3 == ns && $2 ~ / Retain$/ && $4 ~ /^(data|disk-[0-9]+)-sandstore-[0-9]+$/ { printf " %s", $1 }' <<<"$all")
 }
 
 find_left() { # WHAT: sets left

@@ -172,10 +172,12 @@ require_docker
 read_profile
 require_context
 lock k8s-update
+revert_unfinished_claims
 require_running
 find_profile_change
 require_certificates
 recall_environment
+recall_disks
 refuse_disk_pressure
 recall_limits
 require_spare_node
@@ -212,7 +214,7 @@ fi
 # After a rollback that was interrupted the StatefulSet is right, and pods are not.
 see_pods
 choose_next
-if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set_update" ] && [ -z "$next" ]; then
+if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set_update" ] && [ -z "$next$changes_disks" ]; then
   partition 0
   [ -z "$converts" ] || end_conversion
   [ -z "$set_stopped_gateways" ] || end_restart "$new"
@@ -224,6 +226,7 @@ if [ "$new $new_config" = "$set_image $set_config" ] && [ "$set_current" = "$set
   exit 0
 fi
 
+[ -z "$changes_disks" ] || provide_claims
 [ -z "$changes_profile" ] || allow_conversion
 step "rolling out $new"
 if [ -n "$differs" ]; then
@@ -241,6 +244,7 @@ elif [ "$set_current" = "$set_update" ] && [ "$new $new_config" != "$set_image $
 fi
 [ -z "$changes_profile" ] || begin_conversion
 add_startup_probe
+[ -z "$changes_disks" ] || mount_disks
 set_template "$new" "$new_config"
 [ -z "$restarts" ] || POD_TIMEOUT=${pod_timeout_given:-600} replace_all "with a fix: make k8s-update" "roll back, if no new pod has been Ready: make k8s-rollback"
 roll_out prove_new_pods
@@ -248,6 +252,7 @@ see_set
 [ "$set_image" = "$new" ] || die "the image was changed to $set_image during the update"
 [ -z "$converts" ] || end_conversion
 [ -z "$restarts" ] || end_restart "$new"
+[ -z "$changes_disks" ] || record_disks
 remove_old_configuration
 update_gateway "$new"
 update_renewal "$new"

@@ -37,6 +37,10 @@ capacityGb: null
 eviction: null
 # Default: the chart's own class, sandstore-local-ssd, which needs the local-path provisioner. Required for cloud.
 storageClass: null
+# The disks that take each node's blocks, such as [{class: ssd, data: true}, {class: hdd, storageClass: slow, claimGb: 500}].
+# Each is a claim, by default with the storageClass and claimGb above. "data: true" is the claim that has the log; if it
+# is not listed, it keeps no blocks. An upgrade can add disks at the end. Default: only that claim.
+disks: []
 # Restricts the nodes to machines with these labels, such as sandstore.io/storage: ssd.
 nodeSelector: {}
 # A volume for the nodes' Unix sockets, which replace TLS between pods on one machine: {hostPath: {path: DIR}} or

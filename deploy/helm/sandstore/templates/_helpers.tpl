@@ -49,6 +49,32 @@ storageClass: {{ .Values.storageClass | default "sandstore-local-ssd" | quote }}
 nodePort: {{ .Values.nodePort | default (ternary "30080" "any" (and (eq .Release.Namespace "default") (ne .Values.environment "cloud"))) | quote }}
 {{- end }}
 
+{{/* The value "disks" as YAML: the claims that it adds, and the entries of the nodes' SANDSTORE_DISKS. */}}
+{{- define "sandstore.disks" -}}
+{{- $sizes := include "sandstore.sizes" . | fromYaml }}
+{{- $claims := list }}
+{{- $entries := list }}
+{{- range .Values.disks }}
+{{- $class := ternary (print .class "=") "" (not (empty .class)) }}
+{{- if .data }}
+{{- $entries = append $entries (print $class "data") }}
+{{- else }}
+{{- $claim := dict "name" (printf "disk-%d" (len $claims)) "storageClass" (.storageClass | default $sizes.storageClass) "claimGb" (.claimGb | default $sizes.claimGb | int) }}
+{{- $claims = append $claims $claim }}
+{{- $entries = append $entries (printf "%s/disks/%s:%dGiB" $class $claim.name $claim.claimGb) }}
+{{- end }}
+{{- end }}
+claims: {{ toJson $claims }}
+entries: {{ toJson $entries }}
+{{- end }}
+
+{{/* The storage classes of all claims, as a YAML list. */}}
+{{- define "sandstore.storageClasses" -}}
+{{- $classes := list (include "sandstore.sizes" . | fromYaml).storageClass }}
+{{- range (include "sandstore.disks" . | fromYaml).claims }}{{ $classes = append $classes .storageClass }}{{ end }}
+{{- uniq $classes | toJson }}
+{{- end }}
+
 {{/* The JVM options for sizes that the image's own do not fit; otherwise empty. Takes the sizes. */}}
 {{- define "sandstore.javaOptions" -}}
 {{- $node := int .nodeMb }}

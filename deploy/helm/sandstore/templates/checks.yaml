@@ -25,6 +25,19 @@
     {{- fail (printf "settings.%s and %s cannot both be set" $setting $value) }}
   {{- end }}
 {{- end }}
+{{- if hasKey (default dict .Values.settings) "SANDSTORE_DISKS" }}
+  {{- fail "settings.SANDSTORE_DISKS cannot be set: use disks" }}
+{{- end }}
+{{- if and .Values.disks $sizes.cacheMb }}
+  {{- fail (printf "disks has no effect: profile %s keeps its blocks in memory" (include "sandstore.profile" .)) }}
+{{- end }}
+{{- $hasData := false }}
+{{- range .Values.disks }}
+  {{- if and .data (or $hasData .storageClass .claimGb) }}
+    {{- fail "disks can have one entry with data: true, and only its class: storageClass and claimGb at the top level describe that claim" }}
+  {{- end }}
+  {{- $hasData = or $hasData .data }}
+{{- end }}
 {{- if and $cloud (not (and .Values.storageClass .Values.clients)) }}
   {{- fail "environment cloud needs storageClass, and clients with the address ranges that may reach the load balancer" }}
 {{- end }}
@@ -140,8 +153,10 @@
       {{- fail (printf "the Secret %s does not exist in namespace %s" . $.Release.Namespace) }}
     {{- end }}
   {{- end }}
-  {{- if and (ne $sizes.storageClass "sandstore-local-ssd") (not (lookup "storage.k8s.io/v1" "StorageClass" "" $sizes.storageClass)) }}
-    {{- fail (printf "the cluster has no StorageClass %s: see 'kubectl get storageclass'" $sizes.storageClass) }}
+  {{- range include "sandstore.storageClasses" . | fromYamlArray }}
+    {{- if and (ne . "sandstore-local-ssd") (not (lookup "storage.k8s.io/v1" "StorageClass" "" .)) }}
+      {{- fail (printf "the cluster has no StorageClass %s: see 'kubectl get storageclass'" .) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 

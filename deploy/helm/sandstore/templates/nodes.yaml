@@ -40,11 +40,26 @@ spec:
         storageClassName: {{ quote $sizes.storageClass }}
         resources:
           requests: {storage: {{ int $sizes.claimGb }}Gi}
+    {{- range (include "sandstore.disks" . | fromYaml).claims }}
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      status: {phase: Pending}
+      metadata:
+        name: {{ .name }}
+        labels: { {{ include "sandstore.labels" $ }}, component: node}
+      spec:
+        accessModes: [ReadWriteOnce]
+        volumeMode: Filesystem
+        storageClassName: {{ quote .storageClass }}
+        resources:
+          requests: {storage: {{ int .claimGb }}Gi}
+    {{- end }}
 
 {{- define "sandstore.nodePod" -}}
 {{- $sizes := include "sandstore.sizes" . | fromYaml }}
 {{- $founders := include "sandstore.founders" . | int }}
 {{- $prepared := include "sandstore.prepared" . | int }}
+{{- $disks := include "sandstore.disks" . | fromYaml }}
 {{- $edge := eq .Values.environment "edge" }}
 {{- $https := include "sandstore.httpsSecret" (list . "nodes") }}
 {{- $scheme := ternary ", scheme: HTTPS" "" (ne $https "") -}}
@@ -126,6 +141,9 @@ spec:
         {{- with int $sizes.cacheMb }}
         - {name: SANDSTORE_MEMORY_MB, value: {{ quote . }}}
         {{- end }}
+        {{- with $disks.entries }}
+        - {name: SANDSTORE_DISKS, value: {{ join "," . | quote }}}
+        {{- end }}
         {{- with .Values.capacityGb }}
         - {name: SANDSTORE_CAPACITY_MB, value: {{ mul . 1024 | quote }}}
         {{- end }}
@@ -162,6 +180,9 @@ spec:
       securityContext: {{ include "sandstore.restricted" $ }}
       volumeMounts:
         - {name: data, mountPath: /data}
+        {{- range $disks.claims }}
+        - {name: {{ .name }}, mountPath: /disks/{{ .name }}}
+        {{- end }}
         - {name: tmp, mountPath: /tmp}
         - {name: certs, mountPath: /certs, readOnly: true}
         - {name: keys, mountPath: /key/key.pem, subPathExpr: "$(SANDSTORE_NAME)/key.pem", readOnly: true}

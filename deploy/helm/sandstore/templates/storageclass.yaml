@@ -1,6 +1,5 @@
-{{- $sizes := include "sandstore.sizes" . | fromYaml }}
 {{- /* Releases in all namespaces share the class: the first creates it, and none deletes it. */}}
-{{- if and (eq $sizes.storageClass "sandstore-local-ssd") (not (lookup "storage.k8s.io/v1" "StorageClass" "" "sandstore-local-ssd")) }}
+{{- if and (include "sandstore.storageClasses" . | fromYamlArray | has "sandstore-local-ssd") (not (lookup "storage.k8s.io/v1" "StorageClass" "" "sandstore-local-ssd")) }}
 # Directories on the machine's SSD. They are deleted with their claims, and a claim waits for its pod's machine.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass

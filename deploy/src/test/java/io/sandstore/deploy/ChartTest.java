@@ -73,6 +73,7 @@ class ChartTest {
         "PROFILE=large-r1 NODES=4 | profile=large-r1 replicas=4",
         "EVICTION=5% CAPACITY_GB=2000 | eviction=5% capacityGb=2000",
         "NODES=32 | replicas=32",
+        "STORAGE_CLASS=fast DISKS=hdd=slow:500,ssd=data,sandstore-local-ssd | storageClass=fast disks[0].class=hdd disks[0].storageClass=slow disks[0].claimGb=500 disks[1].class=ssd disks[1].data=true disks[2].storageClass=sandstore-local-ssd",
         "PROFILE=flash S3=1 S3_PORT=31000 PULL_SECRET=login | profile=flash s3.enabled=true s3.nodePort=31000 imagePullSecrets={login}",
         "PROFILE=read REPLICAS=1 NODE_MB=1024 NODE_PORT=any | profile=read replicas=1 nodeMb=1024 nodePort=any",
         "PROFILE=relay CACHE_MB=512 CPUS=3 CLAIM_GB=9 | profile=relay cacheMb=512 cpus=3 claimGb=9",
@@ -93,6 +94,9 @@ class ChartTest {
           .as("lacks the drain hook")
           .isEqualTo(values.matches("profile=(chain|relay).*"));
       chart.remove("ConfigMap/sandstore-size");
+      assertThat(chart.keySet().removeIf(name -> name.endsWith("/sandstore-claims")))
+          .as("has the hook for claims")
+          .isEqualTo(values.contains("disks"));
       assertThat(chart.keySet()).isEqualTo(manifests.keySet()).contains("Job/sandstore-setup");
       chart.forEach((name, object) -> assertThat(object).as(name).isEqualTo(manifests.get(name)));
     }
@@ -152,6 +156,11 @@ class ChartTest {
         "replicas=33 | replicas",
         "profile=chain replicas=8 | at most 7",
         "voters=4 | voters",
+        "disks[0].class=SSD | class",
+        "disks[0].data=true disks[0].claimGb=5 | only its class",
+        "disks[0].data=true disks[1].data=true | one entry with data",
+        "profile=chain disks[0].class=ssd | keeps its blocks in memory",
+        "settings.SANDSTORE_DISKS=/a | use disks",
         "voters=5 | at least as many replicas",
         "nodeMb=1Gi | nodeMb",
         "profile=large environment=edge | nodeMb must be at least 512",

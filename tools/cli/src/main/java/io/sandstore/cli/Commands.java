@@ -2,6 +2,7 @@ package io.sandstore.cli;
 
 import io.sandstore.cli.internal.admin.AccountCommands;
 import io.sandstore.cli.internal.admin.CertsCommand;
+import io.sandstore.cli.internal.admin.ClaimsCommand;
 import io.sandstore.cli.internal.admin.ContextCommands;
 import io.sandstore.cli.internal.admin.DiskCommand;
 import io.sandstore.cli.internal.admin.FinalizeUpgradeCommand;
@@ -476,7 +477,8 @@ final class Commands {
   static void addCalled(CommandLine root, String[] args) {
     String first = GlobalOptions.command(List.of(args));
     if (first.equals(ManifestsCommand.NAME)) { // In no list, so help and the reference omit it.
-      CommandLine hidden = new CommandLine(new ManifestsCommand());
+      CommandLine hidden =
+          new CommandLine(new ManifestsCommand()).addSubcommand(new ClaimsCommand());
       completeHelp(hidden);
       root.addSubcommand(first, hidden);
       return;

@@ -1,5 +1,6 @@
 package io.sandstore.manifests;
 
+import io.sandstore.config.DiskClaim;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,8 @@ public record Choices(
     int cpus,
     int claimGb,
     String storageClass,
+    String disks,
+    List<DiskClaim> diskClaims,
     @Nullable Integer nodePort,
     @Nullable Integer s3Port,
     String httpsHosts,

@@ -6,6 +6,7 @@ import static io.sandstore.manifests.Workloads.NODE;
 import static io.sandstore.manifests.Workloads.POD;
 import static io.sandstore.manifests.YamlFile.literal;
 
+import io.sandstore.config.DiskClaim;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -153,8 +154,31 @@ public final class DeploymentRenderer {
     for (YamlNode set : List.of(nodes, etcd())) {
       dataClaim(set).replaceDefault("spec.storageClassName", OWN_CLASS, choices.storageClass());
     }
-    if (!choices.storageClass().equals(OWN_CLASS) && !choices.sockets()) {
+    addDisks(nodes);
+    if (!choices.storageClass().equals(OWN_CLASS)
+        && !choices.sockets()
+        && choices.diskClaims().stream().noneMatch(disk -> disk.storageClass().equals(OWN_CLASS))) {
       files.remove("storageclass.yaml");
+    }
+  }
+
+  private void addDisks(YamlNode nodes) {
+    YamlNode mounts = nodes.at(NODE + ".volumeMounts");
+    String previous = "data";
+    for (DiskClaim disk : choices.diskClaims()) {
+      YamlNode claim = dataClaim(nodes).copy();
+      claim.at("metadata.name").set(disk.name());
+      claim.at("spec").put("storageClassName", disk.storageClass());
+      claim.at("spec.resources.requests.storage").set(disk.gibibytes() + "Gi");
+      nodes.at("spec.volumeClaimTemplates").add(claim);
+      YamlNode mount = YamlNode.mapping();
+      mount.put("name", disk.name());
+      mount.put("mountPath", "/disks/" + disk.name());
+      mounts.addAfter(mounts.at(previous), mount);
+      previous = disk.name();
+    }
+    if (!choices.disks().isEmpty()) {
+      addVariable(nodes, "SANDSTORE_DISKS", choices.disks());
     }
   }
 

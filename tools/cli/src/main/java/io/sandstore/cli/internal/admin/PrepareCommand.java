@@ -68,6 +68,15 @@ public final class PrepareCommand implements Callable<Integer> {
       description = "Java heap of each node, such as 2GiB (default: 364MiB)")
   String heap = "";
 
+  @Option(
+      names = "--disks",
+      split = ",",
+      paramLabel = "[CLASS=]DIR[:SIZE]",
+      description =
+          "each machine's directories for blocks, such as ssd=data,hdd=/mnt/hdd; 'data' is the data "
+              + "directory (default: only that)")
+  List<String> disks = new ArrayList<>();
+
   @Option(names = "--no-context", description = "do not create a context for the cluster")
   boolean noContext;
 
@@ -183,6 +192,9 @@ public final class PrepareCommand implements Callable<Integer> {
             .collect(Collectors.joining(",")));
     settings.put("SANDSTORE_DRAIN_MS", "4000");
     settings.putAll(NodeConfig.environment(chosen));
+    if (!disks.isEmpty()) {
+      settings.put("SANDSTORE_DISKS", String.join(",", disks));
+    }
     NodeConfig.of(settings);
     if (!heap.isEmpty()) {
       settings.put(NodeMemory.HEAP, NodeMemory.heapMebibytes("--heap", heap) + "MiB");

@@ -1,5 +1,6 @@
 package io.sandstore.cli.internal.manifest;
 
+import io.sandstore.config.DiskClaim;
 import io.sandstore.manifests.Choices;
 import java.nio.file.Path;
 import java.util.List;
@@ -48,6 +49,12 @@ final class ChoiceOptions {
   @Option(names = "--storage-class", required = true, description = "class of all volumes")
   String storageClass = "";
 
+  @Option(names = "--disks", description = "SANDSTORE_DISKS of a node; empty for none")
+  String disks = "";
+
+  @Option(names = "--disk-claims", split = ",", description = "NAME:STORAGE_CLASS:GIB of each disk")
+  List<String> diskClaims = List.of();
+
   @Option(names = "--node-port", description = "port for clients; by default any")
   @Nullable Integer nodePort;
 
@@ -87,6 +94,8 @@ final class ChoiceOptions {
         cpus,
         claimGb,
         storageClass,
+        disks,
+        diskClaims.stream().map(DiskClaim::parse).toList(),
         nodePort,
         s3Port,
         httpsHosts,

@@ -3,11 +3,13 @@ package io.sandstore.cli.internal.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.sandstore.cli.internal.connection.Context;
 import io.sandstore.cli.internal.connection.ContextFile;
 import io.sandstore.cli.internal.connection.Contexts;
 import io.sandstore.cli.internal.connection.DefaultCluster;
+import io.sandstore.config.DiskSetting;
 import io.sandstore.config.NodeConfig;
 import io.sandstore.host.jvm.Certificates;
 import java.io.IOException;
@@ -28,8 +30,9 @@ class PrepareCommandTest {
     return Map.of(ContextFile.VARIABLE, directory.resolve("contexts").toString());
   }
 
-  private void prepare(String profile, String machines) throws IOException {
+  private void prepare(String profile, String machines, String... disks) throws IOException {
     PrepareCommand command = new PrepareCommand();
+    command.disks = List.of(disks);
     command.directory = directory.resolve("prod");
     command.profile = profile;
     command.defaults = new DefaultCluster(environment(), List.of(), List.of());
@@ -54,6 +57,22 @@ class PrepareCommandTest {
     assertThatIOException()
         .isThrownBy(() -> prepare("raft", "b"))
         .withMessageContaining("is not empty");
+  }
+
+  @Test
+  void everyMachineGetsTheDisksUnlessOneIsInvalid() throws IOException {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> prepare("raft", "a b", "hdd=/mnt/a", "/mnt/a"))
+        .withMessageContaining("/mnt/a");
+    assertThat(directory.resolve("prod")).doesNotExist();
+
+    prepare("raft", "a b", "ssd=data", "hdd=/mnt/my disk:2GiB");
+    for (String machine : List.of("a", "b")) {
+      String file = directory.resolve("prod/" + machine + "/node.env").toString();
+      assertThat(DiskSetting.of(NodeConfigFile.settings(Map.of(), file)))
+          .extracting(DiskSetting::diskClass, DiskSetting::capacityBytes)
+          .containsExactly(tuple("ssd", 0L), tuple("hdd", 2L << 30));
+    }
   }
 
   @Test
