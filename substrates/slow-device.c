@@ -14,9 +14,10 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { WRITE_MAX = 128 << 10 };
+enum { WRITE_MAX = 1 << 20 };
 
 static int channel;
 static _Alignas(8) char request[WRITE_MAX + 8192];
@@ -36,6 +37,17 @@ static long delay(const char *path) {
   return microseconds;
 }
 
+/* A sleep that the scheduler has prolonged shortens the next ones, so a busy processor does not lower the rate. */
+static void transfer(long microseconds) {
+  static long owed;
+  struct timespec start, end;
+  if ((owed += microseconds) <= 0) return;
+  clock_gettime(CLOCK_MONOTONIC, &start);
+  usleep(owed);
+  clock_gettime(CLOCK_MONOTONIC, &end);
+  owed -= (end.tv_sec - start.tv_sec) * 1000000 + (end.tv_nsec - start.tv_nsec) / 1000;
+}
+
 int main(int count, char **arguments) {
   if (count != 4 && count != 5) errx(2, "usage: slow-device FILE GIB DELAY_FILE [MB_PER_S]");
   long rate = count == 5 ? atol(arguments[4]) : 0; /* also bytes per microsecond */
@@ -53,7 +65,8 @@ int main(int count, char **arguments) {
     const struct fuse_write_in *writing = (void *)(header + 1);
     switch (header->opcode) {
     case FUSE_INIT: {
-      struct fuse_init_out out = {.major = 7, .minor = 31, .flags = FUSE_BIG_WRITES, .max_write = WRITE_MAX};
+      struct fuse_init_out out = {.major = 7, .minor = 31, .flags = FUSE_BIG_WRITES | FUSE_MAX_PAGES,
+                                  .max_write = WRITE_MAX, .max_pages = WRITE_MAX / 4096};
       reply(0, &out, sizeof out);
       break;
     }
@@ -66,7 +79,7 @@ int main(int count, char **arguments) {
       reply(0, &(struct fuse_open_out){.open_flags = FOPEN_DIRECT_IO}, sizeof(struct fuse_open_out));
       break;
     case FUSE_READ:
-      if (rate) usleep(reading->size / rate + (reading->offset == head ? 0 : delay(arguments[3])));
+      if (rate) transfer(reading->size / rate + (reading->offset == head ? 0 : delay(arguments[3])));
       head = reading->offset + reading->size;
       if (reading->offset + reading->size > size) reply(EIO, NULL, 0);
       else reply(0, content + reading->offset, reading->size);
@@ -76,7 +89,7 @@ int main(int count, char **arguments) {
         reply(ENOSPC, NULL, 0);
         break;
       }
-      if (rate) usleep(writing->size / rate);
+      if (rate) transfer(writing->size / rate);
       memcpy(content + writing->offset, writing + 1, writing->size);
       reply(0, &(struct fuse_write_out){.size = writing->size}, sizeof(struct fuse_write_out));
       break;

@@ -277,12 +277,12 @@ public final class ComponentCheck {
   }
 
   private void simulate(long seed) {
-    // A policy ranks nodes only if there are more than three.
-    boolean resizes =
-        (seed % RESIZING == 0 || components.placement().isPresent()) && profile.isResizable();
+    // A policy needs a choice: more than three nodes, or several disks.
+    boolean places = components.placement().isPresent();
+    boolean resizes = seed % (places ? 2 : RESIZING) == 0 && profile.isResizable();
     Simulation.Summary summary;
     try {
-      summary = new Simulation(seed, withThreeReplicas(), resizes, true).run(CLUSTER_STEPS);
+      summary = new Simulation(seed, withThreeReplicas(), resizes, true, places && !resizes).run(CLUSTER_STEPS);
     } catch (Simulation.Violation e) {
       throw new BrokenRule("Invariant", e.what());
     }

@@ -181,7 +181,7 @@ public final class Simulation {
         && profile.parts().stream().anyMatch(part -> part.key().equals("placement"));
   }
 
-  private Simulation(
+  Simulation(
       long seed, Profile profile, boolean resizes, boolean checksComponents, boolean hasDisks) {
     this.seed = seed;
     this.hasDisks = hasDisks;

@@ -71,6 +71,6 @@ class PlacementGuideTest {
   @Tag("long")
   @Tag("seeds")
   void examplePassesTheCheck() throws InterruptedException {
-    ComponentCheck.run(profile, 1, 1);
+    ComponentCheck.run(profile, 1, 2);
   }
 }

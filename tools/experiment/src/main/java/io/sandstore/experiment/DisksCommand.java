@@ -39,7 +39,7 @@ final class DisksCommand implements Callable<Integer> {
   private static final Duration CREATING = Duration.ofSeconds(4);
 
   /** More than the slow disk takes, and the same on both sides, which then share the CPU alike. */
-  private static final int STREAM_MIB_PER_SECOND = 16;
+  private static final int STREAM_MIB_PER_SECOND = 10;
 
   enum Question {
     /** Four slow disks against one. */
@@ -67,14 +67,14 @@ final class DisksCommand implements Callable<Integer> {
   @Option(names = "--profile", description = "a disk profile (default: ${DEFAULT-VALUE})")
   String profile = "raft";
 
-  @Option(names = "--rounds", description = "after one warm-up round (default: ${DEFAULT-VALUE})")
+  @Option(names = "--rounds", description = "after the warm-up (default: ${DEFAULT-VALUE})")
   int rounds = 3;
 
   private record Side(Substrate substrate, Disk disk, LocalCluster cluster) {}
 
   @Override
   public Integer call() throws Exception {
-    Runner.Rounds schedule = new Runner.Rounds(1, rounds);
+    Runner.Rounds schedule = new Runner.Rounds(question == Question.CLASSES ? 2 : 1, rounds);
     Path target = Files.createDirectories(Checkout.resolve("target"));
     List<Side> sides =
         List.of(start(target, question.baseline, 0), start(target, question.other, 1));
