@@ -1,4 +1,4 @@
-# Every variable of a node but its name, which is its pod's. 'sandstore node --variables' says what
+# Every variable of a node but its name and disks, which are its pod's. 'sandstore node --variables' says what
 # each means. What a profile says overrides; a test compares the keys with the node's.
 apiVersion: v1
 kind: ConfigMap

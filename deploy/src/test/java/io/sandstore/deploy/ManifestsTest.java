@@ -120,6 +120,7 @@ class ManifestsTest {
     Map<String, Object> data = map(named("ConfigMap", "sandstore-config").get("data"));
     TreeSet<String> keys = new TreeSet<>(data.keySet());
     keys.add("SANDSTORE_NAME"); // from the pod's own name
+    keys.add("SANDSTORE_DISKS"); // in the pod template, with the mounts
     assertThat(keys).isEqualTo(known());
     assertThat(map(container().getFirst()).get("env").toString())
         .contains("SANDSTORE_NAME", "metadata.name");

@@ -228,7 +228,7 @@ class PlantedInFlowsTest {
         3,
         "anInterruptedRollbackIsNotTakenForADoneUpdate",
         "\"nothing to do\"",
-        edit("update", " && [ -z \"$next\" ]; then", "; then")),
+        edit("update", " && [ -z \"$next$changes_disks\" ]; then", "; then")),
     THE_PARTITION_STAYS_HALF_WAY(
         3,
         "rollbackGoesOnWhereAPodIsAbsent",

@@ -208,7 +208,7 @@ final class StandIns implements AutoCloseable {
   Process startFlow(String name, String... settings) throws IOException {
     Map<String, String> more = new HashMap<>(Map.of("POD", "sandstore-1"));
     for (String setting : settings) {
-      more.put(setting.replaceFirst("=.*", ""), setting.replaceFirst(".*=", ""));
+      more.put(setting.replaceFirst("=.*", ""), setting.replaceFirst("[^=]*=", ""));
     }
     // Ctrl-C must come through also where these tests run in the background of a script, which
     // ignores it. A shell cannot restore an ignored signal, nor can the env of macOS.
@@ -230,6 +230,7 @@ final class StandIns implements AutoCloseable {
                 "ENVIRONMENT",
                 "NAMESPACE",
                 "ARCH",
+                "DISKS",
                 "EVICTION",
                 "CAPACITY_GB",
                 "ETCD_IMAGE",
