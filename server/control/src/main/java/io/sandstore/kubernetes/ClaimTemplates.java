@@ -38,6 +38,7 @@ public final class ClaimTemplates {
   private static final String SET = "sandstore";
   private static final String RECORD = "sandstore-claims";
   private static final String TEMPLATES = "/spec/volumeClaimTemplates";
+  private static final String OF_NODES = "?labelSelector=app%3Dsandstore,component%3Dnode";
   private static final Duration POLL = Duration.ofSeconds(1);
 
   /** A condition on pods must hold this often in a row, like the chart's minReadySeconds. */
@@ -194,6 +195,7 @@ public final class ClaimTemplates {
       api.send("DELETE", sets + "/" + SET + "?propagationPolicy=Orphan", "");
     }
     await("the StatefulSet to release its pods", 1, () -> find(sets, SET).isEmpty());
+    deleteUnboundClaims();
     api.send("POST", sets, set.toString());
   }
 
@@ -219,9 +221,7 @@ public final class ClaimTemplates {
       Optional<ObjectNode> pod = pod(name);
       boolean pending = pod.isPresent() && pod.get().at("/status/phase").asText().equals("Pending");
       if (pod.isPresent() && ((pending && recreated) || !hasClaims(pod.get(), wanted))) {
-        if (pending) {
-          deleteUnboundClaims(name, disks(pod.get().at("/spec/volumes")));
-        } else {
+        if (!pending) {
           await(
               "the other pods to be ready, so that %s can be replaced".formatted(name),
               STEADY_POLLS,
@@ -238,21 +238,20 @@ public final class ClaimTemplates {
     }
   }
 
-  /** They have no volume, and would keep the storage class of an earlier attempt. */
-  private void deleteUnboundClaims(String pod, Set<String> disks)
-      throws IOException, InterruptedException {
+  /** The controller creates them for all pods, so they may have an earlier attempt's class. */
+  private void deleteUnboundClaims() throws IOException, InterruptedException {
     String claims = core + "persistentvolumeclaims";
-    for (String disk : disks) {
-      String name = disk + "-" + pod;
-      if (find(claims, name).filter(c -> c.at("/spec/volumeName").asText().isEmpty()).isPresent()) {
-        api.send("DELETE", claims + "/" + name, "");
+    for (JsonNode claim : list(claims + OF_NODES).toList()) {
+      if (DiskClaim.isName(name(claim).replaceFirst("-" + SET + "-[0-9]+$", ""))
+          && claim.at("/spec/volumeName").asText().isEmpty()) {
+        api.send("DELETE", claims + "/" + name(claim), "");
       }
     }
   }
 
   private boolean areReady(int replicas, int except) throws IOException, InterruptedException {
     Set<String> ready =
-        list(core + "pods?labelSelector=app%3Dsandstore,component%3Dnode")
+        list(core + "pods" + OF_NODES)
             .filter(ClaimTemplates::isReady)
             .map(ClaimTemplates::name)
             .collect(Collectors.toSet());

@@ -188,8 +188,18 @@ class ClaimTemplatesTest {
     assertThatThrownBy(() -> cluster.change(FIRST, "disk-1:absent:5"))
         .hasMessageContaining("for sandstore-0 to be ready");
     assertThat(cluster.replaced).hasSize(1);
+    for (String name : List.of("data-sandstore-3", "disk-0-sandstore-2", "disk-1-sandstore-2")) {
+      ObjectNode claim = JSON.createObjectNode();
+      claim.putObject("metadata").put("name", name);
+      claim.putObject("spec").put("volumeName", name.startsWith("disk-0") ? "bound" : "");
+      cluster.objects.put("persistentvolumeclaims/" + name, claim);
+    }
 
     cluster.change(FIRST, "disk-1:fast:5");
+    assertThat(cluster.objects.keySet())
+        .filteredOn(name -> name.startsWith("persistent"))
+        .map(name -> name.substring(name.indexOf('/') + 1))
+        .containsExactly("data-sandstore-3", "disk-0-sandstore-2");
     requireFinished(cluster, "data", "disk-0", "disk-1");
   }
 
