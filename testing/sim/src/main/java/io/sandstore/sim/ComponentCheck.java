@@ -282,7 +282,9 @@ public final class ComponentCheck {
     boolean resizes = seed % (places ? 2 : RESIZING) == 0 && profile.isResizable();
     Simulation.Summary summary;
     try {
-      summary = new Simulation(seed, withThreeReplicas(), resizes, true, places && !resizes).run(CLUSTER_STEPS);
+      summary =
+          new Simulation(seed, withThreeReplicas(), resizes, true, places && !resizes)
+              .run(CLUSTER_STEPS);
     } catch (Simulation.Violation e) {
       throw new BrokenRule("Invariant", e.what());
     }
