@@ -2,16 +2,24 @@ package io.sandstore.sim;
 
 import io.sandstore.namespace.Namespace;
 import io.sandstore.namespace.Namespace.Piece;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
-/** Compares the size of the referenced blocks with the bytes that files use of them. */
+/** Compares the size of the referenced blocks with the bytes that files and snapshots use. */
 record DeadBytes(long storedBytes, long liveBytes) {
 
   static DeadBytes of(Namespace namespace) {
     Map<Long, BitSet> live = new HashMap<>();
-    for (Piece piece : namespace.piecesFrom(0, 0, Integer.MAX_VALUE)) {
+    List<Piece> pieces = new ArrayList<>(namespace.piecesFrom(0, 0, Integer.MAX_VALUE));
+    Optional<Piece> saved = Optional.of(new Piece(0, 0, 0, 0, 0));
+    while (saved.isPresent()) {
+      saved = namespace.savedPiecesFrom(saved.get().inode(), saved.get().end(), 1024, pieces);
+    }
+    for (Piece piece : pieces) {
       live.computeIfAbsent(piece.block(), block -> new BitSet())
           .set(piece.blockOffset(), piece.blockOffset() + piece.length());
     }

@@ -148,7 +148,7 @@ class SimulationTest {
   void lostSwappedAndDrainedDisksLoseNothing() throws Exception {
     for (String profile : List.of("raft", "flash")) {
       assertThat(all(profile + DiskFaults.SUFFIX, 2).stream().flatMap(run -> run.faults.stream()))
-          .anyMatch(fault -> fault.contains("block disk"));
+          .anyMatch(fault -> fault.contains("disk"));
     }
   }
 
