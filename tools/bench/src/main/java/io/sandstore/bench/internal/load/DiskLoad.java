@@ -87,7 +87,7 @@ public record DiskLoad(SandstoreClient client, Placement placement) {
   public Result createSmallFiles(Duration duration, int streamMibPerSecond)
       throws IOException, InterruptedException {
     long streamBytes =
-        (duration.toSeconds() + 3 * STREAM_LEAD.toSeconds()) * streamMibPerSecond << 20;
+        (duration.toSeconds() + 3 * STREAM_LEAD.toSeconds()) * streamMibPerSecond * (1 << 20);
     List<Counters> underLoad = new ArrayList<>();
     try (SandstoreSubject subject = new SandstoreSubject(client, Load.BLOCK_BYTES)) {
       Callable<Double> files =
