@@ -65,9 +65,9 @@ public final class FaultyPlacement extends FaultProvider implements PlacementPol
     return copy;
   }
 
-  private static <T> T waitUntilInterrupted() {
+  private static List<PlacementPolicy.Node> waitUntilInterrupted() {
     try {
-      return new CompletableFuture<T>().get();
+      return new CompletableFuture<List<PlacementPolicy.Node>>().get();
     } catch (InterruptedException | ExecutionException e) {
       throw new IllegalStateException(e);
     }
