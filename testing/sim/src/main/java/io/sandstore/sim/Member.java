@@ -7,7 +7,6 @@ import io.sandstore.sim.Invariants.Replica;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -22,7 +21,7 @@ final class Member {
   final String name;
   final SimDisk disk;
   final SimMounts mounts;
-  private final Map<SimDisk, Long> deviceStalls = new IdentityHashMap<>();
+  private final IdentityHashMap<SimDisk, Long> deviceStalls = new IdentityHashMap<>();
   final SimProcess.Clocks clocks = new SimProcess.Clocks();
   SimProcess process;
   private final Simulation simulation;
