@@ -33,6 +33,12 @@ public enum Format {
   IDENTITY_V2(11),
 
   /**
+   * Version 3 of the identity file: that of a node with further disks. A node that lists them in
+   * its settings writes it at any level, because earlier releases reject that setting.
+   */
+  IDENTITY_V3(13),
+
+  /**
    * Blocks that a codec has encoded. A profile with a codec writes them at any level, because
    * earlier releases reject that profile.
    */

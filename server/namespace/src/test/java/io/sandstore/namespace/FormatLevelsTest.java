@@ -50,6 +50,7 @@ class FormatLevelsTest {
           "BlockHeader 1",
           "SegmentFormat 1",
           "ScrubPosition 1",
+          "DiskLabel 1",
           "EncodedBlock 1",
           "Copies 1",
           "MessageCodec 1");
@@ -61,6 +62,8 @@ class FormatLevelsTest {
           Format.ENCODED_BLOCKS,
           "IdentityFile 2",
           Format.IDENTITY_V2,
+          "IdentityFile 3",
+          Format.IDENTITY_V3,
           "DiskSnapshot 6",
           Format.NAMESPACE_ON_DISK,
           "DiskSnapshot 8",
@@ -90,6 +93,7 @@ class FormatLevelsTest {
           Map.entry(Format.TRAILING_RESET_MARKER, FeatureLevel.BASE),
           Map.entry(Format.ENCODED_BLOCKS, FeatureLevel.RELEASE_0_5),
           Map.entry(Format.IDENTITY_V2, FeatureLevel.RELEASE_0_4),
+          Map.entry(Format.IDENTITY_V3, FeatureLevel.RELEASE_0_6),
           Map.entry(Format.NAMESPACE_V7, FeatureLevel.RELEASE_0_4),
           Map.entry(Format.NAMESPACE_ON_DISK_V8, FeatureLevel.RELEASE_0_4));
 

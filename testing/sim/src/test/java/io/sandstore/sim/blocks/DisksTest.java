@@ -10,6 +10,8 @@ import io.sandstore.client.SandstoreClient;
 import io.sandstore.health.internal.Code;
 import io.sandstore.health.internal.Health;
 import io.sandstore.host.internal.IoTask;
+import io.sandstore.namespace.FeatureLevel;
+import io.sandstore.node.Build;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.SimCluster;
 import io.sandstore.sim.SimDisk;
@@ -192,6 +194,16 @@ class DisksTest {
     assertThat(disk("/a").getBlocks()).isEqualTo(FILES);
     restart();
     verify(FILES);
+  }
+
+  @Test
+  void firstDiskIsNotAddedWhileTheClusterCanBeRolledBack() {
+    cluster = new SimCluster(seed, List.of(NODE), _ -> "raft");
+    cluster.build = new Build(FeatureLevel.RELEASE_0_5, Duration.ofSeconds(1));
+    mounts().plugIn("/a");
+    cluster.inClient(() -> write(0, 1));
+    assertRejected(Errno.EOPNOTSUPP, "finalize", () -> admin().addDisk(NODE, "/a", false));
+    assertThat(identityVersion()).isEqualTo(1);
   }
 
   @Test

@@ -7,6 +7,7 @@ import io.sandstore.host.Failures;
 import io.sandstore.host.Host;
 import io.sandstore.replication.BlockDisks;
 import io.sandstore.replication.BlockPlane;
+import io.sandstore.replication.Format;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Waits;
 import io.sandstore.text.internal.Text;
@@ -52,9 +53,11 @@ public final class DiskCommands {
    * Executes a request for this node.
    *
    * @throws PosixException EINVAL for an unsuitable directory, ENOENT for an unknown disk, EPERM if
-   *     blocks could be lost, ENOSPC if they would not fit
+   *     blocks could be lost, ENOSPC if they would not fit, EOPNOTSUPP if a first disk would
+   *     prevent a rollback
    */
-  public void execute(ChangeDisk request, Holdings held, Deadline deadline) throws IOException {
+  public void execute(ChangeDisk request, Holdings held, int featureLevel, Deadline deadline)
+      throws IOException {
     if (!busy.compareAndSet(false, true)) {
       throw new PosixException(Errno.EAGAIN, "another change of this node's disks is in progress");
     }
@@ -66,7 +69,7 @@ public final class DiskCommands {
             () -> {
               try {
                 try {
-                  apply(request, held);
+                  apply(request, held, featureLevel);
                 } finally {
                   busy.set(false);
                 }
@@ -78,13 +81,13 @@ public final class DiskCommands {
     Waits.join(host.clock(), done, deadline.left());
   }
 
-  private void apply(ChangeDisk request, Holdings held) throws PosixException {
+  private void apply(ChangeDisk request, Holdings held, int featureLevel) throws PosixException {
     String verb = request.getAction() == ChangeDisk.Action.ADD ? "add" : "drain";
     String failed =
         "cannot %s disk %s of %s: ".formatted(verb, request.getDisk(), request.getNode());
     try {
       switch (request.getAction()) {
-        case ADD -> add(DiskSetting.of(request.getDisk()), request.getForce());
+        case ADD -> add(DiskSetting.of(request.getDisk()), request.getForce(), featureLevel);
         case DRAIN -> drain(request.getDisk(), request.getForce(), held);
         default -> throw new PosixException(Errno.EPROTO, "this release has no such action");
       }
@@ -95,7 +98,7 @@ public final class DiskCommands {
     }
   }
 
-  private void add(DiskSetting given, boolean replaces) throws IOException {
+  private void add(DiskSetting given, boolean replaces, int featureLevel) throws IOException {
     DiskSetting setting =
         given.path().equals(DiskSetting.DATA) ? given.at(registry.dataPath()) : given;
     String path = setting.path();
@@ -108,6 +111,11 @@ public final class DiskCommands {
       disks.watch();
       change(() -> reactivated(registry.data(), setting));
       return;
+    }
+    if (disks.status().size() < 2 && !Format.IDENTITY_V3.isAllowedAt(featureLevel)) {
+      throw new PosixException(
+          Errno.EOPNOTSUPP,
+          "the previous release cannot use it: give up rollback first, with 'sandstore finalize'");
     }
     requireRoomFor(setting);
     admit(setting, replaces);

@@ -171,7 +171,7 @@ public record RequestDispatcher(
     if (request.getForwarded() || request.getNode().equals(parts.router().self())) {
       long bytes = parts.namespace().census().heldBy(member).bytes();
       Holdings held = new Holdings(bytes, parts.blocks().health().complete());
-      storage.commands().execute(request, held, deadline);
+      storage.commands().execute(request, held, parts.namespace().featureLevel(), deadline);
     } else {
       Header.Builder forwarded =
           Header.newBuilder().setChangeDisk(request.toBuilder().setForwarded(true));
