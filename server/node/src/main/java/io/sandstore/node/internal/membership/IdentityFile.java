@@ -261,6 +261,9 @@ public final class IdentityFile {
     try (DiskFile file = disk.open(TEMPORARY, true)) {
       file.write(bytes, 0);
       file.force();
+    } catch (IOException e) {
+      disk.delete(TEMPORARY);
+      throw e;
     }
     disk.rename(TEMPORARY, FILE);
     try {
