@@ -17,7 +17,9 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Set;
+import java.util.TreeMap;
 
 /**
  * What must hold of the members after every step, by name:
@@ -82,7 +84,10 @@ final class MemberInvariants {
   private final Set<Incarnation> ended = new HashSet<>();
   private final Map<String, Long> ledTerms = new HashMap<>();
   private final List<Piece> pieces = new ArrayList<>();
-  private long furthestApplied;
+
+  /** The highest index that a member has applied while it was in each term. */
+  private final NavigableMap<Long, Long> appliedByTerm = new TreeMap<>();
+
   private FeatureLevel level = FeatureLevel.FLOOR;
 
   MemberInvariants(Simulation simulation) {
@@ -230,7 +235,7 @@ final class MemberInvariants {
               .formatted(member.name, promised.index));
     }
     appliedById.merge(id, applied, Math::max);
-    furthestApplied = Math.max(furthestApplied, applied);
+    appliedByTerm.merge(inspection.epoch(), applied, Math::max);
   }
 
   private void knowsItsLevel(Member member, List<Member> members, Inspection inspection) {
@@ -303,8 +308,13 @@ final class MemberInvariants {
       return;
     }
     Long before = ledTerms.put(member.name, inspection.epoch());
-    boolean begins = before == null || before != inspection.epoch();
-    if (begins && inspection.lastIndex() < furthestApplied) {
+    if (before != null && before == inspection.epoch()) {
+      return;
+    }
+    // A paused candidate may count its votes after a later term has committed entries.
+    long furthestApplied =
+        appliedByTerm.headMap(inspection.epoch(), true).values().stream().reduce(0L, Math::max);
+    if (inspection.lastIndex() < furthestApplied) {
       throw simulation.violation(
           "PrimaryComplete: %s is the primary of term %d with a log up to %d, but entry %d was applied"
               .formatted(member.name, inspection.epoch(), inspection.lastIndex(), furthestApplied));
