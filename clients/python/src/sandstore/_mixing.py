@@ -83,7 +83,7 @@ class _Share(View):
         source = self._source
         if source.groups is None:
             return Segment(self._count)
-        rest = Segment(self._rest, self._starts, source.block_size)
+        rest = source._replace(size=self._rest, groups=self._starts)
         return join([source] * (self._count // source.size) + [rest])
 
 

@@ -24,11 +24,13 @@ class Segment(NamedTuple):
     Attributes:
         groups: If its blocks are row groups, the start of each, and the size.
         block_size: With groups, the rows that count as one block of a window.
+        sequential: A group can only be read from its start, as a compressed file can.
     """
 
     size: int
     groups: Sequence[int] | None = None
     block_size: int = 0
+    sequential: bool = False
 
 
 def segments_of(dataset: Any) -> list[Segment] | None:
@@ -62,7 +64,7 @@ def join(segments: list[Segment]) -> Segment:
         base = groups.pop()
         groups.extend(base + start for start in segment.groups or ())
     block_size = min((segment.block_size for segment in segments if segment.size), default=1)
-    return Segment(groups[-1], groups, block_size)
+    return Segment(groups[-1], groups, block_size, any(segment.sequential for segment in segments))
 
 
 def apportion(count: int, weights: Sequence[int]) -> list[int]:
@@ -106,10 +108,11 @@ class _EvenBlocks:
 
 
 class _RowGroups:
-    """Shuffled row groups. A part of one has rows from all over it."""
+    """Shuffled row groups. A part of one has rows from all over it, unless they are sequential."""
 
-    def __init__(self, starts: Sequence[int], seed: str) -> None:
+    def __init__(self, starts: Sequence[int], sequential: bool, seed: str) -> None:
         self._starts = starts
+        self._sequential = sequential
         self._seed = seed
         self._groups = compact_permutation(len(starts) - 1, seed)
         sizes = (starts[group + 1] - starts[group] for group in self._groups)
@@ -121,8 +124,8 @@ class _RowGroups:
             group, offset = self._groups[at], start - self._positions[at]
             first, size = self._starts[group], self._positions[at + 1] - self._positions[at]
             count = min(size - offset, stop - start)
-            if count == size:
-                yield range(first, first + size)
+            if count == size or self._sequential:
+                yield range(first + offset, first + offset + count)
             else:
                 pieces = _EvenBlocks(size, max(16, size // _GROUP_PIECES), f"{self._seed}/{group}")
                 for piece in pieces.ranges(offset, offset + count):
@@ -149,8 +152,8 @@ class SegmentOrder:
         self._sequences = [
             _EvenBlocks(size, block_size, f"{seed}/segment {number}")
             if groups is None
-            else _RowGroups(groups, f"{seed}/segment {number}")
-            for number, (size, groups, _) in enumerate(segments)
+            else _RowGroups(groups, sequential, f"{seed}/segment {number}")
+            for number, (size, groups, _, sequential) in enumerate(segments)
         ]
 
     def windows(self, slots: list[range]) -> Iterator[list[int]]:
