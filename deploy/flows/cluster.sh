@@ -219,7 +219,7 @@ pod_trouble() {
 says_ready() {
   local attempt
   for attempt in 1 2 3; do
-    if kube get --raw="/api/v1/namespaces/$NAMESPACE/pods/$1:9080/proxy/readyz" >/dev/null 2>"$scratch/words"; then return 0; fi
+    if kube get --raw="/api/v1/namespaces/$NAMESPACE/pods/$1:9080/proxy/readyz?strict" >/dev/null 2>"$scratch/words"; then return 0; fi
     if grep -q '^Error from server' "$scratch/words"; then return 1; fi
   done
   return 1

@@ -204,7 +204,7 @@ final class SimulatedKubectl {
           ? Answer.refused("Forbidden", "cannot get resource nodes/proxy")
           : Answer.of("{\"kubeletconfig\":{" + config + "}}");
     }
-    if (!path.endsWith("/proxy/readyz")) {
+    if (!path.endsWith("/proxy/readyz?strict")) {
       return Answer.of("{}");
     }
     String pod = path.replaceFirst(".*/pods/", "").replaceFirst(":.*", "");

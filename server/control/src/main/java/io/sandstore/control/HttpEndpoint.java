@@ -13,10 +13,12 @@ import io.sandstore.host.LogLimit;
 import io.sandstore.host.jvm.ServerCertificate;
 import io.sandstore.node.Audit;
 import io.sandstore.node.Node;
+import io.sandstore.node.StatusReport;
 import io.sandstore.rpc.Caller;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.web.WebAssets;
 import io.sandstore.wire.Errno;
+import io.sandstore.wire.NodeStatus;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -38,7 +40,8 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>{@code /livez}: 200 while this process works. Nothing that a restart would not mend counts.
  *   <li>{@code /readyz}: 200 while this node is in the quorum, caught up and has its blocks; else
- *       503 and the reasons, a line each
+ *       503 and the reasons, a line each. Only {@code /readyz?strict} fails on a primary that
+ *       restores a disk.
  *   <li>{@code /metrics}: for Prometheus
  *   <li>{@code /ui}: the dashboard, fed by {@code /ui/events}: for this machine and for tokens
  *   <li>{@code /log-level}: PUT {@code LEVEL} or {@code LOGGER LEVEL}; for operators, from this
@@ -165,7 +168,9 @@ final class HttpEndpoint implements Closeable {
   }
 
   private static void ready(HttpExchange exchange, Node node) throws IOException {
-    List<String> reasons = node.status().ofThis().getNotReadyList();
+    NodeStatus status = node.status().ofThis();
+    boolean strict = "strict".equals(exchange.getRequestURI().getQuery());
+    List<String> reasons = strict ? status.getNotReadyList() : StatusReport.whyUnreachable(status);
     String text = reasons.isEmpty() ? "ok\n" : String.join("\n", reasons) + "\n";
     text(exchange, reasons.isEmpty() ? 200 : 503, text);
   }

@@ -152,6 +152,7 @@ class NodeServicesTest {
       assertThat(node.get("/livez").statusCode()).isEqualTo(200);
       node.awaitReady();
       assertThat(node.get("/readyz").body()).isEqualTo("ok\n");
+      assertThat(node.get("/readyz?strict").body()).isEqualTo("ok\n");
       HttpResponse<String> metrics = node.get("/metrics");
       assertThat(metrics.statusCode()).isEqualTo(200);
       assertThat(metrics.headers().firstValue("Content-Type").orElse("")).contains("text/plain");

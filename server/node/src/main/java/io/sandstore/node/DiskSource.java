@@ -23,6 +23,13 @@ public interface DiskSource {
    */
   Disk open(String path) throws IOException;
 
+  /**
+   * Checks a directory that is about to become a disk.
+   *
+   * @throws DiskMissingException if it may be a mount point without its mount
+   */
+  default void requireMounted(String path) throws IOException {}
+
   /** Returns the entries of {@code SANDSTORE_DISKS}, with absolute paths. */
   default List<DiskSetting> listed() {
     return List.of();

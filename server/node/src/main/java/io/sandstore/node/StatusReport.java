@@ -42,6 +42,9 @@ import java.util.function.Supplier;
 /** What a node says of itself, and what it hears from the others. */
 public final class StatusReport {
 
+  /** Why a node that has lost one of its disks is not ready. */
+  public static final String RESTORING = "restoring the blocks of a disk";
+
   private static final Duration ASK_LIMIT = Duration.ofMillis(1500);
   private static final Duration RECENT = Duration.ofMinutes(10);
 
@@ -234,15 +237,29 @@ public final class StatusReport {
     if (!node.trouble().isEmpty()) {
       reasons.add(node.trouble());
     }
-    // Deleting files needs a ready primary, and the update that raises a limit needs ready nodes.
-    boolean needed = status.getPrimary().equals(config.name()) || !status.getDiskLimits().isEmpty();
+    // Deleting files needs a ready primary. The update that raises a limit or adds a disk needs
+    // ready nodes.
+    boolean needed =
+        status.getPrimary().equals(config.name())
+            || !status.getDiskLimits().isEmpty()
+            || status.getRestoring();
     boolean lacksSpace =
         config.profile().survivesRestart() && parts.blocks().degraded().startsWith("no space left");
-    // A node that has lost one of its disks keeps its clients, for however long the repair takes.
-    if (!health.complete() && !(needed && lacksSpace) && !status.getRestoring()) {
-      reasons.add("blocks are missing on this disk");
+    if (!health.complete() && !(needed && lacksSpace)) {
+      reasons.add(status.getRestoring() ? RESTORING : "blocks are missing on this disk");
     }
     return reasons;
+  }
+
+  /**
+   * Returns the reasons to route no clients to a node. Clients enter Kubernetes through the
+   * primary, so that node keeps them while it restores a disk, which can take hours.
+   */
+  public static List<String> whyUnreachable(NodeStatus status) {
+    boolean primary = status.getPrimary().equals(status.getName());
+    return status.getNotReadyList().stream()
+        .filter(reason -> !(primary && reason.equals(RESTORING)))
+        .toList();
   }
 
   /** Every node; those that do not answer soon have no status. */

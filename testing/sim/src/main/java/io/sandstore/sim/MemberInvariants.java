@@ -39,8 +39,8 @@ import java.util.TreeMap;
  *   <li><b>RisesWhenAllKnow</b>: the feature level rises only if every member knows it, or did so a
  *       moment ago.
  *   <li><b>NothingAboveTheLevel</b>: no log gets a command before its level.
- *   <li><b>PrimaryComplete</b>: who becomes the primary has every entry in its log that was ever
- *       applied.
+ *   <li><b>PrimaryComplete</b>: a new primary has every entry that was applied in its term or
+ *       before.
  *   <li><b>LeaseExclusion</b>: while a member may answer reads by itself, nobody is primary in a
  *       later term. Not of a chain, where that begins when all its members are in it.
  *   <li><b>StateHasRoom</b>: no state takes more memory than its node has for it.

@@ -2,6 +2,7 @@ package io.sandstore.sim;
 
 import io.sandstore.config.DiskSetting;
 import io.sandstore.host.Disk;
+import io.sandstore.host.DiskMissingException;
 import io.sandstore.node.DiskSource;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -82,6 +83,13 @@ public final class SimMounts implements DiskSource {
   @Override
   public Optional<Disk> blocksMount() {
     return atBlocks;
+  }
+
+  @Override
+  public void requireMounted(String path) throws DiskMissingException {
+    if (at(path).isEmpty()) {
+      throw new DiskMissingException("no disk is mounted at " + path);
+    }
   }
 
   /** Returns a disk that resolves its path at every call, as a real directory does. */

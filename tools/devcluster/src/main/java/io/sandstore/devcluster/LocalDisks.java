@@ -1,5 +1,6 @@
 package io.sandstore.devcluster;
 
+import io.sandstore.host.jvm.MountPoints;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -75,10 +76,20 @@ final class LocalDisks {
     List<Path> known = paths(last());
     for (Path path : paths(setting)) {
       if (!known.contains(path) && !Files.isDirectory(path)) {
-        Files.createDirectory(path);
+        create(path);
       }
     }
     Files.writeString(record, setting);
+  }
+
+  private void create(Path path) throws IOException {
+    if (!path.startsWith(home)) {
+      MountPoints.requireMounted(Objects.requireNonNull(path.getParent()), home);
+    }
+    Files.createDirectory(path);
+    if (!path.equals(home.resolve("data"))) {
+      Files.createFile(path.resolve(MountPoints.PLAIN));
+    }
   }
 
   /** Returns the directories that the node was last started with. */

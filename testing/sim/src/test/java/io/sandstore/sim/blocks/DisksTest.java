@@ -12,6 +12,7 @@ import io.sandstore.health.internal.Health;
 import io.sandstore.host.internal.IoTask;
 import io.sandstore.namespace.FeatureLevel;
 import io.sandstore.node.Build;
+import io.sandstore.node.StatusReport;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.sim.SimCluster;
 import io.sandstore.sim.SimDisk;
@@ -280,9 +281,9 @@ class DisksTest {
     device("/a").observer = (change, _) -> forces.addAndGet(change == Change.FORCE ? 1 : 0);
     cluster.inClient(() -> write(FILES, 2 * FILES));
     awaitState("/a", State.FAILED);
-    assertThat(status().getReady()).isTrue();
     cluster.awaitWhole();
     await("all blocks are on the other disk", () -> disk("/b").getBlocks() == 2 * FILES);
+    await("the node is ready", () -> status().getReady());
     cluster.inClient(
         () -> assertThat(Health.of(cluster.client.status()).has(Code.DISK_FAILED)).isTrue());
     restart();
@@ -324,6 +325,33 @@ class DisksTest {
     mounts().mount("/a", away);
     awaitState("/a", State.ACTIVE);
     verify(2 * FILES);
+  }
+
+  @Test
+  void mountPointWithoutItsMountDoesNotBecomeANewDisk() {
+    startAlone("raft", "/a,/d");
+    assertThat(disk("/d").getState()).isEqualTo(State.MISSING);
+    assertRejected(Errno.EINVAL, "no disk is mounted", () -> admin().addDisk(NODE, "/e", true));
+    assertThat(mounts().writtenBelow()).isEmpty();
+    mounts().plugIn("/d");
+    awaitState("/d", State.ACTIVE);
+    verify(FILES);
+  }
+
+  @Test
+  void nodeThatRestoresADiskServesButIsNotReadySoThatRolloutsWait() {
+    startAlone("raft", "/a,/b");
+    SimDisk away = mounts().unmount("/a").orElseThrow();
+    cluster.inClient(() -> write(FILES, 2 * FILES));
+    await("the node restores the disk", () -> status().getRestoring());
+    assertThat(status().getNotReadyList()).containsExactly(StatusReport.RESTORING);
+    assertThat(StatusReport.whyUnreachable(status())).as("the primary keeps its clients").isEmpty();
+    assertThat(StatusReport.whyUnreachable(status().toBuilder().setPrimary("n-1").build()))
+        .containsExactly(StatusReport.RESTORING);
+    cluster.inClient(() -> write(2 * FILES, 3 * FILES));
+    mounts().mount("/a", away);
+    await("the node is ready", () -> status().getReady());
+    verify(3 * FILES);
   }
 
   @Test

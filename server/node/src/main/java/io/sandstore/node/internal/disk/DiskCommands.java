@@ -151,6 +151,9 @@ public final class DiskCommands {
     disks.step();
     Optional<DiskRecord> replaced =
         label.isEmpty() ? replaced(setting.path(), replaces) : Optional.empty();
+    if (label.isEmpty()) {
+      disks.requireMounted(setting.path());
+    }
     DiskSetting entry =
         setting.diskClass().isEmpty() && replaced.isPresent()
             ? new DiskSetting(

@@ -343,6 +343,7 @@ public final class NodeDisks {
       } else if (includesEmpty) {
         requireBlank(disk);
         requireNew(path);
+        requireMounted(path);
         admit(disk, label(disk), path, UnaryOperator.identity());
       }
     } catch (IOException | RuntimeException e) {
@@ -364,6 +365,10 @@ public final class NodeDisks {
 
   Disk open(String path) throws IOException {
     return source.open(path);
+  }
+
+  void requireMounted(String path) throws IOException {
+    source.requireMounted(path);
   }
 
   Identity owner() {

@@ -4,6 +4,7 @@ import io.sandstore.config.DiskSetting;
 import io.sandstore.host.Disk;
 import io.sandstore.host.DiskMissingException;
 import io.sandstore.host.jvm.FileDisk;
+import io.sandstore.host.jvm.MountPoints;
 import io.sandstore.node.DiskSource;
 import io.sandstore.node.Identities;
 import java.io.IOException;
@@ -28,6 +29,11 @@ record LocalDisks(Path data, List<DiskSetting> listed) implements DiskSource {
       throw new DiskMissingException("there is no such directory");
     }
     return new FileDisk(directory);
+  }
+
+  @Override
+  public void requireMounted(String path) throws IOException {
+    MountPoints.requireMounted(Path.of(path), data);
   }
 
   @Override

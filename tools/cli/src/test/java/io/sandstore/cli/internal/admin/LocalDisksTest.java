@@ -37,6 +37,17 @@ class LocalDisksTest {
   }
 
   @Test
+  void directoryOnTheDataDirectorysMountBecomesADiskOnlyIfItIsMarked() throws IOException {
+    LocalDisks disks = new LocalDisks(root, List.of());
+    Path empty = Files.createDirectory(root.resolve("a"));
+    assertThatThrownBy(() -> disks.requireMounted(empty.toString()))
+        .hasMessageContaining("touch " + empty.resolve(".sandstore-disk"));
+    disks.requireMounted("/dev");
+    Files.createFile(empty.resolve(".sandstore-disk"));
+    disks.requireMounted(empty.toString());
+  }
+
+  @Test
   void diskForBlocksIsNotTakenForADataDirectory() throws IOException {
     LocalDisks disks = new LocalDisks(labeledDisk(), List.of());
     assertThatThrownBy(() -> disks.requireDataDirectory("n-0", true))
