@@ -9,6 +9,7 @@ import random
 from array import array
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
+from contextvars import ContextVar
 from itertools import accumulate
 from typing import Any, NamedTuple
 
@@ -16,6 +17,12 @@ from ._shuffle import compact_permutation
 
 _GROUP_PIECES = 4096  # A row group that exceeds a window is shuffled in about this many pieces.
 _WINDOW_FACTOR_MAX = 4  # Of a mixture's window over that of one source.
+
+# How the samples of a segment can be read: each alone, by row group, or by file from its start.
+RANGES, GROUPS, FILES = range(3)
+
+open_groups = ContextVar("open_groups", default=2)
+"""The groups among which this thread's reads take turns. A dataset keeps at least as many open."""
 
 
 class Segment(NamedTuple):
@@ -25,12 +32,18 @@ class Segment(NamedTuple):
         groups: If its blocks are row groups, the start of each, and the size.
         block_size: With groups, the rows that count as one block of a window.
         sequential: A group can only be read from its start, as a compressed file can.
+        group_bytes: The memory that an average group takes while it is being read, or 0 if that is unknown.
     """
 
     size: int
     groups: Sequence[int] | None = None
     block_size: int = 0
     sequential: bool = False
+    group_bytes: int = 0
+
+    @property
+    def kind(self) -> int:
+        return RANGES if self.groups is None else FILES if self.sequential else GROUPS
 
 
 def segments_of(dataset: Any) -> list[Segment] | None:
@@ -49,7 +62,7 @@ def concatenate(datasets: Sequence[Any]) -> list[Segment] | None:
     runs: list[list[Segment]] = []
     for dataset, part in zip(datasets, parts, strict=True):
         for segment in part or [Segment(len(dataset))]:
-            if not runs or (runs[-1][0].groups is None) != (segment.groups is None):
+            if not runs or runs[-1][0].kind != segment.kind:
                 runs.append([])
             runs[-1].append(segment)
     return list(map(join, runs))
@@ -64,7 +77,8 @@ def join(segments: list[Segment]) -> Segment:
         base = groups.pop()
         groups.extend(base + start for start in segment.groups or ())
     block_size = min((segment.block_size for segment in segments if segment.size), default=1)
-    return Segment(groups[-1], groups, block_size, any(segment.sequential for segment in segments))
+    group_bytes = max(segment.group_bytes for segment in segments)
+    return Segment(groups[-1], groups, block_size, segments[0].sequential, group_bytes)
 
 
 def apportion(count: int, weights: Sequence[int]) -> list[int]:
@@ -153,7 +167,7 @@ class SegmentOrder:
             _EvenBlocks(size, block_size, f"{seed}/segment {number}")
             if groups is None
             else _RowGroups(groups, sequential, f"{seed}/segment {number}")
-            for number, (size, groups, _, sequential) in enumerate(segments)
+            for number, (size, groups, _, sequential, _) in enumerate(segments)
         ]
 
     def windows(self, slots: list[range]) -> Iterator[list[int]]:
