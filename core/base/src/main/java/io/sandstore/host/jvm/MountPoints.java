@@ -1,6 +1,8 @@
 package io.sandstore.host.jvm;
 
 import io.sandstore.host.DiskMissingException;
+import io.sandstore.host.internal.MountEntry;
+import io.sandstore.host.internal.Platform;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -15,13 +17,16 @@ public final class MountPoints {
   private MountPoints() {}
 
   /**
-   * Rejects a directory on the same mount as the root or as {@code data}, unless it has the file
-   * {@link #PLAIN}. A container's volumes are separate mounts, even on one device.
+   * Rejects a directory on the file system of the root or of {@code data}, unless it has the file
+   * {@link #PLAIN} or is a mount itself, as a container's volumes are.
    */
   public static void requireMounted(Path directory, Path data) throws IOException {
-    FileStore mount = Files.getFileStore(directory);
-    if ((mount.equals(Files.getFileStore(Path.of("/"))) || mount.equals(Files.getFileStore(data)))
-        && !Files.exists(directory.resolve(PLAIN))) {
+    if (Files.exists(directory.resolve(PLAIN))
+        || (Platform.usesLinuxInterfaces() && MountEntry.at(directory).isPresent())) {
+      return;
+    }
+    FileStore store = Files.getFileStore(directory);
+    if (store.equals(Files.getFileStore(Path.of("/"))) || store.equals(Files.getFileStore(data))) {
       throw new DiskMissingException(
           "no disk is mounted at %s: mount one, or allow a plain directory with 'touch %s'"
               .formatted(directory, directory.resolve(PLAIN)));
