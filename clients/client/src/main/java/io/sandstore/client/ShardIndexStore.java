@@ -49,10 +49,16 @@ public final class ShardIndexStore {
 
   private static final Logger log = Logs.of(ShardIndexStore.class);
 
+  /** The largest table of chunks. Users' quotas do not count it. */
+  public static final int CHUNK_TABLE_BYTES_MAX = 1 << 20;
+
+  private static final int FILE_BYTES_PER_CHUNK_TABLE_BYTE = 8;
+
+  private static final String SUFFIX = "(-lines-[0-9]+|-chunks-[0-9a-f]{32}|)";
   private static final Pattern FILE_NAME =
-      Pattern.compile("[0-9a-f]{16}-file-([0-9]{1,18})-[0-9]+-[0-9]+(-lines-[0-9]+|)");
+      Pattern.compile("[0-9a-f]{16}-file-([0-9]{1,18})-[0-9]+-[0-9]+" + SUFFIX);
   private static final Pattern BLOCKS_NAME =
-      Pattern.compile("[0-9a-f]{16}-blocks-[0-9a-f]{64}(-lines-[0-9]+|)");
+      Pattern.compile("[0-9a-f]{16}-blocks-[0-9a-f]{64}" + SUFFIX);
 
   private static final Pattern EXTERNAL_NAME = Pattern.compile("external-[0-9a-f]{64}");
 
@@ -83,6 +89,11 @@ public final class ShardIndexStore {
   private record Scope(long start, long end, String suffix) {
     static Scope ofTar(FileVersion shard) {
       return new Scope(0, shard.size(), "");
+    }
+
+    static Scope ofChunks(long size, String user) {
+      String hash = HexFormat.of().formatHex(sha256().digest(user.getBytes(UTF_8)), 0, 16);
+      return new Scope(0, size, "-chunks-" + hash);
     }
 
     static Scope ofLines(long start, long size) throws PosixException {
@@ -240,6 +251,60 @@ public final class ShardIndexStore {
     return client.shardIndexes.get(name, loadOrScan).sampleTable();
   }
 
+  /**
+   * Returns the table that a user has stored for a file, or for one with the same blocks.
+   *
+   * @param file a version that the caller has opened
+   */
+  public Optional<ByteBuffer> chunkTable(FileVersion file, String user) throws IOException {
+    Scope scope = Scope.ofChunks(file.size(), user);
+    String name = name(file) + scope.suffix;
+    Optional<ShardIndex> stored = readIndex(name);
+    if (stored.isEmpty()) {
+      stored = blocksName(file, scope).flatMap(blocks -> readShared(blocks, name));
+    }
+    return stored.isPresent() ? Optional.of(stored.get().sampleTable()) : Optional.empty();
+  }
+
+  /** The same for a file outside the cluster, which is identified as in {@link #keepFor}. */
+  public Optional<ByteBuffer> chunkTable(String original, String user) throws IOException {
+    return sampleTableOf(original + "\n" + Scope.ofChunks(0, user).suffix);
+  }
+
+  /**
+   * Stores a table that a user's client has computed from a file. The store cannot verify it, so no
+   * other user gets it.
+   *
+   * @throws PosixException EINVAL if the file is too small for this table
+   */
+  public void storeChunkTable(FileVersion file, String user, byte[] table) throws IOException {
+    if (file.size() <= ShardScanner.BUFFER_BYTES
+        || table.length > file.size() / FILE_BYTES_PER_CHUNK_TABLE_BYTE) {
+      throw new PosixException(
+          Errno.EINVAL,
+          "a file needs over %d bytes, and %d times as many as its table, to have an index"
+              .formatted(ShardScanner.BUFFER_BYTES, FILE_BYTES_PER_CHUNK_TABLE_BYTE));
+    }
+    Scope scope = Scope.ofChunks(file.size(), user);
+    write(
+        name(file) + scope.suffix, blocksName(file, scope), new ShardIndex(ShardTables.of(table)));
+  }
+
+  /** The same for a file outside the cluster. Its table is stored for 30 days. */
+  public void storeChunkTable(String original, String user, byte[] table) {
+    String name = name(original + "\n" + Scope.ofChunks(0, user).suffix);
+    write(name, Optional.empty(), new ShardIndex(ShardTables.of(table)));
+  }
+
+  /** Reads the index of some blocks, and gives it the name of a file that has them. */
+  private Optional<ShardIndex> readShared(String blocks, String name) {
+    Optional<ShardIndex> shared = readIndex(blocks);
+    if (shared.isPresent()) {
+      change(() -> replaceLink(blocks, name));
+    }
+    return shared;
+  }
+
   private Optional<ShardIndex> readIndex(String name) {
     return read(name, (file, size) -> Optional.of(new ShardIndex(ShardTables.decode(file, size))));
   }
@@ -264,9 +329,8 @@ public final class ShardIndexStore {
       return stored.get();
     }
     Optional<String> blocks = blocksName(shard.version(), scope);
-    Optional<ShardIndex> shared = blocks.flatMap(this::readIndex);
+    Optional<ShardIndex> shared = blocks.flatMap(each -> readShared(each, name));
     if (shared.isPresent()) {
-      change(() -> replaceLink(blocks.orElseThrow(), name));
       return shared.get();
     }
     ShardIndex scanned = scan.run();

@@ -12,8 +12,8 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 
 /**
  * Finds where the samples of a shard start, by the rules of the WebDataset library. The table has
- * unsigned 32-bit numbers: the links that were skipped, the samples that look scattered, the block
- * of each sample's first header, and the block after the last sample.
+ * unsigned 32-bit numbers: the links that were skipped, the samples that look scattered or are
+ * hidden files, the block of each sample's first header, and the block after the last sample.
  */
 final class SampleTable {
 
@@ -73,7 +73,8 @@ final class SampleTable {
       extensionBytes = 0;
       samples++;
       // A key that returns with another extension suggests an archive that is not sorted.
-      scattered += seen.contains(key + ".") && !seen.contains(key + "./" + extension) ? 1 : 0;
+      boolean returns = seen.contains(key + ".") && !seen.contains(key + "./" + extension);
+      scattered += returns || key.endsWith("/") ? 1 : 0;
       append(file.start() / TarParser.BLOCK_BYTES);
     }
     // The last key to be remembered needs all its extensions.

@@ -30,6 +30,11 @@ public record ShardTables(Table samples, Table entries) {
   public static final int HEADER_BYTES = 40;
   private static final int OBJECT_BYTES = 288;
 
+  /** Returns an index that has one table, in place of the samples. */
+  public static ShardTables of(byte[] table) {
+    return new ShardTables(new Table(table, false), new Table(new byte[0], false));
+  }
+
   public long heapBytes() {
     return OBJECT_BYTES + storedBytes() + EntryTable.heapBytes(entries);
   }

@@ -219,8 +219,12 @@ final class BatchDownload {
   }
 
   static S3Exception changed(Item item) {
+    return changed(item.key(), item.etag());
+  }
+
+  static S3Exception changed(String key, String etag) {
     return S3Error.PRECONDITION_FAILED.with(
-        "%s has changed: its ETag is no longer %s".formatted(item.key(), item.etag()));
+        "%s has changed: its ETag is no longer %s".formatted(key, etag));
   }
 
   static void addError(TarResponse tar, BatchRequest request, Item item, S3Exception error)

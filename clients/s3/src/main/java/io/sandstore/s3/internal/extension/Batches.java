@@ -31,7 +31,9 @@ public final class Batches {
     SAMPLES("ListSamples", 1 << 20),
     STORED_SAMPLES("ListStoredSamples", 8 << 20),
     ENTRIES("ListEntries", 16 << 20),
-    LINES("ListLines", 8 << 20);
+    LINES("ListLines", 8 << 20),
+    CHUNKS("ListChunks", 8 << 20),
+    PUT_CHUNKS("PutChunks", 2 << 20);
 
     public final String title;
     private final int memoryBytes;
@@ -58,9 +60,11 @@ public final class Batches {
             case "POST samples" -> Action.STORED_SAMPLES;
             case "GET entries key" -> Action.ENTRIES;
             case "POST lines" -> Action.LINES;
+            case "POST chunks" -> Action.CHUNKS;
+            case "PUT chunks key" -> Action.PUT_CHUNKS;
             default ->
                 throw S3Error.NOT_IMPLEMENTED.with(
-                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET, POST /v1/ml/{samples,lines}/BUCKET or GET /v1/ml/{members,samples,entries}/BUCKET/KEY");
+                    "use GET or POST /v1/ml/moss/BUCKET, PUT /v1/ml/batch/BUCKET, POST /v1/ml/{samples,lines,chunks}/BUCKET, PUT /v1/ml/chunks/BUCKET/KEY or GET /v1/ml/{members,samples,entries}/BUCKET/KEY");
           };
       boolean needsBucket = action != Action.GET || !target.bucket().isEmpty();
       if (needsBucket && !Target.isBucketName(target.bucket())) {
@@ -82,7 +86,8 @@ public final class Batches {
     this.attached = attached;
   }
 
-  public void answer(Action action, Exchange exchange, ObjectStore view) throws IOException {
+  public void answer(Action action, Exchange exchange, ObjectStore view, String user)
+      throws IOException {
     UnsupportedFeatures.reject(exchange);
     try (var _ = memory.reserve(action.memoryBytes)) {
       switch (action) {
@@ -95,8 +100,14 @@ public final class Batches {
         case SAMPLES -> new ShardRequests(view, attached, indexes).samples(exchange);
         case STORED_SAMPLES -> new StoredSamples(view, attached, indexes, buffers).send(exchange);
         case ENTRIES -> new ShardRequests(view, attached, indexes).entries(exchange);
-        case LINES -> new LineRequests(view, attached, indexes, buffers).send(exchange);
+        case LINES -> tables(view).lines(exchange);
+        case CHUNKS -> tables(view).chunks(exchange, user);
+        case PUT_CHUNKS -> tables(view).storeChunks(exchange, user);
       }
     }
+  }
+
+  private TableRequests tables(ObjectStore view) {
+    return new TableRequests(view, attached, indexes, buffers);
   }
 }

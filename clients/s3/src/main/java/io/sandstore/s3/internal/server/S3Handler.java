@@ -160,7 +160,7 @@ public final class S3Handler extends Handler.Abstract {
         Batches.Route route = Batches.Route.of(message.method(), target);
         title = route.action().title;
         Exchange exchange = exchange(message, route.target(), parameters, seal, in);
-        backend.batches().answer(route.action(), exchange, backend.view(seal.user()));
+        backend.batches().answer(route.action(), exchange, backend.view(seal.user()), seal.user());
       } else if (target.isExtension(WorkspaceRoutes.PREFIX)) {
         WorkspaceRoutes.Action action = WorkspaceRoutes.Action.of(message.method(), target);
         title = action.title;
