@@ -1,9 +1,7 @@
 """Token and JSONL files on a real cluster, without NumPy. Parquet is in pytorch/test_llm_data.py."""
 
-import bz2
 import gzip
 import json
-import lzma
 import pickle
 import struct
 from array import array
@@ -146,10 +144,7 @@ def test_malformed_line_names_its_position_and_spares_the_others(client, bucket,
 @pytest.mark.parametrize(
     ("encode", "message"),
     [
-        (gzip.compress, "gzip"),
-        (bz2.compress, "bzip2"),
-        (lzma.compress, "xz"),
-        (lambda data: b"\x28\xb5\x2f\xfd" + data, "zstd"),
+        (lambda data: gzip.compress(data.decode().encode("utf-16")), "UTF-16"),
         (lambda data: data.decode().encode("utf-16"), "UTF-16"),
         (lambda data: b"PAR1" + data, "ParquetDataset"),
     ],
@@ -157,8 +152,6 @@ def test_malformed_line_names_its_position_and_spares_the_others(client, bucket,
 def test_file_that_is_not_utf_8_text_is_rejected_on_opening(client, bucket, encode, message):
     with pytest.raises(InvalidData, match=f"0.jsonl: .*{message}"):
         jsonl(client, bucket, encode(b"1\n"))
-    with pytest.raises(InvalidData, match=r"1\.jsonl\.gz: the file is compressed"):
-        JsonlDataset(client, bucket, ["1.jsonl.gz"])
 
 
 @pytest.mark.long

@@ -75,7 +75,7 @@ def test_number_beyond_int64_is_invalid_data(header, message):
 @sizes
 def test_jsonl_file_gives_the_value_of_each_line_or_its_number(count):
     def check(data):
-        dataset = JsonlDataset(client_with(data, lines=line_table(data)), "b", ["k"])
+        dataset = JsonlDataset(client_with(data, lines=line_table(data)), "b", ["k.jsonl"])
         numbered = enumerate(data.removeprefix(_MARK).split(b"\n"), 1)
         lines = [(number, line) for number, line in numbered if line.strip(b" \t\r")]
         assert len(dataset) == len(lines)

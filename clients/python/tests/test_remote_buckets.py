@@ -1,9 +1,11 @@
+import gzip
 import json
 import os
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from unittest import mock
 from xml.etree import ElementTree
 
 import pytest
@@ -137,16 +139,25 @@ def test_dataset_of_an_attached_bucket_outlives_the_copy_of_its_shard(
 
 
 def test_attached_jsonl_is_indexed_without_a_copy(cluster, client, bucket, endpoint, origin):
-    origin.put(bucket, "set/0.jsonl", b"1\n\n2\n")
+    origin.put(bucket, "set/0.jsonl", b'{"a": 1}\n\n2\n')
     with gateway(cluster, endpoint, "--attach", f"{bucket}=s3://{bucket}/set") as cache:
         dataset = JsonlDataset(cache, bucket, ["0.jsonl"])
         assert list(client.keys(bucket)) == []
-        assert list(dataset) == list(JsonlDataset(cache, bucket, ["0.jsonl"])) == [1, 2]
+        assert list(dataset) == list(JsonlDataset(cache, bucket, ["0.jsonl"])) == [{"a": 1}, 2]
         client.delete(bucket, "0.jsonl")
         origin.put(bucket, "set/0.jsonl", b"1234\n")
         assert list(JsonlDataset(cache, bucket, ["0.jsonl"])) == [1234]
         with pytest.raises(SandstoreError, match="PreconditionFailed"):
             dataset[0]
+
+
+def test_index_of_an_attached_compressed_file_outlasts_its_copy(cluster, client, bucket, endpoint, origin):
+    origin.put(bucket, "set/0.jsonl.gz", gzip.compress(b'{"a": 1}\n' * 40_000, compresslevel=0))
+    with gateway(cluster, endpoint, "--attach", f"{bucket}=s3://{bucket}/set") as cache:
+        assert JsonlDataset(cache, bucket, ["0.jsonl.gz"])[-1] == {"a": 1}
+        client.delete(bucket, "0.jsonl.gz")
+        with mock.patch.object(JsonlDataset, "_scan", side_effect=AssertionError):
+            assert len(JsonlDataset(cache, bucket, ["0.jsonl.gz"])) == 40_000
 
 
 def test_attached_bucket(cluster, client, bucket, endpoint, origin, tmp_path):

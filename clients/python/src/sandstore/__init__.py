@@ -3,8 +3,10 @@
 Only `sandstore.torch` needs PyTorch. See docs/guides/python.md.
 """
 
+from ._arrow import ArrowDataset
 from ._checkpoints import Checkpoint, Checkpoints
 from ._client import Client, Item, Member
+from ._csv import CsvDataset
 from ._dataset import BatchDataset, ConcatDataset
 from ._errors import (
     AccessDenied,
@@ -33,12 +35,14 @@ from ._workspaces import Change, Origin, Quota, Quotas, Snapshot, Snapshots, Und
 __all__ = [
     "AccessDenied",
     "AlreadyExists",
+    "ArrowDataset",
     "BatchDataset",
     "Change",
     "Checkpoint",
     "Checkpoints",
     "Client",
     "ConcatDataset",
+    "CsvDataset",
     "DatasetChanged",
     "InvalidData",
     "InvalidResponse",

@@ -11,11 +11,13 @@ from typing import Any, NamedTuple
 
 from ._batch_reads import Item, PinnedRange
 from ._client import Client
-from ._errors import SandstoreError
+from ._errors import SandstoreError, invalid
 from ._identity import Identity, of_objects, of_parts, of_samples
 from ._sampler import ResumableSampler as ResumableSampler  # Samplers pickled by 0.3.0 name this module.
 from ._segments import Segment, concatenate
+from ._selection import SHARDS, data_files, is_folder, side_files
 from ._shards import ShardSamples, position
+from ._signatures import LFS, LFS_POINTER
 
 _Pair = tuple[Any, Any]
 
@@ -164,8 +166,9 @@ class BatchDataset(_Dataset):
 
     Args:
         samples: Each is a key, an `Item`, or a dict of them, such as an image and its label.
-            Every rank must pass them in the same order. Keys that end in "/" are folders. They are skipped
-            in an iterator such as `Client.keys`, but a sequence keeps its positions.
+            Every rank must pass them in the same order. Folders and side files, such as README.md, are
+            skipped in an iterator such as `Client.keys`. A sequence keeps its positions, so a side file in
+            it raises `InvalidData`. An `Item` is always a sample.
         transform: Called with a sample's description and its bytes, or its dict of bytes.
     """
 
@@ -179,7 +182,7 @@ class BatchDataset(_Dataset):
         _require_order("samples", samples)
         self.client = client
         self.bucket = bucket
-        self.samples: MutableSequence[str | Item | dict[str, str | Item]] = _collect(samples)
+        self.samples: MutableSequence[str | Item | dict[str, str | Item]] = _collect(bucket, samples)
         self.transform = transform
 
     @classmethod
@@ -196,7 +199,7 @@ class BatchDataset(_Dataset):
         changed since this call raises `PreconditionFailed`.
         """
         _require_order("shards", shards)
-        keys = (key for key in shards if not _is_folder(key))
+        keys = data_files(bucket, shards, SHARDS)
         return cls(client, bucket, ShardSamples(client, bucket, keys), transform)
 
     def __len__(self) -> int:
@@ -221,7 +224,9 @@ class BatchDataset(_Dataset):
         items: list[str | Item] = []
         for sample in samples:
             items += sample.values() if isinstance(sample, dict) else [sample]
-        return partial(_from_items, samples, requests.add(self.client, self.bucket, items), defer)
+        return partial(
+            _from_items, self.bucket, samples, requests.add(self.client, self.bucket, items), defer
+        )
 
     def _transform_pair(self, index: int, pair: _Pair) -> Any:
         return pair[1] if self.transform is None else self.transform(*pair)
@@ -236,19 +241,25 @@ def _require_order(name: str, values: object) -> None:
         raise TypeError(f"{name} must be an ordered collection, such as client.keys(bucket, prefix)")
 
 
-def _collect(samples: Iterable[Any]) -> MutableSequence[Any]:
+def _collect(bucket: str, samples: Iterable[Any]) -> MutableSequence[Any]:
     if isinstance(samples, ShardSamples):
         return copy.copy(samples) if samples.in_storage_order else list(samples)
+    collected = list(samples)
+    skipped = side_files(
+        bucket, [each for each in collected if isinstance(each, str) and not is_folder(each)]
+    )
     if isinstance(samples, Iterator):
-        return [sample for sample in samples if not _is_folder(sample)]
-    collected = list(samples)  # The caller may have a list of labels with the same positions.
-    if folder := next(filter(_is_folder, collected), None):
+        return [
+            each
+            for each in collected
+            if not isinstance(each, str) or not (is_folder(each) or each in skipped)
+        ]
+    if skipped:  # The caller may have a list of labels with the same positions.
+        remedy = "remove it, pass iter(samples) to skip all such files, or pass Item(key) to use it"
+        raise invalid(bucket, min(skipped), f"this is a side file, not a sample: {remedy}")
+    if folder := next(filter(is_folder, collected), None):
         warnings.warn(f"the sample {folder!r} is a folder: remove the keys that end in '/'", stacklevel=3)
     return collected
-
-
-def _is_folder(sample: object) -> bool:
-    return isinstance(sample, str) and sample.endswith("/")
 
 
 def _failed(result: object, defer: bool) -> bool:
@@ -257,7 +268,9 @@ def _failed(result: object, defer: bool) -> bool:
     return isinstance(result, SandstoreError)
 
 
-def _from_items(samples: list[Any], results: Callable[[], list[Any]], defer: bool) -> list[_Pair]:
+def _from_items(
+    bucket: str, samples: list[Any], results: Callable[[], list[Any]], defer: bool
+) -> list[_Pair]:
     fetched = iter(results())
     pairs = []
     for sample in samples:
@@ -266,6 +279,8 @@ def _from_items(samples: list[Any], results: Callable[[], list[Any]], defer: boo
             failed = any(_failed(each, defer) for each in data.values())
         else:
             data = next(fetched)
+            if isinstance(sample, str) and isinstance(data, bytes) and data.startswith(LFS_POINTER):
+                data = invalid(bucket, sample, f"the file is {LFS.description}: {LFS.remedy}")
             failed = _failed(data, defer)
         pairs.append(_NOT_FETCHED if failed else (sample, data))
     return pairs

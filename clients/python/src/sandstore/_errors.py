@@ -77,3 +77,7 @@ _BY_CODE: dict[str, type[SandstoreError]] = {
 
 def error_for(code: str, message: str) -> SandstoreError:
     return _BY_CODE.get(code, SandstoreError)(f"{code}: {message}")
+
+
+def invalid(bucket: str, key: str, reason: str, position: str = "") -> SandstoreError:
+    return error_for("InvalidData", f"{bucket}/{key}{position and ', ' + position}: {reason}")

@@ -1,40 +1,30 @@
 """The base of datasets whose samples are records in large files, which are read in place."""
 
+import io
 import os
-import re
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import accumulate
 from typing import Any, NamedTuple
 
 from ._batch_reads import PinnedRange
 from ._client import Client
-from ._dataset import _NOT_FETCHED, _Dataset, _failed, _is_folder, _Pair, _Requests, _require_order
-from ._errors import AccessDenied, NotFound, SandstoreError, error_for
+from ._dataset import _NOT_FETCHED, _Dataset, _failed, _Pair, _Requests, _require_order
+from ._errors import AccessDenied, NotFound, SandstoreError, error_for, invalid
 from ._identity import Identity, of_objects
 from ._pages import object_pages
 from ._segments import Segment
+from ._selection import JSON, TOKENS, Kind, data_files
+from ._signatures import HEAD_BYTES
 from ._transport import Request, bucket_path, object_path
 
 OPENING_THREADS = 4
 
 _RANGE_BYTES_MAX = 1 << 20  # Of merged records. The gateway fetches ranges up to this size together.
 _KEYS_PER_PAGE_MIN = 16  # With fewer, a page of a listing takes longer than a request for each.
-
-# Each is long enough not to occur by chance at the start of a token file.
-_COMPRESSIONS = {
-    "gzip": re.compile(rb"\x1f\x8b\x08[\x00\x08].{4}[\x00\x02\x04][\x00\x03\x0b\x13\xff]", re.DOTALL),
-    "zstd": re.compile(rb"\x28\xb5\x2f\xfd"),
-    "xz": re.compile(rb"\xfd7zXZ\x00"),
-    "bzip2": re.compile(rb"BZh[1-9]1AY&SY"),
-    "lz4": re.compile(rb"\x04\x22\x4d\x18"),
-    "zip": re.compile(rb"PK\x03\x04"),
-}
-_COMPRESSED_SUFFIXES = ".gz", ".zst", ".zstd", ".xz", ".bz2", ".lz4", ".zip", ".npz"
-_DECOMPRESS = "so it cannot be read in place: store it uncompressed"
 
 
 class Record(NamedTuple):
@@ -55,17 +45,69 @@ class File(NamedTuple):
         return PinnedRange(None, self.key, self.etag, start, stop - start)
 
 
+class FileReader(io.RawIOBase):
+    """One version of an object, for the readers of libraries. Each request fetches at least `ahead` bytes."""
+
+    def __init__(self, client: Client, bucket: str, file: File, ahead: int = 0) -> None:
+        self._fetch = partial(client._read, bucket)
+        self._file = file
+        self._ahead = ahead
+        self._position = self._start = 0
+        self._data = b""  # The bytes from `_start` on.
+
+    def readable(self) -> bool:
+        return True
+
+    def seekable(self) -> bool:
+        return True
+
+    def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
+        position = (0, self._position, self._file.size)[whence] + offset
+        if position < 0:
+            raise ValueError(f"byte {position} is outside of the file")
+        self._position = position
+        return position
+
+    def read(self, size: int = -1) -> bytes:
+        start = min(self._position, self._file.size)
+        stop = self._file.size if size < 0 else min(start + size, self._file.size)
+        data = self._data[start - self._start : stop - self._start] if start >= self._start else b""
+        if (missing := start + len(data)) < stop:
+            end = min(max(stop, missing + self._ahead), self._file.size)
+            (result,) = self._fetch([self._file.range(missing, end)])
+            if isinstance(result, SandstoreError):
+                raise result
+            self._start, self._data = missing, result
+            data += result[: stop - missing]
+        self._position += len(data)
+        return data
+
+    def readinto(self, buffer: Any) -> int:
+        data = self.read(len(buffer))
+        buffer[: len(data)] = data
+        return len(data)
+
+
 class FileDataset(_Dataset):
     """Numbers the records of files in order. Every read is pinned to the version that was opened."""
 
     def __init__(
-        self, client: Client, bucket: str, keys: Iterable[str], transform: Callable[[Record, Any], Any] | None
+        self,
+        client: Client,
+        bucket: str,
+        keys: Iterable[str],
+        kind: Kind,
+        transform: Callable[[Record, Any], Any] | None,
     ) -> None:
         _require_order("keys", keys)
         self.client = client
         self.bucket = bucket
         self.transform = transform
-        self._files = _open(client, bucket, [key for key in keys if not _is_folder(key)])
+        keys = list(keys)
+        data = set(data_files(bucket, keys, kind))
+        # Stored fingerprints include Spark's empty marker, as a file without records.
+        keys = [key for key in keys if key in data or (kind in (JSON, TOKENS) and is_marker(key))]
+        self._files = [file for file in open_files(client, bucket, keys) if file.key in data or not file.size]
         self._starts = [0]
         self._layout = ""
 
@@ -79,6 +121,19 @@ class FileDataset(_Dataset):
             if isinstance(result, SandstoreError):
                 raise result
             yield result
+
+    def _heads(self, files: Iterable[File]) -> list[bytes]:
+        return list(self._read_all(file.range(0, min(file.size, HEAD_BYTES)) for file in files))
+
+    @contextmanager
+    def _decoding(self, file: File, position: str = "") -> Iterator[None]:
+        """Reports the errors of parsers, which have no common class, as `InvalidData`."""
+        try:
+            yield
+        except (SandstoreError, MemoryError, ImportError):
+            raise
+        except Exception as e:
+            raise invalid(self.bucket, file.key, str(e).strip() or repr(e), position) from e
 
     def __len__(self) -> int:
         return self._starts[-1]
@@ -151,26 +206,11 @@ def _split(runs: list[_Run], results: Callable[[], list[Any]], count: int, defer
     return pairs
 
 
-def invalid(bucket: str, key: str, reason: str, position: str = "") -> SandstoreError:
-    return error_for("InvalidData", f"{bucket}/{key}{position and ', ' + position}: {reason}")
+def is_marker(key: str) -> bool:
+    return key.rpartition("/")[2] == "_SUCCESS"
 
 
-def reject_compressed(bucket: str, key: str, head: bytes = b"") -> None:
-    """Raises if a file's first bytes show a compression, or without them its name."""
-    for name, magic in _COMPRESSIONS.items():
-        if magic.match(head):
-            raise invalid(bucket, key, f"the file is compressed with {name}, {_DECOMPRESS}")
-    if not head and key.lower().endswith(_COMPRESSED_SUFFIXES):
-        raise invalid(bucket, key, f"the file is compressed, {_DECOMPRESS}")
-
-
-def _open(client: Client, bucket: str, keys: list[str]) -> list[File]:
-    if not keys:
-        raise ValueError(f"keys has no file of the bucket {bucket!r}: check the prefix that you listed")
-    for key in keys:
-        if not isinstance(key, str):
-            raise TypeError(f"a key must be a str, not {type(key).__name__}")
-        reject_compressed(bucket, key)
+def open_files(client: Client, bucket: str, keys: list[str]) -> list[File]:
     files: dict[str, File] = {}
     if len(keys) >= _KEYS_PER_PAGE_MIN:
         with suppress(AccessDenied):  # A user may read files in a directory that it cannot list.

@@ -33,7 +33,7 @@ _RANGE_BYTES_MAX = 32 << 20  # Of merged samples. A gateway's failure repeats on
 
 # The formats are in docs/reference/batches.md.
 _NUMBER = struct.Struct("<I")
-_COUNTS = struct.Struct("<II")  # Skipped links, and samples that look scattered.
+_COUNTS = struct.Struct("<II")  # Skipped links, and samples that look scattered or are hidden files.
 _RANGE = struct.Struct("<II")
 _ENTRY = struct.Struct("<BQQHH")
 
@@ -103,14 +103,23 @@ class ShardSamples(MutableSequence[Sample]):
         self._shards = _open_all(client, bucket, list(keys))
         self._starts = [0, *accumulate(shard.samples() for shard in self._shards)]
         _warn([shard for shard in self._shards if shard.has_links()], _LINKS)
-        scattered = filter(_Shard.looks_scattered, self._shards)
-        joined = {shard: _join(_list(client, bucket, shard)) for shard in scattered}
-        _warn([shard for shard, samples in joined.items() if not samples], _SCATTERED)
-        if any(joined.values()):
+        repaired: dict[_Shard, list[Sample]] = {}
+        ambiguous = []
+        for shard in filter(_Shard.looks_scattered, self._shards):
+            parts = [part for part in _list(client, bucket, shard) if not _is_hidden(part)]
+            joined = _join(parts)
+            if not joined and len(set(map(_key_of, parts))) < len(parts):
+                ambiguous.append(shard)
+            if 0 < len(joined) < len(parts):
+                repaired[shard] = joined
+            elif len(parts) < shard.samples():
+                repaired[shard] = parts
+        _warn(ambiguous, _SCATTERED)
+        if repaired:
             self._loaded = [
                 sample
                 for shard in self._shards
-                for sample in joined.get(shard) or _list(client, bucket, shard)
+                for sample in (repaired[shard] if shard in repaired else _list(client, bucket, shard))
             ]
 
     @property
@@ -244,17 +253,26 @@ def _warn(shards: list[_Shard], warning: str) -> None:
         warnings.warn(f"in {len(shards)} shards, such as {shards[0].key!r}, {warning}", stacklevel=4)
 
 
+def _key_of(sample: Sample) -> str:
+    member = next(str(item.member) for item in sample.values() if isinstance(item, Item))
+    return member[: member.index(".", member.rfind("/") + 1)]
+
+
+def _is_hidden(sample: Sample) -> bool:
+    """WebDataset makes a sample of files such as ``a/._7.jpg``, which macOS adds to archives."""
+    return _key_of(sample).endswith("/")
+
+
 def _join(parts: list[Sample]) -> list[Sample]:
     """Returns the samples of an unsorted shard by name, or none if a repeated name makes that ambiguous."""
     items = [
-        (str(item.member), field, item)
+        (str(item.member), _key_of(part), field, item)
         for part in parts
         for field, item in part.items()
         if isinstance(item, Item)
     ]
     samples: dict[str, Sample] = {}
-    for member, field, item in sorted(items, key=operator.itemgetter(0)):
-        key = member[: member.index(".", member.rfind("/") + 1)]
+    for _, key, field, item in sorted(items, key=operator.itemgetter(0)):
         sample = samples.setdefault(key, {})
         if field in sample:
             return []

@@ -1,8 +1,11 @@
 """Fixed windows of token files. A window's position is computed, so nothing is stored per window."""
 
 import ast
+import codecs
 import math
 import operator
+import re
+import struct
 import sys
 import warnings
 from array import array
@@ -10,18 +13,29 @@ from collections.abc import Callable, Iterable
 from functools import cache
 from typing import Any, NamedTuple
 
+from . import _selection, _signatures
 from ._client import Client
-from ._files import File, RangeDataset, Record, invalid, reject_compressed
+from ._dataset import _require_order
+from ._errors import invalid
+from ._files import File, RangeDataset, Record, is_marker, open_files
 
-_NPY_MAGIC = b"\x93NUMPY"
-_HEAD_BYTES = 256  # Includes the header that NumPy writes for an array of integers.
 _NPY_HEADER_BYTES_MAX = 10_000
+
+# llm.c's header has 256 numbers: a magic, a version and the count of tokens.
+_LLM_C = struct.Struct("<III")
+_LLM_C_BYTES = 1024
+_LLM_C_TOKENS = 20240520, 20240801
+_LLM_C_OTHERS = 20240326, 20240327, 20240328, 20240522, 20240803  # Models, tokenizers and evaluations.
+
+# The index of Megatron has the type of the tokens after its magic and version.
+_MEGATRON_TYPE_AT = 17
+_MEGATRON_TYPES = {b"\1": "u1", b"\2": "i1", b"\3": "i2", b"\4": "i4", b"\5": "i8", b"\x08": "u2"}
+
+_TEXT = re.compile(r"[^\0-\x08\x0b\x0c\x0e-\x1f\x7f\ufffd]{16,}\ufffd?")  # The head may end in a character.
 
 # The codes of the module `array` by NumPy's.
 _CODES = {"u1": "B", "i1": "b", "u2": "H", "i2": "h", "u4": "I", "i4": "i", "i8": "q", "u8": "Q"}
 _NAMES = {f"{'u' * (code[0] == 'u')}int{8 * int(code[1])}": code for code in _CODES}
-
-_OTHER_FORMATS = {b"MMIDIDX": "the index of a Megatron dataset", b"PAR1\x15": "a Parquet file"}
 
 
 class _Tokens(NamedTuple):
@@ -39,9 +53,10 @@ class TokenDataset(RangeDataset):
     A window lies within one file. The tokens after a file's last complete window are not used.
 
     Args:
-        keys: Files of raw little-endian integers, or ``.npy`` files, whose rows are joined.
+        keys: Files of raw little-endian integers, those of llm.c or Megatron, or ``.npy`` files, whose rows
+            are joined.
         length: The tokens in a window.
-        dtype: That of raw files, such as "uint16" or ``numpy.uint32``. A ``.npy`` file has its own.
+        dtype: That of raw files, such as "uint16" or ``numpy.uint32``. The others state their own.
         stride: The tokens from one window's start to the next. Default: `length`. For inputs and targets of
             N tokens each, pass a length of N + 1 and a stride of N.
         offset: The bytes to skip at the start of each raw file.
@@ -67,33 +82,62 @@ class TokenDataset(RangeDataset):
         self._stride = _at_least("stride", length if stride is None else stride, 1)
         offset = _at_least("offset", offset, 0)
         code = None if dtype is None else _code(dtype)
-        super().__init__(client, bucket, keys, transform)
-        heads = list(self._read_all(file.range(0, min(file.size, _HEAD_BYTES)) for file in self._files))
+        _require_order("keys", keys)
+        keys = list(keys)
+        super().__init__(client, bucket, keys, _selection.TOKENS, transform)
+        indexed = self._megatron_types(set(keys))
         self._tokens = [
             self._npy(file, head, code)
-            if head.startswith(_NPY_MAGIC)
-            else self._raw(file, head, code, offset)
-            for file, head in zip(self._files, heads, strict=True)
+            if _signatures.recognize(head) == _signatures.NPY
+            else self._raw(file, head, code, offset, indexed.get(file.key))
+            for file, head in zip(self._files, self._heads(self._files), strict=True)
         ]
         counts = [max(0, (tokens.length - self._length) // self._stride + 1) for tokens in self._tokens]
-        if 0 in counts:
+        short = [
+            file.key for file, n in zip(self._files, counts, strict=True) if not n and not is_marker(file.key)
+        ]
+        if short:
             warnings.warn(
-                f"{counts.count(0)} files, such as {self._files[counts.index(0)].key!r}, "
-                f"have no window of {self._length} tokens",
+                f"{len(short)} files, such as {short[0]!r}, have no window of {self._length} tokens",
                 stacklevel=2,
             )
         formats = ",".join(dict.fromkeys(f"{tokens.dtype}@{tokens.offset}" for tokens in self._tokens))
         self._set_records(f"tokens/{formats}/{self._length}/{self._stride}", counts)
 
-    def _raw(self, file: File, head: bytes, code: str | None, offset: int) -> _Tokens:
-        reject_compressed(self.bucket, file.key, head)
-        for magic, name in _OTHER_FORMATS.items():
-            if head.startswith(magic):
-                raise invalid(self.bucket, file.key, f"this is {name}, not tokens: remove it from the keys")
+    def _megatron_types(self, keys: set[str]) -> dict[str, str]:
+        """Returns the type of each file whose index is among the keys."""
+        data = {file.key.removesuffix(".bin") + ".idx": file.key for file in self._files}
+        indexes = open_files(self.client, self.bucket, [key for key in data if key in keys])
+        types = {}
+        for index, head in zip(indexes, self._heads(indexes), strict=True):
+            if _signatures.recognize(head) == _signatures.MEGATRON_INDEX:
+                if not (code := _MEGATRON_TYPES.get(head[_MEGATRON_TYPE_AT:][:1])):
+                    raise invalid(self.bucket, index.key, "it describes no integers, as tokens must be")
+                types[data[index.key]] = code
+        return types
+
+    def _raw(self, file: File, head: bytes, code: str | None, offset: int, stated: str | None) -> _Tokens:
+        with self._decoding(file):
+            found = _signatures.recognize(head)
+            if not offset or (found and (found.compression or found == _signatures.LFS)):
+                _signatures.reject_known(head)
+            if head and file.key.lower().endswith(_selection.COMPRESSED):
+                raise ValueError("the file is compressed: store it uncompressed")
+            if llm_c := _llm_c_type(file, head):
+                if offset not in (0, _LLM_C_BYTES):
+                    raise ValueError(f"it has llm.c's header of {_LLM_C_BYTES} bytes: omit offset")
+                stated, offset = llm_c, _LLM_C_BYTES
+            if stated and code and code != stated and {code, stated} != {"u4", "i4"}:
+                raise ValueError(f"its dtype is '<{stated}', not '<{code}': omit dtype")
+            if not stated and not offset:
+                _require_plausible(head, code)
+        code = code or stated or ("u1" if is_marker(file.key) else None)
         if code is None:
-            raise ValueError(f'{self.bucket}/{file.key} has no .npy header: pass dtype, such as "uint16"')
+            raise ValueError(
+                f'{self.bucket}/{file.key} does not state its type: pass dtype, such as "uint16"'
+            )
         width = int(code[1])
-        length, rest = divmod(file.size - offset, width)
+        length, rest = divmod(file.size and file.size - offset, width)
         if length < 0 or rest:
             reason = f"its {file.size} bytes are not {offset} bytes and whole tokens of {width} bytes"
             position = f"byte {file.size - rest if length >= 0 else file.size}"
@@ -144,6 +188,31 @@ class TokenDataset(RangeDataset):
         if (dtype[0] == ">") != (sys.byteorder == "big"):
             tokens.byteswap()
         return array("q", tokens)
+
+
+def _llm_c_type(file: File, head: bytes) -> str | None:
+    """Returns the type of the tokens if the file has the header of llm.c."""
+    magic, _, count = _LLM_C.unpack_from(head.ljust(_LLM_C.size, b"\0"))
+    if magic in _LLM_C_OTHERS:
+        raise ValueError("this file of llm.c holds no plain tokens: remove it from the keys")
+    if magic not in _LLM_C_TOKENS:
+        return None
+    for code in "u2", "u4":  # Some projects write wider tokens with the same magic.
+        if file.size == _LLM_C_BYTES + count * int(code[1]):
+            return code
+    raise ValueError(f"its {file.size} bytes are not llm.c's header and {count} tokens: upload it again")
+
+
+def _require_plausible(head: bytes, code: str | None) -> None:
+    """Rejects first bytes that no tokenizer produces. Text can be tokens of one byte."""
+    width = int(code[1]) if code else 0
+    encoding = "utf-16" if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8"
+    if width != 1 and len(set(head)) > 4 and _TEXT.fullmatch(head.decode(encoding, "replace")):
+        raise ValueError("the file is text, not tokens: tokenize it, or remove it from the keys")
+    if width == 2 and len(set(head[::4])) > 32 and max(head[2::4]) < 4 and not any(head[3::4]):
+        raise ValueError(
+            'every other token is below 4, so the tokens are wider: pass dtype, such as "uint32"'
+        )
 
 
 @cache

@@ -13,9 +13,6 @@ _ROWS_MAX = 100  # A footer may claim any number.
 
 _NESTED = pa.table({"id": range(6), "text": ["a", "b", None] * 2, "tokens": [[1, 2], [], [3]] * 2})
 
-# These columns have no histograms of levels. With one of a wrong size, pyarrow 25 aborts the process.
-_FLAT = pa.table([range(6), range(6)], pa.schema(pa.field(name, pa.int64(), False) for name in "ab"))
-
 
 def _file(table, **options):
     file = io.BytesIO()
@@ -40,7 +37,7 @@ def test_corrupt_pages_give_the_rows_of_pyarrow_or_invalid_data(options):
 
 
 def test_corrupt_footer_gives_the_rows_of_pyarrow_or_invalid_data():
-    data = _file(_FLAT)
+    data = _file(_NESTED)
     start = len(data) - 8 - int.from_bytes(data[-8:-4], "little")
 
     def check(footer):

@@ -83,7 +83,7 @@ def test_rows_equal_those_that_pyarrow_reads(client, bucket, options, columns):
 
 @pytest.mark.parametrize(("group_rows", "prefetch_bytes"), [(100, 1 << 28), (100, 20_000), (1000, 1 << 28)])
 def test_stream_reads_each_row_group_once(client, bucket, monkeypatch, group_rows, prefetch_bytes):
-    monkeypatch.setattr("sandstore._parquet._BLOCK_ROWS_MAX", 100)
+    monkeypatch.setattr("sandstore._groups._BLOCK_ROWS_MAX", 100)
     dataset = ParquetDataset(client, bucket, numbered(client, bucket, group_rows=group_rows), columns=["id"])
     requests = record_requests(client, monkeypatch)
     stream = StreamingDataset(dataset, 10, shuffle_blocks=4, prefetch_bytes=prefetch_bytes)
@@ -97,7 +97,7 @@ def test_stream_reads_each_row_group_once(client, bucket, monkeypatch, group_row
 
 
 def test_cache_of_row_groups_is_bounded(client, bucket, monkeypatch):
-    monkeypatch.setattr("sandstore._parquet._CACHE_BYTES", 100_000)
+    monkeypatch.setattr("sandstore._groups._CACHE_BYTES", 100_000)
     dataset = ParquetDataset(client, bucket, numbered(client, bucket))
     assert [row["id"] for row in dataset.__getitems__(range(0, 3000, 100))] == list(range(0, 3000, 100))
     assert len(dataset._groups._tables) == 4

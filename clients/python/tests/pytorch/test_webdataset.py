@@ -69,6 +69,7 @@ def test_generated_shards_give_the_same_samples_or_both_fail(client, bucket):
             with pytest.raises(SandstoreError, match="repeated in its sample"):
                 of_sandstore(client, bucket, str(seed))
             continue
+        expected = [(key, data) for key, data in expected if not key.endswith("/")]  # Hidden files.
         if is_unsorted(expected):
             continue
         fetched = of_sandstore(client, bucket, str(seed))

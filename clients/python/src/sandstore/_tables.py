@@ -1,0 +1,55 @@
+"""Turns the tables of pyarrow into samples, for Parquet and Arrow."""
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from ._dataset import _require_order
+from ._groups import Row
+
+
+def load_pyarrow() -> Any:
+    try:
+        import pyarrow.parquet
+    except ImportError as e:
+        raise ImportError("Parquet, Arrow, zstd and lz4 need pyarrow: run 'pip install pyarrow'") from e
+    return pyarrow
+
+
+def column_list(columns: Iterable[str] | None) -> list[str] | None:
+    """Checks the argument `columns`."""
+    if isinstance(columns, str):
+        raise TypeError(f"columns must be a list of names, such as [{columns!r}]")
+    _require_order("columns", columns)
+    names = None if columns is None else list(dict.fromkeys(columns))
+    if names == []:
+        raise ValueError("columns is empty: pass at least one name, or None for all")
+    return names
+
+
+def require_columns(columns: list[str] | None, names: list[str]) -> None:
+    for name in columns or names:
+        if name not in names:
+            raise ValueError(f"it has no column {name!r}, but {names}")
+        if names.count(name) > 1:
+            raise ValueError(f"it has several columns named {name!r}: pass the others as columns")
+
+
+def python_rows(table: Any, numbers: list[int]) -> list[Row]:
+    size = 200 + sum(map(_python_bytes, table.columns)) // table.num_rows
+    # Unlike `take`, slices support every type of column.
+    return [Row(row, size) for run in _runs(numbers) for row in table.slice(run.start, len(run)).to_pylist()]
+
+
+def _runs(indices: list[int]) -> Iterator[range]:
+    start = indices[0]
+    for index, following in zip(indices, [*indices[1:], -1], strict=True):
+        if following != index + 1:
+            yield range(start, index + 1)
+            start = following
+
+
+def _python_bytes(column: Any) -> int:
+    """Estimates the memory of a column as Python values. Each number in a list becomes an object."""
+    item, types = getattr(column.type, "value_type", column.type), load_pyarrow().types
+    factor = 320 // item.bit_width if types.is_integer(item) or types.is_floating(item) else 1
+    return int(60 * len(column) + factor * column.nbytes)
