@@ -1,5 +1,8 @@
 import importlib
+import json
 import pickle
+import random
+from contextlib import suppress
 from unittest import mock
 
 import pytest
@@ -149,7 +152,7 @@ def test_pointer_with_an_open_attempt_is_read(client, bucket, run):
     [
         b"",
         b"7",
-        b'{"version":2,"checkpoints":[]}',
+        b'{"version":3,"checkpoints":[]}',
         b'{"version":1,"checkpoints":["x"]}',
         b'{"version":1,"checkpoints":[],"attempts":[7]}',
     ],
@@ -163,3 +166,90 @@ def test_unknown_pointer_is_not_taken_for_an_empty_run(client, bucket, run, poin
 def test_misspelled_bucket_is_not_taken_for_an_empty_run(client):
     with pytest.raises(NotFound):
         Checkpoints(client, "absent", "run").latest()
+
+
+def steps(checkpoints):
+    return [each.step for each in checkpoints]
+
+
+def stored(client, bucket):
+    return {key.removesuffix("data") for key in client.keys(bucket, "run/step-")}
+
+
+class KilledError(Exception):
+    pass
+
+
+@pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.long) for n in range(1, 6))])
+def test_saves_rewinds_and_deletes_match_a_model_also_if_killed_after_the_pointer(client, bucket, seed):
+    pick = random.Random(seed)
+    line, aside, spared = [], set(), set()
+    for _ in range(20):
+        every = pick.choice([None, 3])
+        run = Checkpoints(client, bucket, "run", keep=2, keep_every=every)
+        action = pick.choice(["save", "save", "save", "rewind", "delete", "mark"]) if line[1:] else "save"
+        if action == "save":
+            target = write(run, (line[-1].step if line else 0) + pick.randint(1, 2))
+            line.append(target)
+            spared |= {each for each in line if every and each.step % every == 0}
+            line = [each for each in line if each in spared or each in line[-2:]]
+        else:
+            target = pick.choice([*line[:-1], *sorted(aside, key=lambda each: each.step)])
+        if action == "rewind":
+            earlier = [each for each in line if each.step < target.step]
+            line, aside = [*earlier, target], {*aside, *line} - {*earlier, target}
+            run.rewind(target)
+        elif action == "mark":
+            spared.add(line[0])
+            run.mark_milestone(line[0].step)
+        else:
+            if action == "delete":
+                line, aside = [each for each in line if each != target], aside - {target}
+            cleanup = KilledError if pick.random() < 0.3 else run._abort_uploads
+            with suppress(KilledError), mock.patch.object(run, "_abort_uploads", side_effect=cleanup):
+                (run.commit if action == "save" else run.delete)(target)
+        assert (run.committed(), run.latest(), set(run.set_aside())) == (line, line[-1], aside)
+        assert run.milestones() == [each for each in line if each in spared]
+        assert stored(client, bucket) >= {each.prefix for each in [*line, *aside]}
+    run.commit(write(run, 1000))
+    assert stored(client, bucket) == {each.prefix for each in [*run.committed(), *aside]}
+
+
+def test_rewind_stops_a_running_job_and_with_a_name_happens_once(client, bucket, run):
+    for step in (1, 2):
+        run.commit(write(run, step))
+    open_attempt, (_, second) = write(run, 3), run.committed()
+    for step in (2, 3):  # Two starts of one script.
+        restarted = Checkpoints(client, bucket, "run", keep=2)
+        restarted.rewind(1, name="spike")
+        assert restarted.latest().step == step - 1
+        for stale in (open_attempt, second):
+            with pytest.raises(PreconditionFailed):
+                run.commit(stale)
+        with pytest.raises(PreconditionFailed, match="was rewound"):
+            run.begin(9)
+        restarted.commit(write(restarted, step))
+    assert (steps(run.committed()), run.set_aside()) == ([2, 3], [second])
+    with pytest.raises(NotFound, match=r"step 1 is not among \[2, 3\]"):
+        run.rewind(1)
+    with pytest.raises(ValueError, match="it is the latest"):
+        run.delete(run.latest())
+
+
+def test_release_0_5_0_refuses_a_run_with_milestones_instead_of_deleting_them(cluster, bucket, run, tmp_path):
+    with imported(export(RELEASES["0.5.0"], tmp_path)):
+        released = importlib.import_module("sandstore")
+    old_client = released.Client(cluster.plain, access_key=cluster.key, secret_key=cluster.secret)
+    old = released.Checkpoints(old_client, bucket, "run", keep=1)
+    run.commit(write(run, 1))
+    assert old.latest() == run.latest()
+    run.mark_milestone(1)
+    with pytest.raises(released.SandstoreError, match="InvalidPointer"):
+        old.begin(2)
+
+
+def test_pointer_of_version_2_is_read(client, bucket, run):
+    first, second = (f"step-{step}/aaaaaaaaaaaa8aaaaaaaaaaaaaaaaaaa/" for step in (7, 8))
+    lists = {"checkpoints": [first], "attempts": [], "milestones": [first], "set_aside": [second]}
+    client.put(bucket, "run/latest", json.dumps({"version": 2, **lists, "rewinds": ["a"]}).encode())
+    assert [steps(each) for each in (run.committed(), run.milestones(), run.set_aside())] == [[7], [7], [8]]

@@ -118,13 +118,13 @@ def test_state_of_another_order_is_rejected(kind, change):
 
 def test_state_of_an_unknown_version_is_rejected():
     loader = new_loader("stream")
-    with pytest.raises(ValueError, match="version 2, expected 1"):
-        loader.load_state_dict({**loader.state_dict(), "version": 2})
+    with pytest.raises(ValueError, match="version 3, expected 2"):
+        loader.load_state_dict({**loader.state_dict(), "version": 3})
 
 
 def test_number_of_shapes_in_an_epoch_is_bounded():
     legs = [[1, 1, 1 + leg % 2, 1] for leg in range(LEGS_MAX)]
-    last, other = (new_loader("stream", 2000, batch_size, 0) for batch_size in (2, 1))
+    last, other = (new_loader("sampler", 2000, batch_size, 0) for batch_size in (2, 1))
     for loader in (last, other):
         loader.load_state_dict({**loader.state_dict(), "legs": legs})
     assert sum(map(len, last)) == 500

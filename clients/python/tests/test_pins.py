@@ -74,6 +74,7 @@ def test_state_fits_a_new_snapshot_only_if_it_has_the_same_files(
     with pytest.raises(DatasetChanged, match=f"{train}/"):
         changed.load_state_dict(state)
     del state["data"]  # As release 0.4.0 saves it.
+    state["version"] = 1
     changed.load_state_dict(state)
 
 
@@ -87,9 +88,10 @@ def test_unpinned_job_resumes_only_while_its_own_files_are_unchanged(client, buc
     client.put_batch(bucket, {"train/01": FILES["train/01"], "train/02": b"no sample"})
     loader().load_state_dict(state)
     client.put(bucket, "train/23", b"32")
-    with pytest.raises(DatasetChanged, match=f"{train}/.* replaced"):
+    with pytest.raises(DatasetChanged, match=f"{train}/.*changed"):
         loader().load_state_dict(state)
     del state["data"]["contents"]  # As release 0.5.0 saves it.
+    state["version"] = 1
     loader().load_state_dict(state)
 
 

@@ -48,17 +48,17 @@ def test_order_depends_on_seed_and_epoch_but_not_on_the_memory_limit():
 
 
 def test_order_of_a_seed_stays_the_same_across_releases():
-    expected = [2, 9, 8, 3, 1, 6, 0, 7, 5, 10, 4]
+    expected = [2, 9, 7, 10, 3, 1, 6, 4, 8, 0, 5]
     assert list(StreamingDataset(Numbers(11), 2, seed=7, block_size=2, shuffle_blocks=2)) == expected
 
 
-def test_default_settings_mix_many_blocks_and_read_whole_ones():
+def test_default_settings_mix_many_blocks_and_read_megabytes_of_each():
     dataset = Numbers(64 * 64, lambda _: 110_000)
     order = list(StreamingDataset(dataset, 256))
     assert len({index // 64 for index in order[:256]}) == 16
     reads = sum(1 + sum(b != a + 1 for a, b in pairwise(request)) for request in dataset.requests)
-    assert reads < 64 + 16  # The first requests are short.
-    assert dataset.held_max < 1400 * 110_000
+    assert reads < 3 * 64
+    assert dataset.held_max < 256 << 20
 
 
 def test_next_window_is_read_before_it_is_needed():

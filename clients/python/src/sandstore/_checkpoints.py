@@ -17,7 +17,8 @@ from ._client import Client
 from ._errors import NotFound, PreconditionFailed, SandstoreError, error_for
 from ._listing import abort_upload, children, delete_tree, uploads
 
-_VERSION = 1
+# A pointer has version 2 only if it uses that version's fields. Older releases would delete what they list.
+_VERSIONS = 1, 2
 _STEP = re.compile(r"step-([0-9]+)/")
 _DIRECTORY = re.compile(_STEP.pattern + r"[0-9a-f]{32}/")
 _POINTER_WRITES_MAX = 100
@@ -41,6 +42,11 @@ class _Pointer(NamedTuple):
     attempts: list[Checkpoint]
     sequence: int
     """Makes each version's ETag unique, so that a delayed write cannot reopen an attempt."""
+    milestones: list[Checkpoint]
+    """Those that retention spares. One that is set aside is a milestone again when it returns."""
+    set_aside: list[Checkpoint]
+    rewinds: list[str]
+    """The name of each, or an empty string."""
 
     @property
     def step(self) -> int:
@@ -48,23 +54,35 @@ class _Pointer(NamedTuple):
 
     def retains(self, checkpoint: Checkpoint) -> bool:
         """Returns whether a checkpoint is committed or can still be."""
-        if checkpoint in self.committed or checkpoint in self.attempts:
+        if checkpoint in self.committed or checkpoint in self.attempts or checkpoint in self.set_aside:
             return True
         return _is_unlisted(checkpoint) and checkpoint.step > self.step
 
 
 class Checkpoints:
-    """The checkpoints of one run, below a prefix. The last `keep` are retained.
+    """The checkpoints of one run, below a prefix. The last `keep` are retained, and all milestones.
 
     Each attempt to save a step has its own directory, ``step-N/ID/``, so a writer that was presumed
     dead cannot change a committed checkpoint. The object ``latest`` lists the committed ones.
 
     Each instance is a writer, and a run has one at a time: `begin` aborts the attempts of all others.
+
+    Args:
+        keep_every: A step that is a multiple of it becomes a milestone. It stays one for every later writer.
     """
 
-    def __init__(self, client: Client, bucket: str, prefix: str, *, keep: int = 3) -> None:
+    # Also for instances that release 0.5.0 has pickled.
+    _keep_every: int | None = None
+    _rewinds: int | None = None  # Those of the run when this writer resumed or first saved.
+
+    def __init__(
+        self, client: Client, bucket: str, prefix: str, *, keep: int = 3, keep_every: int | None = None
+    ) -> None:
         if keep < 1:
             raise ValueError(f"keep must be at least 1, not {keep}")
+        if keep_every is not None and operator.index(keep_every) < 1:
+            raise ValueError(f"keep_every must be at least 1, not {keep_every}")
+        self._keep_every = keep_every
         self.client = client
         self.bucket = bucket
         self._prefix = (prefix.strip("/") + "/").lstrip("/")
@@ -82,6 +100,83 @@ class Checkpoints:
     def latest(self) -> Checkpoint | None:
         return max(self.committed(), default=None)
 
+    def milestones(self) -> list[Checkpoint]:
+        """Returns those of the committed checkpoints that retention spares, oldest first."""
+        pointer = self._read()[0]
+        return [each for each in pointer.committed if each in pointer.milestones]
+
+    def set_aside(self) -> list[Checkpoint]:
+        """Returns the checkpoints that `rewind` has taken out of the run. They stay until `delete`."""
+        return self._read()[0].set_aside
+
+    def mark_milestone(self, step: int) -> None:
+        """Spares a committed step from retention until `delete`.
+
+        Raises:
+            NotFound: The step is not committed.
+        """
+
+        def marked(pointer: _Pointer) -> _Pointer:
+            return pointer._replace(milestones=sorted({*pointer.milestones, _find(step, pointer.committed)}))
+
+        self._update(marked)
+
+    def rewind(self, to: int | Checkpoint, *, name: str = "") -> None:
+        """Makes an earlier checkpoint the latest atomically, and sets the later ones aside.
+
+        A job that resumed or saved before this call can no longer save, unless it loads again.
+
+        Args:
+            to: A committed step, or any checkpoint that is committed or set aside.
+            name: A rewind with a name takes effect once per run, so a job that restarts can contain the call.
+
+        Raises:
+            NotFound: The run has no such checkpoint.
+        """
+        if not isinstance(name, str):
+            raise TypeError(f"the name of a rewind must be a str, not {type(name).__name__}")
+
+        def rewound(pointer: _Pointer) -> _Pointer:
+            if name and name in pointer.rewinds:
+                return pointer
+            known = [*pointer.committed, *pointer.set_aside]
+            target = _find(to, known if isinstance(to, Checkpoint) else pointer.committed)
+            if not name and pointer.committed[-1:] == [target]:
+                return pointer
+            committed = [*(each for each in pointer.committed if each.step < target.step), target]
+            return pointer._replace(
+                committed=committed,
+                attempts=[],
+                set_aside=sorted(each for each in known if each not in committed),
+                rewinds=[*pointer.rewinds, name],
+            )
+
+        self._rewinds = len(self._update(rewound).rewinds)
+
+    def delete(self, checkpoint: Checkpoint) -> None:
+        """Deletes a checkpoint that is committed or set aside, also a milestone, if it still exists.
+
+        Raises:
+            ValueError: It is the latest one.
+        """
+
+        def without_checkpoint(pointer: _Pointer) -> _Pointer:
+            if pointer.committed[-1:] == [checkpoint]:
+                raise ValueError(f"cannot delete step {checkpoint.step}: it is the latest; rewind first")
+            return pointer._replace(
+                committed=[each for each in pointer.committed if each != checkpoint],
+                milestones=[each for each in pointer.milestones if each != checkpoint],
+                set_aside=[each for each in pointer.set_aside if each != checkpoint],
+            )
+
+        self._end(checkpoint, without_checkpoint)
+
+    def _resume(self) -> list[Checkpoint]:
+        """Returns the committed checkpoints to a job that continues from one of them."""
+        pointer = self._read()[0]
+        self._rewinds = len(pointer.rewinds)
+        return pointer.committed
+
     def begin(self, step: int, *, replaces: Checkpoint | None = None) -> Checkpoint:
         """Returns a new directory for a step, which must follow the latest committed one.
 
@@ -98,6 +193,13 @@ class Checkpoints:
         attempt = Checkpoint(step, f"{self._prefix}step-{step}/{digits[:12]}8{digits[13:]}/")
 
         def without_others(pointer: _Pointer) -> _Pointer:
+            if self._rewinds is None:
+                self._rewinds = len(pointer.rewinds)
+            if self._rewinds != len(pointer.rewinds):
+                raise error_for(
+                    "PreconditionFailed",
+                    f"cannot save step {step}: the run was rewound after this job resumed; restart the job",
+                )
             # A stalled writer of 0.3.0 would delete the replacement as an abandoned attempt.
             replaceable = pointer.committed[-1:] == [replaces] and not any(
                 map(_is_unlisted, pointer.committed)
@@ -136,12 +238,18 @@ class Checkpoints:
         def with_checkpoint(pointer: _Pointer) -> _Pointer:
             if checkpoint in pointer.committed:  # Also if the response to an earlier write was lost.
                 return pointer
-            if not pointer.retains(checkpoint):
+            if checkpoint in pointer.set_aside or not pointer.retains(checkpoint):
                 _require_later(checkpoint.step, pointer)
                 raise superseded(checkpoint)
             earlier = [each for each in pointer.committed if each.step < checkpoint.step]
+            committed, every = [*earlier, checkpoint], self._keep_every
+            spared = {each.step for each in pointer.committed if each in pointer.milestones}
+            milestones = [
+                each for each in committed if each.step in spared or (every and not each.step % every)
+            ]
             return pointer._replace(
-                committed=[*earlier, checkpoint][-self._keep :],
+                committed=sorted({*milestones, *committed[-self._keep :]}),
+                milestones=sorted([*milestones, *(m for m in pointer.milestones if m in pointer.set_aside)]),
                 attempts=[each for each in pointer.attempts if each.step > checkpoint.step],
             )
 
@@ -161,7 +269,7 @@ class Checkpoints:
 
     def _end(self, checkpoint: Checkpoint, change: Callable[[_Pointer], _Pointer]) -> None:
         if self._containing(checkpoint.prefix) != checkpoint:
-            raise ValueError(f"{checkpoint} does not belong to this run: use the result of begin()")
+            raise ValueError(f"{checkpoint} does not belong to this run: use one that it has returned")
         try:
             pointer = self._update(change)
         finally:
@@ -181,11 +289,17 @@ class Checkpoints:
             if after == before:
                 return after
             document = {
-                "version": _VERSION,
-                "checkpoints": [each.prefix.removeprefix(self._prefix) for each in after.committed],
-                "attempts": [each.prefix.removeprefix(self._prefix) for each in after.attempts],
+                "version": 1,
+                "checkpoints": self._names(after.committed),
+                "attempts": self._names(after.attempts),
                 "sequence": before.sequence + 1,
             }
+            if after.milestones or after.rewinds:
+                lists = {
+                    "milestones": self._names(after.milestones),
+                    "set_aside": self._names(after.set_aside),
+                }
+                document.update(lists, version=2, rewinds=after.rewinds)
             body = json.dumps(document).encode()
             try:
                 self.client.put(self.bucket, self._pointer, body, if_match=etag, if_absent=etag is None)
@@ -199,20 +313,27 @@ class Checkpoints:
             body, etag = self.client.get_with_etag(self.bucket, self._pointer)
         except NotFound as e:
             if e.code == "NoSuchKey":
-                return _Pointer([], [], 0), None
+                return _Pointer([], [], 0, [], [], []), None
             raise
         cause = None
         try:
             document = json.loads(body)
-            if document["version"] == _VERSION:
-                committed, attempts = document["checkpoints"], document.get("attempts", [])
+            if document["version"] in _VERSIONS:
+                committed = self._parse(document["checkpoints"])
+                attempts, milestones, set_aside = (
+                    self._parse(document.get(name, [])) for name in ("attempts", "milestones", "set_aside")
+                )
+                rewinds = list(document.get("rewinds", []))
                 sequence = operator.index(document.get("sequence", 0))
-                return _Pointer(self._parse(committed), self._parse(attempts), sequence), etag
+                return _Pointer(committed, attempts, sequence, milestones, set_aside, rewinds), etag
         except (ValueError, KeyError, TypeError, RecursionError) as e:
             cause = e
         raise error_for(
-            "InvalidPointer", f"{self._pointer} is not a checkpoint pointer of version {_VERSION}"
+            "InvalidPointer", f"{self._pointer} is not a checkpoint pointer of version 1 or 2"
         ) from cause
+
+    def _names(self, checkpoints: list[Checkpoint]) -> list[str]:
+        return [each.prefix.removeprefix(self._prefix) for each in checkpoints]
 
     def _parse(self, directories: list[str]) -> list[Checkpoint]:
         parsed = [each for name in directories if (each := self._containing(self._prefix + name))]
@@ -239,7 +360,8 @@ class Checkpoints:
     def _delete_leftovers(self, recent: _Pointer) -> None:
         """Deletes the directories that are not committed and never can be."""
         # Retained steps were cleaned when they were the latest, and are again when they expire.
-        skipped = {each.step for each in recent.committed[:-1]}
+        # After a rewind, such a step can have a second checkpoint, which can be deleted at any time.
+        skipped = set() if recent.rewinds else {each.step for each in recent.committed[:-1]}
         found: list[Checkpoint] = []
         try:
             for directory in list(children(self.client, self.bucket, self._prefix + "step-")):
@@ -267,6 +389,14 @@ def superseded(attempt: Checkpoint) -> SandstoreError:
     )
 
 
+def _find(wanted: int | Checkpoint, checkpoints: list[Checkpoint]) -> Checkpoint:
+    for each in checkpoints:
+        if wanted in (each, each.step):
+            return each
+    name = wanted.prefix if isinstance(wanted, Checkpoint) else f"step {wanted}"
+    raise error_for("NoSuchKey", f"{name} is not among {[each.step for each in checkpoints]}")
+
+
 def _is_unlisted(checkpoint: Checkpoint) -> bool:
     return not _LISTED_ID.search(checkpoint.prefix)
 
@@ -275,5 +405,6 @@ def _require_later(step: int, pointer: _Pointer) -> None:
     if step <= pointer.step:
         raise error_for(
             "PreconditionFailed",
-            f"cannot save step {step}: step {pointer.step} is committed; resume, or use a new prefix",
+            f"cannot save step {step}: step {pointer.step} is committed; "
+            "resume, rewind the run, or use a new prefix",
         )

@@ -35,7 +35,7 @@ def set_up(loop: Any, loader: Any) -> None:
     loop.on_load_checkpoint = partial(_set_up_again, loop)
     if getattr(loop, "_loaded_from_state_dict", False):
         _resume(loop, loader)
-    elif loader._current().legs and _was_cut_short(loop, loader._current()):  # Another call of `fit`.
+    elif loader._current().samples and _was_cut_short(loop, loader._current()):  # Another call of `fit`.
         state = saved_state(loop, loader)
         _reopen_epoch(loop)
         _uncount(loop, state.pop(_REPEATS, 0))
@@ -46,7 +46,7 @@ def start_epoch(loop: Any, loader: Any, epoch: int) -> None:
     """Counts the steps of a resumed epoch in this run's shape, because Lightning ends it after `len`."""
     vars(loop).pop("on_load_checkpoint", None)
     position = loader._current()
-    resumed = getattr(loop, "restarted_mid_epoch", False) and position.legs and position.epoch == epoch
+    resumed = getattr(loop, "restarted_mid_epoch", False) and position.samples and position.epoch == epoch
     if resumed and loop.max_batches == len(loader):
         steps = loop.epoch_loop.batch_progress.current
         steps.increment_by(len(loader) - loader._steps_left(position) - steps.processed)

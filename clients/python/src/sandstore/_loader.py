@@ -25,6 +25,7 @@ class ResumableLoader:
 
     _data: Identity | None = None  # Of the dataset, if the source knows only its length.
     _pass: tuple[Position, int] | None = None  # The start of the last pass, and its minibatches so far.
+    _plan: Any = None  # Of the position at which the last pass started.
 
     def __init__(self, loader: Any) -> None:
         self.loader = loader
@@ -67,15 +68,19 @@ class ResumableLoader:
         self._position = position = start = self._start = self._next_step(self._start)
         shape, steps = self._shape(), self._steps_left(position)
         compare_across_ranks(self._order(), shape.ranks)
+        if position.plan is not None and position.plan is not self._plan:
+            self.loader._iterator = None  # Ends persistent workers, which do not know this plan.
+        self._plan = position.plan
         self._source._move(position)
         self._moves = self._source._moves
         with own_generator(self.loader, self._source._ranks.get()[0], start.epoch, start.samples):
             batches = iter(self.loader)
+        leg = self._leg(position)
         for count, batch in enumerate(batches):
             if not steps:
                 raise RuntimeError(f"the DataLoader has more minibatches than epoch {position.epoch}")
             steps -= 1
-            position = position.continued(shape, 1)
+            position = position.continued(leg, 1)
             self._position, self._loaded, self._pass = position, False, (start, count + 1)
             if not steps:  # Lightning does not ask for more, and may save a checkpoint now.
                 self._position = self._start = Position(position.epoch + 1)
@@ -94,9 +99,13 @@ class ResumableLoader:
         return self._state_at(self._current())
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:
-        check_state(state, self._order())
+        if isinstance(self._source, StreamingDataset):
+            position = self._source._resume(state)
+        else:
+            check_state(state, self._order())
+            position = Position.decode(state)
         self._moves = self._source._moves
-        self._start = self._position = Position.decode(state)
+        self._start = self._position = position
         self._loaded, self._pass = True, None
 
     def _order(self) -> dict[str, Any]:
@@ -104,6 +113,8 @@ class ResumableLoader:
         return {**order, "data": self._data} if self._data else order
 
     def _state_at(self, position: Position) -> dict[str, Any]:
+        if isinstance(self._source, StreamingDataset):
+            return self._source._state(position, with_files=True)
         return new_state(self._order(), **position.encode())
 
     def _before(self, minibatches: int) -> tuple[Position, int]:
@@ -113,7 +124,7 @@ class ResumableLoader:
         start, count = self._pass
         if minibatches >= count:
             return start, count
-        return start.continued(self._shape(), count - minibatches), minibatches
+        return start.continued(self._leg(start), count - minibatches), minibatches
 
     def _current(self) -> Position:
         """Returns the position, after following any `seek` or `set_epoch` on the sampler or dataset."""
@@ -139,8 +150,12 @@ class ResumableLoader:
     def _shape(self) -> Shape:
         return self._source._shape(self.loader.num_workers)
 
+    def _leg(self, position: Position) -> Shape:
+        source, shape = self._source, self._shape()
+        return source._leg(position, shape) if isinstance(source, StreamingDataset) else shape
+
     def _steps_left(self, position: Position) -> int:
-        return self._shape().steps(self._source._size - position.samples, self._source._drop_last)
+        return self._shape().steps(position.left(self._source._size), self._source._drop_last)
 
 
 class _LightningHook:

@@ -7,7 +7,7 @@ from array import array
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from fractions import Fraction
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from typing import Any
 
 from ._dataset import ConcatDataset, View, _require_order
@@ -32,11 +32,19 @@ class MixedDataset(ConcatDataset):
         counts: The number of samples that each dataset contributes to an epoch.
     """
 
+    _shares: Sequence[Fraction] = ()  # Empty if release 0.5.0 has pickled it.
+
     def __init__(self, datasets: Iterable[Any], weights: Iterable[float], *, size: int | None = None) -> None:
         _require_order("datasets", datasets)
         _require_order("weights", weights)
         self._sources = list(datasets)
-        self.counts = _counts(list(map(len, self._sources)), list(map(float, weights)), size)
+        lengths = list(map(len, self._sources))
+        self._shares = _shares(lengths, list(map(float, weights)))
+        self._fixed_size = None if size is None else operator.index(size)
+        size = covering_size(lengths, self._shares) if self._fixed_size is None else self._fixed_size
+        if not 1 <= size <= sys.maxsize:
+            raise ValueError(f"size must be from 1 to {sys.maxsize}, not {size}")
+        self.counts = divide(size, self._shares)
         shares = []
         for source, count in zip(self._sources, self.counts, strict=True):
             segments, offset = segments_of(source) or [Segment(len(source))], 0
@@ -74,7 +82,7 @@ class _Share(View):
         if index < self._count - rest:
             return self._offset + at
         if self._source.groups is None:
-            piece = max(1, min(_PIECE, rest // _PIECE))
+            piece = _piece(rest)
             return self._offset + at + at // piece * (size - rest) // -(-rest // piece)
         group = bisect_right(self._starts, at) - 1
         return self._offset + self._firsts[group] + at - self._starts[group]
@@ -87,6 +95,36 @@ class _Share(View):
         return join([source] * (self._count // source.size) + [rest])
 
 
+class _Remainder:
+    """The samples of a segment that a `_Share` of less than one pass leaves out."""
+
+    def __init__(self, segment: Segment, count: int) -> None:
+        self._source = segment
+        self._count = count
+        if segment.groups is not None:
+            starts, firsts = _spaced_groups(segment.groups, count)
+            taken = {first: end - start for first, (start, end) in zip(firsts, pairwise(starts), strict=True)}
+            left = [range(first, end)[taken.get(first, 0) :] for first, end in pairwise(segment.groups)]
+            self._firsts = array("q", (rows.start for rows in left if rows))
+            self._starts = array("q", accumulate((len(rows) for rows in left if rows), initial=0))
+
+    def locate(self, index: int) -> int:
+        if self._source.groups is None:
+            piece = _piece(self._count)
+            gap = ((index + 1) * -(-self._count // piece) - 1) // (self._source.size - self._count)
+            return index + min(self._count, (gap + 1) * piece)
+        group = bisect_right(self._starts, index) - 1
+        return self._firsts[group] + index - self._starts[group]
+
+    def segment(self) -> Segment:
+        groups = None if self._source.groups is None else self._starts
+        return self._source._replace(size=self._source.size - self._count, groups=groups)
+
+
+def _piece(count: int) -> int:
+    return max(1, min(_PIECE, count // _PIECE))
+
+
 def _spaced_groups(groups: Sequence[int], count: int) -> tuple[Sequence[int], Sequence[int]]:
     """Selects row groups with that many rows. Returns their starts in the selection and in the source."""
     starts, firsts = array("q", [0]), array("q")
@@ -97,7 +135,7 @@ def _spaced_groups(groups: Sequence[int], count: int) -> tuple[Sequence[int], Se
     return starts, firsts
 
 
-def _counts(lengths: list[int], weights: list[float], size: int | None) -> list[int]:
+def _shares(lengths: list[int], weights: list[float]) -> list[Fraction]:
     if len(weights) != len(lengths):
         raise ValueError(f"there are {len(lengths)} datasets, but {len(weights)} weights")
     if not all(0 <= weight < math.inf for weight in weights) or not any(weights):
@@ -106,12 +144,15 @@ def _counts(lengths: list[int], weights: list[float], size: int | None) -> list[
         if weight and not length:
             raise ValueError(f"dataset {number} has the weight {weight:g}, but no samples")
     decimals = [Fraction(repr(weight)) for weight in weights]  # So that 0.7 and 0.3 equal 7 and 3.
-    shares = [weight / sum(decimals) for weight in decimals]
-    if size is None:
-        size = max(math.ceil(length / share) for length, share in zip(lengths, shares, strict=True) if share)
-    size = operator.index(size)
-    if not 1 <= size <= sys.maxsize:
-        raise ValueError(f"size must be from 1 to {sys.maxsize}, not {size}")
+    return [weight / sum(decimals) for weight in decimals]
+
+
+def covering_size(lengths: Sequence[int], shares: Sequence[Fraction]) -> int:
+    """Returns the smallest size of which each positive share has at least its length."""
+    return max(math.ceil(length / share) for length, share in zip(lengths, shares, strict=True) if share)
+
+
+def divide(size: int, shares: Sequence[Fraction]) -> list[int]:
     counts = [math.floor(size * share) for share in shares]
     by_remainder = sorted(range(len(shares)), key=lambda at: counts[at] - size * shares[at])
     for at in by_remainder[: size - sum(counts)]:

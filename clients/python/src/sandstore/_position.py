@@ -7,8 +7,6 @@ from ._errors import DatasetChanged
 
 LEGS_MAX = 1000
 
-_VERSION = 1
-
 
 class Shape(NamedTuple):
     """How a job divides an epoch. A job without workers has one lane."""
@@ -23,26 +21,37 @@ class Shape(NamedTuple):
 
 
 class Position(NamedTuple):
-    """An epoch and its legs: the number of steps done with each shape, in order."""
+    """An epoch and its legs: the number of steps done with each shape, in order.
+
+    Attributes:
+        plan: The samples that the legs divide, if a loaded state makes them differ from a new epoch's.
+    """
 
     epoch: int
     legs: tuple[tuple[Shape, int], ...] = ()
+    plan: Any = None
 
     @property
     def samples(self) -> int:
         """The number of samples of this epoch that all ranks together have used."""
-        return sum(shape.ranks * shape.batch_size * steps for shape, steps in self.legs)
+        earlier: int = self.plan.done if self.plan else 0
+        return earlier + sum(shape.ranks * shape.batch_size * steps for shape, steps in self.legs)
+
+    def left(self, size: int) -> int:
+        """Returns the number of unused samples, given that of a new epoch."""
+        total: int = self.plan.done + self.plan.size if self.plan else size
+        return total - self.samples
 
     def continued(self, shape: Shape, steps: int = 0) -> "Position":
         """Returns the position after more steps. Its last leg has the given shape."""
         if self.legs and self.legs[-1][0] == shape:
-            return Position(self.epoch, (*self.legs[:-1], (shape, self.legs[-1][1] + steps)))
+            return self._replace(legs=(*self.legs[:-1], (shape, self.legs[-1][1] + steps)))
         if len(self.legs) >= LEGS_MAX:
             raise ValueError(
-                f"the ranks, workers or batch size of epoch {self.epoch} changed {LEGS_MAX} times, which is "
+                f"the batch size or the division of epoch {self.epoch} changed {LEGS_MAX} times, which is "
                 "the limit: resume with those of the checkpoint, or start the next epoch"
             )
-        return Position(self.epoch, (*self.legs, (shape, steps)))
+        return self._replace(legs=(*self.legs, (shape, steps)))
 
     def encode(self) -> dict[str, Any]:
         return {"epoch": self.epoch, "legs": [[*shape, steps] for shape, steps in self.legs]}
@@ -52,12 +61,12 @@ class Position(NamedTuple):
         return Position(state["epoch"], tuple((Shape(*leg[:3]), leg[3]) for leg in state["legs"]))
 
 
-def new_state(order: dict[str, Any], **fields: Any) -> dict[str, Any]:
+def new_state(order: dict[str, Any], version: int = 1, **fields: Any) -> dict[str, Any]:
     """Returns a state for a checkpoint, with the arguments that define the order of samples.
 
     The dataset's `Identity`, which is the order's optional "data", is stored apart. Release 0.4.0 has none.
     """
-    state = {"version": _VERSION, "order": _arguments(order), **fields}
+    state = {"version": version, "order": _arguments(order), **fields}
     if order.get("data"):
         state["data"] = order["data"]._asdict()
         if not order["data"].contents:
@@ -65,16 +74,17 @@ def new_state(order: dict[str, Any], **fields: Any) -> dict[str, Any]:
     return state
 
 
-def check_state(state: Mapping[str, Any], order: dict[str, Any]) -> None:
-    if state.get("version") != _VERSION:
-        raise ValueError(f"cannot resume: the state has version {state.get('version')}, expected {_VERSION}")
+def check_state(state: Mapping[str, Any], order: dict[str, Any], version: int = 1) -> None:
+    if state.get("version") != version:
+        raise ValueError(f"cannot resume: the state has version {state.get('version')}, expected {version}")
     saved, data = state.get("data"), order.get("data")
     if saved and data and saved["fingerprint"] != data.fingerprint:
         raise DatasetChanged(
             f"DatasetChanged: cannot resume: the state was saved with {state['order']['size']} samples in "
             f"{saved['location']!r} (fingerprint {saved['fingerprint']}), but this run has {order['size']} "
             f"in {data.location!r} ({data.fingerprint}); restore those files, or start a new epoch without "
-            "the loader's state. Client.pin keeps a dataset unchanged between runs"
+            "the loader's state. Client.pin keeps a dataset unchanged between runs. Changes can be "
+            "accepted only for a ResumableLoader of a StreamingDataset, in epochs begun after release 0.5.0"
         )
     if saved and data and saved.get("contents") not in (None, "", data.contents) and data.contents:
         raise DatasetChanged(

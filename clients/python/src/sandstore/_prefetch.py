@@ -1,8 +1,12 @@
 """Reads samples in storage order on background threads, and delivers them in shuffled order."""
 
 import threading
+from collections import deque
 from collections.abc import Callable, Iterator
-from typing import Any
+from itertools import chain, islice
+from typing import Any, NamedTuple
+
+from ._segments import open_groups
 
 _THREADS = 2  # One receives data while the gateway starts on the other's request.
 _REQUEST_BYTES = 8 << 20
@@ -10,36 +14,49 @@ _REQUEST_BYTES = 8 << 20
 Fetched = tuple[Any, Any]
 
 
-class Prefetcher:
-    """Holds about one window of samples, in at most `bytes_max` plus the requests in flight.
+class Reading(NamedTuple):
+    """The samples that a worker delivers.
 
-    A sample's size is unknown until it arrives, so requests are sized by the samples so far. A window that
-    would not fit is read in several groups. Each sample is requested once. One thread may call `take`.
+    Attributes:
+        samples: Lists of them in the order of delivery. Each is a number for its block, and its index.
+        span: About how many samples are delivered between the first and the last one of a block.
+        open_groups: The row groups or files that must stay open meanwhile.
     """
 
-    def __init__(
-        self,
-        fetch: Callable[[list[int]], list[Fetched]],
-        windows: Iterator[list[int]],
-        window_size: int,
-        bytes_max: int,
-    ) -> None:
+    length: int
+    samples: Iterator[list[tuple[int, int]]]
+    span: int
+    open_groups: int = 2
+
+
+class Prefetcher:
+    """Requests each block before its first sample is due. Holds `bytes_max` plus the requests in flight.
+
+    A sample's size is unknown until it arrives, so requests are sized by the samples so far. Blocks that
+    would not fit are read in parts. Each sample is requested once. One thread may call `take`.
+    """
+
+    def __init__(self, fetch: Callable[[list[int]], list[Fetched]], reading: Reading, bytes_max: int) -> None:
         self._fetch = fetch
-        self._windows = windows
-        self._samples_max = window_size + window_size // 4 + 1
+        self._reading = reading
         self._bytes_max = bytes_max
         self._changed = threading.Condition()
         self._stopped = False
+        self._waiting = False  # A thread waits for space, and `take` has not woken it since.
         self._error: BaseException | None = None
 
         # Each sample has a turn: its number in the order of delivery.
-        self._window: list[int] = []  # The rest of the current window.
-        self._group: list[tuple[int, int]] = []  # The index and turn of samples to request, sorted.
+        self._unplanned = chain.from_iterable(reading.samples)
+        self._blocks: dict[int, list[tuple[int, int]]] = {}  # The index and turn of planned samples.
+        self._due: deque[int] = deque()  # Those blocks, by their first turn.
+        self._group: list[tuple[int, int]] = []  # The samples to request next, sorted.
+        self._front = 0  # The first turn that the group had.
         self._ready: dict[int, tuple[int, Fetched, int]] = {}  # The index, sample and size by turn.
         self._planned = self._requested = self._received = self._taken = 0
         self._bytes = 0  # In `_ready`, and expected from the requests in flight.
         self._received_bytes = 0
         self._sample_bytes = 0  # An estimate.
+        self._lead = 1  # How many turns early a block is requested.
         for _ in range(_THREADS):
             threading.Thread(target=self._run, name="sandstore-prefetch", daemon=True).start()
 
@@ -53,7 +70,8 @@ class Prefetcher:
             index, fetched, size = self._ready.pop(self._taken)
             self._taken += 1
             self._bytes -= size
-            if self._has_space() or self._taken not in self._ready:
+            if self._taken not in self._ready or (self._waiting and self._has_space()):
+                self._waiting = False
                 self._changed.notify_all()
             return index, fetched
 
@@ -64,6 +82,7 @@ class Prefetcher:
             self._changed.notify_all()
 
     def _run(self) -> None:
+        open_groups.set(self._reading.open_groups)
         try:
             while self._request():
                 pass
@@ -90,6 +109,7 @@ class Prefetcher:
             self._received += len(request)
             self._received_bytes += total
             self._sample_bytes = max(1, total // len(request), self._received_bytes // self._received)
+            self._lead = min(self._reading.span // 2, self._fitting() // 4) + 1
             self._changed.notify_all()
         return True
 
@@ -104,26 +124,55 @@ class Prefetcher:
                     request, self._group = self._group[:count], self._group[count:]
                     return request
                 if self._taken not in self._ready:  # The estimate was too low: space frees up only in turn.
+                    if self._due and self._first_due() == self._taken:
+                        self._group += self._blocks.pop(self._due.popleft())
                     for at, (_, turn) in enumerate(self._group):
                         if turn == self._taken:
                             return [self._group.pop(at)]
+            self._waiting = True
             self._changed.wait()
         return []
 
     def _plan(self) -> bool:
-        self._window = self._window or next(self._windows, [])
-        count = max(1, self._bytes_max * 3 // 4 // self._sample_bytes) if self._received else 1
-        indices, self._window = self._window[:count], self._window[count:]
-        self._group = sorted((index, turn) for turn, index in enumerate(indices, self._planned))
-        self._planned += len(indices)
-        return bool(indices)
+        """Makes the blocks that are due next the group, and returns whether there are any."""
+        self._front, length = self._first_due(), self._usual_length()
+        reach = min(self._reading.span, self._fitting() * 3 // 4) + 1
+        while len(self._group) < length:
+            self._look_ahead(self._first_due() + reach)
+            if not self._due:
+                break
+            self._group += self._blocks.pop(self._due.popleft())
+        self._group.sort()
+        return bool(self._group)
+
+    def _first_due(self) -> int:
+        return self._blocks[self._due[0]][0][1] if self._due else self._planned
+
+    def _look_ahead(self, end: int) -> None:
+        """Sorts the samples before a turn into their blocks."""
+        blocks = self._blocks
+        samples = list(islice(self._unplanned, max(0, end - self._planned)))
+        for turn, (block, index) in enumerate(samples, self._planned):
+            if block in blocks:
+                blocks[block].append((index, turn))
+            else:
+                blocks[block] = [(index, turn)]
+                self._due.append(block)
+        self._planned += len(samples)
+
+    def _fitting(self) -> int:
+        return self._bytes_max // self._sample_bytes if self._received else 0
 
     def _has_space(self) -> bool:
-        return self._bytes < self._bytes_max and self._requested - self._taken < self._samples_max
+        return self._bytes < self._bytes_max and self._front < self._taken + self._lead
+
+    def _usual_length(self) -> int:
+        fitting = min(_REQUEST_BYTES, self._bytes_max // 8) // max(1, self._sample_bytes)
+        return max(1, min(fitting, 4 * self._received, self._reading.span // 4))
 
     def _request_length(self) -> int:
-        fitting = min(_REQUEST_BYTES, self._bytes_max // 8) // max(1, self._sample_bytes)
-        count = max(1, min(fitting, 4 * self._received, self._samples_max // 4))
+        count = self._usual_length()
+        count += count // 2 if len(self._group) <= count + count // 2 else 0  # Leaves no small rest.
         if count < len(self._group):
             for end in range(count, count // 2, -1):  # Prefers to end with a block.
                 if self._group[end][0] != self._group[end - 1][0] + 1:

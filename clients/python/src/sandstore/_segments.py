@@ -1,21 +1,12 @@
-"""The streaming order of token, JSONL, Parquet and mixed datasets. It needs no table per sample or block.
+"""Describes how the samples of a dataset are stored, which decides how a stream shuffles and reads them."""
 
-A dataset consists of *segments*, such as the sources of a mixture. An epoch shuffles the blocks of each.
-A window takes its share of each segment's next samples, and shuffles them together. Stored loader states
-depend on every detail of this order.
-"""
-
-import random
 from array import array
-from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from contextvars import ContextVar
-from itertools import accumulate
 from typing import Any, NamedTuple
 
 from ._shuffle import compact_permutation
 
-_GROUP_PIECES = 4096  # A row group that exceeds a window is shuffled in about this many pieces.
 _WINDOW_FACTOR_MAX = 4  # Of a mixture's window over that of one source.
 
 # How the samples of a segment can be read: each alone, by row group, or by file from its start.
@@ -81,17 +72,17 @@ def join(segments: list[Segment]) -> Segment:
     return Segment(groups[-1], groups, block_size, segments[0].sequential, group_bytes)
 
 
-def apportion(count: int, weights: Sequence[int]) -> list[int]:
-    """Divides a count in proportion. No share falls as the count grows."""
+def apportion(count: int, weights: Sequence[int], phase: int = 0) -> list[int]:
+    """Divides a count in proportion. No share falls as the count grows. The phase shifts the rounding."""
     shares, total = [], sum(weights)
     for weight in weights:
-        shares.append(weight and count * weight // total)
+        shares.append(weight and (count * weight + phase % total) // total)
         count, total = count - shares[-1], total - weight
     return shares
 
 
 def window_size(segments: list[Segment], block_size: int, window_blocks: int) -> int:
-    """Returns the samples in a window, so that no segment has more than `window_blocks` in it."""
+    """Returns how many consecutive samples of a stream have at most `window_blocks` of each segment."""
     total = sum(segment.size for segment in segments)
     return min(
         window_blocks * (each.block_size or block_size) * min(total // each.size, _WINDOW_FACTOR_MAX)
@@ -100,7 +91,7 @@ def window_size(segments: list[Segment], block_size: int, window_blocks: int) ->
     )
 
 
-class _EvenBlocks:
+class EvenBlocks:
     """Shuffled blocks of one size. The last one may be shorter."""
 
     def __init__(self, size: int, block_size: int, seed: str) -> None:
@@ -119,76 +110,3 @@ class _EvenBlocks:
             indices = range(first + offset, min(first + self._block_size, self._size))[: stop - start]
             yield indices
             start += len(indices)
-
-
-class _RowGroups:
-    """Shuffled row groups. A part of one has rows from all over it, unless they are sequential."""
-
-    def __init__(self, starts: Sequence[int], sequential: bool, seed: str) -> None:
-        self._starts = starts
-        self._sequential = sequential
-        self._seed = seed
-        self._groups = compact_permutation(len(starts) - 1, seed)
-        sizes = (starts[group + 1] - starts[group] for group in self._groups)
-        self._positions = array("q", accumulate(sizes, initial=0))
-
-    def ranges(self, start: int, stop: int) -> Iterator[range]:
-        while start < stop:
-            at = bisect_right(self._positions, start) - 1
-            group, offset = self._groups[at], start - self._positions[at]
-            first, size = self._starts[group], self._positions[at + 1] - self._positions[at]
-            count = min(size - offset, stop - start)
-            if count == size or self._sequential:
-                yield range(first + offset, first + offset + count)
-            else:
-                pieces = _EvenBlocks(size, max(16, size // _GROUP_PIECES), f"{self._seed}/{group}")
-                for piece in pieces.ranges(offset, offset + count):
-                    yield range(first + piece.start, first + piece.stop)
-            start += count
-
-
-class SegmentOrder:
-    """Maps the slots of one epoch to indices.
-
-    Args:
-        cuts: Sorted slots that no window spans, so that two workers do not read the same row groups.
-    """
-
-    def __init__(
-        self, segments: list[Segment], block_size: int, window: int, seed: str, cuts: Sequence[int]
-    ) -> None:
-        segments = [segment for segment in segments if segment.size]
-        self._sizes = [segment.size for segment in segments]
-        self._offsets = list(accumulate(self._sizes, initial=0))
-        self._window_size = window
-        self._seed = seed
-        self._cuts = [0, *cuts, self._offsets.pop()]
-        self._sequences = [
-            _EvenBlocks(size, block_size, f"{seed}/segment {number}")
-            if groups is None
-            else _RowGroups(groups, sequential, f"{seed}/segment {number}")
-            for number, (size, groups, _, sequential, _) in enumerate(segments)
-        ]
-
-    def windows(self, slots: list[range]) -> Iterator[list[int]]:
-        """Yields the indices in some slots, as one list for each window that they touch."""
-        for part in slots:
-            slot = part.start
-            while slot < part.stop:
-                cut = bisect_right(self._cuts, slot)
-                low, high = self._cuts[cut - 1], self._cuts[cut]
-                count = -(-(high - low) // self._window_size)
-                size = -(-(high - low) // count)  # Avoids a short last window.
-                start = slot - (slot - low) % size
-                indices = self._window(start, min(start + size, high))[slot - start : part.stop - start]
-                slot += len(indices)
-                yield indices
-
-    def _window(self, start: int, stop: int) -> list[int]:
-        indices: list[int] = []
-        shares = apportion(start, self._sizes), apportion(stop, self._sizes)
-        for sequence, offset, first, last in zip(self._sequences, self._offsets, *shares, strict=True):
-            for piece in sequence.ranges(first, last):
-                indices += range(offset + piece.start, offset + piece.stop)
-        random.Random(f"{self._seed}/{start}").shuffle(indices)
-        return indices

@@ -14,7 +14,7 @@ from ._position import LEGS_MAX, Position
 _WORKERS_MAX = 1024
 
 # Offsets in shared memory. Each worker's mark is the last move from which it has delivered a sample.
-_MOVE, _EPOCH, _LEG_COUNT, _MARKS = range(4)
+_MOVE, _EPOCH, _LEG_COUNT, _HAS_PLAN, _MARKS = range(5)
 _LEGS = _MARKS + _WORKERS_MAX
 
 _instances: "WeakSet[SharedPosition]" = WeakSet()
@@ -24,7 +24,7 @@ class SharedPosition:
     """The position at which the next pass starts. One process moves it, and its workers follow.
 
     Ranks that inherit it by fork or spawn get their own. It has no lock: a persistent worker reads it as
-    a pass starts, and the owner moves it between passes.
+    a pass starts, and the owner moves it between passes. A new plan needs new workers.
     """
 
     _spawned_to_evaluate = False
@@ -59,7 +59,8 @@ class SharedPosition:
         if self._reader == os.getpid() != self._owner and self._memory[_MOVE] > self.moves:
             memory = self._memory
             legs = [memory[_LEGS + 4 * leg : _LEGS + 4 * leg + 4] for leg in range(memory[_LEG_COUNT])]
-            self.position = Position.decode({"epoch": memory[_EPOCH], "legs": legs})
+            plan = self.position.plan if memory[_HAS_PLAN] else None
+            self.position = Position.decode({"epoch": memory[_EPOCH], "legs": legs})._replace(plan=plan)
             self.moves = memory[_MOVE]
         self._reader = os.getpid()
         return self.position, self.moves
@@ -93,7 +94,8 @@ class SharedPosition:
     def _write(self) -> None:
         legs = array("q", [value for leg in self.position.encode()["legs"] for value in leg])
         self._memory[_LEGS : _LEGS + len(legs)] = legs
-        self._memory[:_MARKS] = self.moves, self.position.epoch, len(self.position.legs)
+        epoch, _, plan = self.position
+        self._memory[:_MARKS] = self.moves, epoch, len(legs) // 4, plan is not None
 
 
 def _own_all() -> None:

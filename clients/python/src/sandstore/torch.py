@@ -38,8 +38,8 @@ def save(checkpoints: Checkpoints, step: int, state: dict[str, Any]) -> None:
     Tensors that have not changed since the latest checkpoint share its blocks, and are not sent again.
 
     Raises:
-        PreconditionFailed: The step is not after the latest one, or another job has begun to save. The
-            latest step can be saved again once by a process that has loaded it.
+        PreconditionFailed: The step is not after the latest one, another job has begun to save, or the
+            run was rewound. The latest step can be saved again once by a process that has loaded it.
     """
     ranks = Ranks()
     _background.finish(ranks.on_any)
@@ -182,7 +182,7 @@ def _load(
 
 
 def _find(checkpoints: Checkpoints, step: int | None) -> tuple[Checkpoint, Manifest] | None:
-    committed = checkpoints.committed()
+    committed = checkpoints._resume()
     matching = [each for each in committed if step in (None, each.step)]
     if not matching and step is not None:
         raise error_for("NoSuchKey", f"step {step} is not among {[each.step for each in committed]}")

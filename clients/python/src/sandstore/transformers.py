@@ -7,6 +7,7 @@ import warnings
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
+from itertools import count, dropwhile, filterfalse
 from typing import Any
 
 import transformers
@@ -40,12 +41,18 @@ class Trainer(transformers.Trainer):  # type: ignore[misc]
         super().__init__(model, args, *arguments, **options)
 
     def train(self, resume_from_checkpoint: Any = None, *arguments: Any, **options: Any) -> Any:
-        """Resumes from the checkpoint before the latest one if that is incomplete."""
+        """Resumes from the checkpoint before the latest one if that is incomplete.
+
+        Resuming from an earlier one in `output_dir` moves the later ones to ``set-aside-N`` there.
+        """
         require_directory("output_dir", self.args.output_dir)
         require_directory("resume_from_checkpoint", resume_from_checkpoint)
         checkpoint = _intact(resume_from_checkpoint, self.args.output_dir)
         name = checkpoint if isinstance(checkpoint, bool | None) else os.path.basename(checkpoint)
         Ranks().combine(lambda: name, _require_one_checkpoint)
+        if isinstance(name, str):
+            saves = self.args.should_save
+            Ranks().on_all(lambda: _set_aside_later(checkpoint, self.args.output_dir) if saves else None)
         self.remove_callback(_DatasetCheck)
         if self.train_dataset is not None and not isinstance(self.train_dataset, StreamingDataset):
             self.add_callback(_DatasetCheck(self.train_dataset))
@@ -164,19 +171,44 @@ class _DatasetCheck(TrainerCallback):  # type: ignore[misc]
 
 def _intact(requested: Any, output_dir: str) -> Any:
     """Replaces a request for the latest checkpoint in a directory by the latest complete one, or by None."""
-    names = os.listdir(output_dir) if requested and os.path.isdir(output_dir) else []
-    steps = {int(match[1]): name for name in names if (match := _CHECKPOINT.fullmatch(name))}
-    paths = [os.path.join(output_dir, steps[step]) for step in sorted(steps, reverse=True)]
+    paths = _checkpoints(output_dir)[::-1] if requested else []
     if not paths or (requested is not True and os.path.realpath(requested) != os.path.realpath(paths[0])):
         return requested or None
     for path in paths:
-        try:
-            with open(os.path.join(path, _LAST_FILE), "rb") as file:
-                json.load(file)
+        if _is_complete(path):
             return path
-        except (FileNotFoundError, ValueError):
-            warnings.warn(f"skipping {path}: its save did not finish", stacklevel=3)
+        warnings.warn(f"skipping {path}: its save did not finish", stacklevel=3)
     return None
+
+
+def _checkpoints(output_dir: str) -> list[str]:
+    """Returns the paths of the checkpoints in a directory, by rising step."""
+    names = os.listdir(output_dir) if os.path.isdir(output_dir) else []
+    steps = {int(match[1]): name for name in names if (match := _CHECKPOINT.fullmatch(name))}
+    return [os.path.join(output_dir, steps[step]) for step in sorted(steps)]
+
+
+def _is_complete(path: str) -> bool:
+    try:
+        with open(os.path.join(path, _LAST_FILE), "rb") as file:
+            json.load(file)
+    except (FileNotFoundError, ValueError):
+        return False
+    return True
+
+
+def _set_aside_later(checkpoint: str, output_dir: str) -> None:
+    """Otherwise the run would overwrite them, and after a kill continue from the last of them."""
+    paths = _checkpoints(output_dir)
+    later = list(dropwhile(lambda path: os.path.realpath(path) != os.path.realpath(checkpoint), paths))[1:]
+    if any(map(_is_complete, later)) and _is_complete(checkpoint):
+        target = next(
+            filterfalse(os.path.exists, (os.path.join(output_dir, f"set-aside-{n}") for n in count(1)))
+        )
+        os.mkdir(target)
+        warnings.warn(f"moving the {len(later)} checkpoints after {checkpoint} to {target}", stacklevel=1)
+        for path in later:  # The latest goes last, so a kill meanwhile does not change which one that is.
+            os.rename(path, os.path.join(target, os.path.basename(path)))
 
 
 def _require_one_checkpoint(names: list[Any]) -> None:
