@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.csv
 import pyarrow.parquet as pq
 
 import sandstore
@@ -21,13 +22,14 @@ _LETTERS = list("etaoinshrdlcumwfgypbvkjxqz")
 
 
 class Corpus:
-    """Documents of about 2.3 kB and windows of 4 KiB. A marker follows the last local file."""
+    """Documents of an average size, and windows of 4 KiB. A marker follows the last local file."""
 
-    def __init__(self, directory: Path, mib: int, files: int) -> None:
+    def __init__(self, directory: Path, mib: int, files: int, record_bytes: int) -> None:
         self._directory = directory
         self._bytes_per_file = (mib << 20) // files
         self._files = files
-        self.prefix = f"llm-data-{mib}-{files}/"
+        self._record_bytes = record_bytes
+        self.prefix = f"llm-data-{mib}-{files}-{record_bytes}/"
         self._marker = self.prefix + "complete"
 
     def keys(self, suffix: str) -> list[str]:
@@ -64,14 +66,22 @@ class Corpus:
         pq.write_table(windows, f"{stem}.tokens.parquet", row_group_size=GROUP_ROWS)
 
     def _write_text(self, stem: str, random: Any, words: Any) -> None:
-        lengths = 1 + random.lognormal(5.6, 1, max(1, self._bytes_per_file // 2300)).astype(int)
+        mean, count = 5.6 + np.log(self._record_bytes / 2300), self._bytes_per_file // self._record_bytes
+        lengths = 1 + random.lognormal(mean, 1, max(1, count)).astype(int)
         drawn = np.split(words[_zipf(random, _VOCABULARY, lengths.sum())], lengths.cumsum()[:-1])
         rows = [
             {"id": number, "url": f"https://example.org/{number}", "text": " ".join(text.tolist())}
             for number, text in enumerate(drawn)
         ]
-        Path(f"{stem}.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
-        pq.write_table(pa.Table.from_pylist(rows), f"{stem}.parquet", row_group_size=GROUP_ROWS)
+        lines, table = "".join(json.dumps(row) + "\n" for row in rows).encode(), pa.Table.from_pylist(rows)
+        for suffix in "jsonl", "jsonl.gz", "jsonl.zst":
+            with pa.output_stream(f"{stem}.{suffix}") as file:  # It compresses by the suffix.
+                file.write(lines)
+        Path(f"{stem}.json").write_text(json.dumps(rows))
+        pyarrow.csv.write_csv(table, f"{stem}.csv")
+        with pa.ipc.new_stream(f"{stem}.arrow", table.schema) as writer:
+            writer.write_table(table, GROUP_ROWS)
+        pq.write_table(table, f"{stem}.parquet", row_group_size=GROUP_ROWS)
 
 
 def _zipf(random: Any, values: int, shape: Any) -> Any:

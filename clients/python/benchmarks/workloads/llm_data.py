@@ -1,4 +1,4 @@
-"""Times shuffled epochs of tokens, JSONL and Parquet against Hugging Face `datasets` in streaming mode.
+"""Times shuffled epochs of tokens and of text against Hugging Face `datasets` in streaming mode.
 
 Both sides have the same samples, workers and minibatches, shuffle the same number of samples at a time,
 and must deliver the same Python values. `datasets` cannot read raw tokens, so it gets them as Parquet rows.
@@ -25,19 +25,31 @@ _FILES_PER_WORKER = 10  # `datasets` reads from ten at a time. With fewer, it le
 # The files that `datasets` mixes. Ten is its default, and closest to our 16 blocks. One is much faster.
 _PEERS = {"datasets": 10, "datasets, one file at a time": 1}
 
-# The suffix of our files, and of the peer's.
-_SUFFIXES = {"tokens": ("bin", "tokens.parquet"), "jsonl": ("jsonl",) * 2, "parquet": ("parquet",) * 2}
+# For each suffix, our class and the peer's loader.
+_READERS: dict[str, tuple[Callable[..., Any], str]] = {
+    "tokens": (partial(sandstore.TokenDataset, length=WINDOW, dtype="uint16"), "parquet"),
+    **dict.fromkeys(["jsonl", "jsonl.gz", "jsonl.zst", "json"], (sandstore.JsonlDataset, "json")),
+    "csv": (sandstore.CsvDataset, "csv"),
+    "arrow": (sandstore.ArrowDataset, "arrow"),
+    "parquet": (sandstore.ParquetDataset, "parquet"),
+}
+_OUR_SUFFIXES = {"tokens": "bin"}
+_PEER_SUFFIXES = {"tokens": "tokens.parquet"}
 
 _Totals = tuple[int, int]  # Of samples, and of a checksum.
 
 
 def run(options: Options) -> Result:
-    corpus = Corpus(options.local, options.data_mib, _FILES_PER_WORKER * options.workers)
-    require_space(options, 3 * options.data_mib * MIB, "--data-mib")
+    corpus = Corpus(
+        options.local, options.data_mib, _FILES_PER_WORKER * options.workers, options.record_bytes
+    )
+    require_space(options, len(options.kinds) * options.data_mib * MIB, "--data-mib")
     client = sandstore.Client()
-    corpus.upload(client, [ours for ours, _ in _SUFFIXES.values()])
+    corpus.upload(client, [_OUR_SUFFIXES.get(kind, kind) for kind in options.kinds])
     if options.peer:
-        corpus.upload(sandstore.Client(options.peer), [theirs for _, theirs in _SUFFIXES.values()])
+        corpus.upload(
+            sandstore.Client(options.peer), [_PEER_SUFFIXES.get(kind, kind) for kind in options.kinds]
+        )
     result = Result(f"{options.data_mib} MiB per format, {options.workers} workers")
     for kind in options.kinds:
         stream = _our_stream(client, corpus, kind, options)
@@ -67,12 +79,7 @@ def run(options: Options) -> Result:
 
 
 def _our_stream(client: sandstore.Client, corpus: Corpus, kind: str, options: Options) -> Any:
-    classes: dict[str, Callable[..., Any]] = {
-        "tokens": partial(sandstore.TokenDataset, length=WINDOW, dtype="uint16"),
-        "jsonl": sandstore.JsonlDataset,
-        "parquet": sandstore.ParquetDataset,
-    }
-    dataset = classes[kind](client, BUCKET, corpus.keys(_SUFFIXES[kind][0]))
+    dataset = _READERS[kind][0](client, BUCKET, corpus.keys(_OUR_SUFFIXES.get(kind, kind)))
     return sandstore.StreamingDataset(dataset, _BATCH_SIZE, seed=options.seed)
 
 
@@ -83,8 +90,8 @@ def _peer_stream(
     import datasets
 
     stream = datasets.load_dataset(
-        "json" if kind == "jsonl" else "parquet",
-        data_files=[f"s3://{BUCKET}/{key}" for key in corpus.keys(_SUFFIXES[kind][1])],
+        _READERS[kind][1],
+        data_files=[f"s3://{BUCKET}/{key}" for key in corpus.keys(_PEER_SUFFIXES.get(kind, kind))],
         storage_options={"endpoint_url": options.peer},
         cache_dir=str(options.local / "datasets"),
         split="train",
@@ -111,4 +118,4 @@ def _tokens(batch: list[Any]) -> _Totals:
 
 
 def _rows(batch: list[Any]) -> _Totals:
-    return len(batch), sum(row["id"] + len(row["url"]) + len(row["text"]) for row in batch)
+    return len(batch), sum(int(row["id"]) + len(row["url"]) + len(row["text"]) for row in batch)

@@ -42,6 +42,7 @@ class Options(argparse.Namespace):
     order: str
     shards: int
     data_mib: int
+    record_bytes: int
     kinds: list[str]
     checkpoint_mib: int
     ranks: int
@@ -118,8 +119,9 @@ def _parser() -> argparse.ArgumentParser:
     add("--shards", type=int, default=100, help="number of tar shards or token files")
 
     add = parser.add_argument_group("llm-data, with --workers and --peer").add_argument
-    kinds = ["tokens", "jsonl", "parquet"]
+    kinds = ["tokens", "jsonl", "jsonl.gz", "jsonl.zst", "json", "csv", "arrow", "parquet"]
     add("--data-mib", type=int, default=512, help="size of the tokens, and of the text")
+    add("--record-bytes", type=int, default=2300, help="average size of a text")
     add("--kinds", nargs="+", choices=kinds, default=kinds, help="datasets to read")
 
     add = parser.add_argument_group("checkpoint").add_argument

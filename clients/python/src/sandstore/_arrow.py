@@ -1,5 +1,6 @@
 """The rows of Arrow files and streams, which pyarrow reads batch by batch."""
 
+import io
 import json
 from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
@@ -9,8 +10,24 @@ from . import _selection, _signatures
 from ._chunks import READ_BYTES, ChunkedDataset, Index
 from ._client import Client
 from ._files import FileReader, Record
-from ._groups import Loaded, Row
-from ._tables import column_list, load_pyarrow, python_rows, require_columns
+from ._groups import Loaded
+from ._tables import Row, Table, column_list, load_pyarrow, require_columns
+
+
+class _Messages(io.RawIOBase):
+    """Joins ranges of whole messages to a stream, without copying them."""
+
+    def __init__(self, ranges: Iterable[bytes]) -> None:
+        self._rest = list(map(memoryview, ranges))
+
+    def readable(self) -> bool:
+        return True
+
+    def read(self, size: int = -1) -> Any:
+        if size and len(self._rest) > 1 and not self._rest[0]:
+            del self._rest[0]
+        data, self._rest[0] = self._rest[0][:size], self._rest[0][size:]
+        return data
 
 
 class ArrowDataset(ChunkedDataset):
@@ -89,7 +106,7 @@ class ArrowDataset(ChunkedDataset):
                     batch = batch.select(self._columns) if self._columns else batch
                     batch.validate(full=True)  # A corrupt offset would crash the process.
                     self._require_rows(group, batch)
-                yield group, batch, size
+                yield group, Table(batch), size
 
     def _batches(self, file: int) -> Callable[[int], Any]:
         """Returns a function that reads a batch by its number."""
@@ -101,13 +118,13 @@ class ArrowDataset(ChunkedDataset):
         def read(number: int) -> Any:
             chunks = [*(each for each in details["dictionaries"] if each < number), number]
             ranges = [stored.range(0, bounds[0]), *(stored.range(*bounds[at : at + 2]) for at in chunks)]
-            *_, batch = ipc.open_stream(b"".join(self._read_all(ranges)))
+            *_, batch = ipc.open_stream(_Messages(self._read_all(ranges)))
             return batch
 
         return read
 
-    def _rows(self, table: Any, numbers: list[int]) -> list[Row]:
-        return python_rows(table, numbers)
+    def _rows(self, table: Table, numbers: list[int]) -> list[Row]:
+        return table.rows(numbers)
 
     def _parse(self, file: int, number: int, data: Row) -> Any:
         return dict(data.values)  # A subclass may ask for a fetched row twice.

@@ -87,6 +87,10 @@ class ChunkedDataset(GroupedDataset):
         """Returns the data for `_parse` of each record in a chunk."""
         raise NotImplementedError
 
+    def _record_bytes(self, file: int) -> int:
+        """Returns the memory of a decoded record, in addition to its text."""
+        return 50
+
     def _form(self, file: int) -> str:
         """Returns everything but the file's contents that its index depends on."""
         return self._layout
@@ -167,7 +171,7 @@ class ChunkedDataset(GroupedDataset):
                     data = next(plain)
                 records = self._decode(file, data)
                 self._require_rows(group, records)
-            yield group, records, sum(map(len, records)) + 50 * len(records)
+            yield group, records, len(data) + len(records) * self._record_bytes(file)
         next(plain, None)  # Reads the end of the response, so that the connection can be reused.
 
 

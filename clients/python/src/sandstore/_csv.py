@@ -6,13 +6,13 @@ import json
 import re
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
+from itertools import repeat
 from typing import Any
 
 from . import _selection
 from ._chunks import RECORD_BYTES_MAX, ChunkedDataset, Index, skip_mark, too_long
 from ._client import Client
 from ._files import Record
-from ._groups import Row
 from ._tables import column_list
 
 _JSON = re.compile(r'\s*(\{\s*("|$)|\[\s*(\{|$))')
@@ -104,10 +104,12 @@ class CsvDataset(ChunkedDataset):
             raise ValueError(f"its only column is named {names[0]!r:.200}: pass the file's delimiter")
         return names
 
-    def _decode(self, file: int, data: bytes) -> list[Row]:
-        rows = list(self._reader(file, map(bytes.decode, data.splitlines(keepends=True))))
-        size = 60 * (1 + len(self._indexes[file].details)) + len(data) // max(1, len(rows))
-        return [Row(row, size) for row in rows]
+    def _decode(self, file: int, data: bytes) -> list[dict[str, str]]:
+        rows = self._reader(file, map(bytes.decode, data.splitlines(keepends=True)))
+        return list(map(dict, map(zip, repeat(self._indexes[file].details), rows)))
 
-    def _parse(self, file: int, number: int, data: Row) -> dict[str, str]:
-        return dict(zip(self._indexes[file].details, data.values, strict=True))
+    def _record_bytes(self, file: int) -> int:
+        return 200 + 70 * len(self._indexes[file].details)
+
+    def _parse(self, file: int, number: int, data: dict[str, str]) -> dict[str, str]:
+        return data.copy()  # The chunk stays cached.

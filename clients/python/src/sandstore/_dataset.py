@@ -1,6 +1,7 @@
 """Datasets for PyTorch's DataLoader. They do not need to import PyTorch."""
 
 import copy
+import operator
 import warnings
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, MutableSequence, Sequence
@@ -141,8 +142,7 @@ class _Dataset:
         length, overridden = self._stored_length(), any(self._overrides())
         if overridden and len(self) != length:  # Its indices have another meaning.
             return lambda: [_NOT_FETCHED] * len(indices)
-        positions = [position(index, length) for index in indices]
-        return self._plan_stored(positions, requests, defer or overridden)
+        return self._plan_stored(_positions(indices, length), requests, defer or overridden)
 
     def _load_plain(self, indices: Sequence[int]) -> list[Any]:
         """Returns samples without applying a subclass's overrides."""
@@ -152,7 +152,7 @@ class _Dataset:
             pairs = [(sample, dict(data) if isinstance(data, dict) else data)]  # It may be asked twice.
         else:
             length, requests = self._stored_length(), _Requests()
-            result = self._plan_stored([position(index, length) for index in indices], requests, False)
+            result = self._plan_stored(_positions(indices, length), requests, False)
             requests.send()
             pairs = result()
         return list(map(self._transform_pair, indices, pairs))
@@ -234,6 +234,13 @@ class BatchDataset(_Dataset):
     def _before_override(self, index: int, pair: _Pair) -> None:
         if isinstance(self.samples, ShardSamples) and pair[0] is not None:
             self.samples.remember(position(index, len(self.samples)), pair[0])
+
+
+def _positions(indices: Sequence[int], length: int) -> list[int]:
+    positions = list(map(operator.index, indices))
+    if positions and not 0 <= min(positions) <= max(positions) < length:
+        return [position(index, length) for index in positions]
+    return positions
 
 
 def _require_order(name: str, values: object) -> None:

@@ -157,7 +157,7 @@ class FileDataset(_Dataset):
 
     def _transform_pair(self, index: int, pair: _Pair) -> Any:
         record, data = pair
-        value = self._parse(self._file_of(index % self._starts[-1]), record.number, data)
+        value = self._parse(bisect_right(self._starts, index % self._starts[-1]) - 1, record.number, data)
         return value if self.transform is None else self.transform(record, value)
 
 

@@ -3,7 +3,7 @@
 import os
 import threading
 from array import array
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
@@ -23,19 +23,6 @@ _BLOCK_ROWS_MAX = 8192
 _CACHE_BYTES = 256 << 20
 
 Loaded = tuple[int, Any, int]  # A group, its decoded rows, and their memory in bytes.
-
-
-class Row:
-    """A fetched row. Its length estimates its memory, as that of other samples' bytes does."""
-
-    __slots__ = ("size", "values")
-
-    def __init__(self, values: Any, size: int) -> None:
-        self.values = values
-        self.size = size
-
-    def __len__(self) -> int:
-        return self.size
 
 
 class _Groups:
@@ -112,7 +99,7 @@ class GroupedDataset(FileDataset):
 
     def _rows(self, table: Any, numbers: list[int]) -> list[Any]:
         """Returns the data for `_parse` of some rows of a loaded group."""
-        return [table[number] for number in numbers]
+        return list(map(table.__getitem__, numbers))
 
     def _require_common_column(self, columns: Iterable[list[str]]) -> None:
         """Rejects a table that has nothing to do with the others, such as one of statistics."""
@@ -145,31 +132,34 @@ class GroupedDataset(FileDataset):
         groups = self._groups
         if groups is None or groups.pid != os.getpid():  # After a fork, its lock may stay held.
             groups = self._groups = _Groups(self._new_reader())
-        positions: dict[int, list[int]] = {}
-        for at, index in enumerate(indices):
-            positions.setdefault(bisect_right(self._group_starts, index) - 1, []).append(at)
+        ordered = sorted(indices)
+        spans: dict[int, slice] = {}  # Of each group's indices.
+        at = 0
+        while at < len(ordered):
+            group = bisect_right(self._group_starts, ordered[at]) - 1
+            spans[group] = slice(at, at := bisect_left(ordered, self._group_starts[group + 1], at))
         pairs = [_NOT_FETCHED] * len(indices)
-        tables = groups.get(
-            {group: len(ats) for group, ats in positions.items()}, partial(self._load, groups.reader)
-        )
+        wanted = {group: span.stop - span.start for group, span in spans.items()}
+        tables = groups.get(wanted, partial(self._load, groups.reader))
         try:
             for group, table in tables:
-                ats = positions[group]
-                for at, pair in zip(ats, self._pairs(group, table, [indices[at] for at in ats]), strict=True):
-                    pairs[at] = pair
+                pairs[spans[group]] = self._pairs(group, table, ordered[spans[group]])
         except SandstoreError:
             if not defer:
                 raise
         finally:
             tables.close()
-        return pairs
+        if ordered == indices:
+            return pairs
+        return list(map(dict(zip(ordered, pairs, strict=True)).__getitem__, indices))
 
     def _pairs(self, group: int, table: Any, indices: list[int]) -> list[_Pair]:
         file, _, position = self._locate(group)
         key, first, start = self._files[file].key, self._starts[file], self._group_starts[group]
         with self._decoding(self._files[file], position):
             rows = self._rows(table, [index - start for index in indices])
-        return [(Record(key, index - first), row) for index, row in zip(indices, rows, strict=True)]
+        new = tuple.__new__  # Twice as fast as calling the class.
+        return list(zip([new(Record, (key, index - first)) for index in indices], rows, strict=True))
 
     def _locate(self, group: int) -> tuple[int, int, str]:
         """Returns a group's file, its number there, and its position for errors."""

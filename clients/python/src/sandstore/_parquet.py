@@ -10,8 +10,8 @@ from . import _selection, _signatures
 from ._client import Client
 from ._errors import invalid
 from ._files import FileReader, Record
-from ._groups import GroupedDataset, Loaded, Row
-from ._tables import column_list, load_pyarrow, python_rows, require_columns
+from ._groups import GroupedDataset, Loaded
+from ._tables import Row, Table, column_list, load_pyarrow, require_columns
 
 _MAGIC = b"PAR1"
 _TAIL_BYTES = 8
@@ -101,10 +101,10 @@ class ParquetDataset(GroupedDataset):
                     .read_row_group(number, self._columns, use_threads=False)
                 )
                 self._require_rows(group, table)
-            yield group, table, table.nbytes
+            yield group, Table(table), table.nbytes
 
-    def _rows(self, table: Any, numbers: list[int]) -> list[Row]:
-        return python_rows(table, numbers)
+    def _rows(self, table: Table, numbers: list[int]) -> list[Row]:
+        return table.rows(numbers)
 
     def _parse(self, file: int, number: int, data: Row) -> Any:
         return dict(data.values)  # A subclass may ask for a fetched row twice.

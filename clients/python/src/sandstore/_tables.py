@@ -4,7 +4,6 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ._dataset import _require_order
-from ._groups import Row
 
 
 def load_pyarrow() -> Any:
@@ -34,10 +33,33 @@ def require_columns(columns: list[str] | None, names: list[str]) -> None:
             raise ValueError(f"it has several columns named {name!r}: pass the others as columns")
 
 
-def python_rows(table: Any, numbers: list[int]) -> list[Row]:
-    size = 200 + sum(map(_python_bytes, table.columns)) // table.num_rows
-    # Unlike `take`, slices support every type of column.
-    return [Row(row, size) for run in _runs(numbers) for row in table.slice(run.start, len(run)).to_pylist()]
+class Row:
+    """A fetched row. Its length estimates its memory, as that of other samples' bytes does."""
+
+    __slots__ = ("size", "values")
+
+    def __init__(self, values: dict[str, Any], size: int) -> None:
+        self.values = values
+        self.size = size
+
+    def __len__(self) -> int:
+        return self.size
+
+
+class Table:
+    """A row group or a record batch."""
+
+    def __init__(self, table: Any) -> None:
+        self._table = table
+        self._row_bytes = 200 + sum(map(_python_bytes, table.columns)) // max(1, table.num_rows)
+
+    def __len__(self) -> int:
+        return len(self._table)
+
+    def rows(self, numbers: list[int]) -> list[Row]:
+        # Unlike `take`, slices support every type of column.
+        parts = (self._table.slice(run.start, len(run)) for run in _runs(numbers))
+        return [Row(row, self._row_bytes) for part in parts for row in part.to_pylist()]
 
 
 def _runs(indices: list[int]) -> Iterator[range]:
