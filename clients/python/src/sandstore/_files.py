@@ -156,9 +156,13 @@ class FileDataset(_Dataset):
         raise NotImplementedError
 
     def _transform_pair(self, index: int, pair: _Pair) -> Any:
-        record, data = pair
-        value = self._parse(bisect_right(self._starts, index % self._starts[-1]) - 1, record.number, data)
-        return value if self.transform is None else self.transform(record, value)
+        index %= self._starts[-1]
+        file = bisect_right(self._starts, index) - 1
+        number = index - self._starts[file]
+        value = self._parse(file, number, pair[1])
+        return (
+            value if self.transform is None else self.transform(Record(self._files[file].key, number), value)
+        )
 
 
 class _Run(NamedTuple):

@@ -13,7 +13,7 @@ from typing import Any
 
 from ._dataset import _NOT_FETCHED, _Pair, _Requests
 from ._errors import SandstoreError, invalid
-from ._files import FileDataset, Record
+from ._files import FileDataset
 from ._segments import Segment, open_groups
 
 # The rows that count as one block of a stream. Changing these changes the order.
@@ -155,11 +155,10 @@ class GroupedDataset(FileDataset):
 
     def _pairs(self, group: int, table: Any, indices: list[int]) -> list[_Pair]:
         file, _, position = self._locate(group)
-        key, first, start = self._files[file].key, self._starts[file], self._group_starts[group]
+        key, start = self._files[file].key, self._group_starts[group]
         with self._decoding(self._files[file], position):
             rows = self._rows(table, [index - start for index in indices])
-        new = tuple.__new__  # Twice as fast as calling the class.
-        return list(zip([new(Record, (key, index - first)) for index in indices], rows, strict=True))
+        return [(key, row) for row in rows]  # A `Record` for each would keep the garbage collector busy.
 
     def _locate(self, group: int) -> tuple[int, int, str]:
         """Returns a group's file, its number there, and its position for errors."""

@@ -32,7 +32,7 @@ _DECODER = json.JSONDecoder()
 
 
 def parse(record: bytes) -> Any:
-    return json.loads(record.removeprefix(_MARK).decode())  # Concatenated files have a mark in any line.
+    return _DECODER.decode(record.removeprefix(_MARK).decode())  # Joined files have a mark in any line.
 
 
 def holds_array(key: str, lines: list[bytes]) -> bool:
