@@ -88,7 +88,17 @@ def _peer_stream(
 ) -> Any:
     os.environ.update(HF_HUB_DISABLE_TELEMETRY="1", HF_UPDATE_DOWNLOAD_COUNTS="0")
     import datasets
+    import fsspec
+    import s3fs
 
+    class PeerFileSystem(s3fs.S3FileSystem):  # type: ignore[misc]
+        """For a compressed file, `datasets` 5.0 passes options of an HTTP client, which s3fs rejects."""
+
+        def __init__(self, **_: Any) -> None:
+            super().__init__(endpoint_url=options.peer)
+
+    if kind.endswith((".gz", ".zst")):
+        fsspec.register_implementation("s3", PeerFileSystem, clobber=True)
     stream = datasets.load_dataset(
         _READERS[kind][1],
         data_files=[f"s3://{BUCKET}/{key}" for key in corpus.keys(_PEER_SUFFIXES.get(kind, kind))],

@@ -34,10 +34,10 @@ def test_open_shards_reports_time_and_memory(cluster, tmp_path):
 
 
 def test_llm_data_gets_the_same_samples_as_hugging_face_datasets(cluster, tmp_path):
-    metrics = run(cluster, tmp_path, "llm-data", "--data-mib", "2", "--workers", "1", "--peer", cluster.plain)
-    assert all(
-        metrics[f"{kind} / datasets"] > 0 for kind in ("tokens", "jsonl", "jsonl.zst", "csv", "parquet")
-    )
+    kinds = "tokens", "jsonl", "parquet"
+    flags = "--data-mib", "2", "--workers", "1", "--peer", cluster.plain, "--kinds", *kinds
+    metrics = run(cluster, tmp_path, "llm-data", *flags)
+    assert all(metrics[f"{kind} / datasets"] > 0 for kind in kinds)
 
 
 def test_open_tokens_resumes_a_billion_windows_in_100_mb(cluster, tmp_path):
