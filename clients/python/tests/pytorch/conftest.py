@@ -1,11 +1,15 @@
 import multiprocessing
 import os
+import uuid
 from multiprocessing import forkserver
+from pathlib import Path
 from unittest import mock
 
 import pytest
+from hubs import Hub
 from process_group import as_rank
 
+from cluster import Cluster
 from sandstore import Checkpoints
 
 _PRELOAD = [
@@ -52,3 +56,24 @@ def on_two_ranks(cluster, tmp_path_factory, monkeypatch):
                 rank.kill()
 
     return start
+
+
+@pytest.fixture(scope="session")
+def hub_token(cluster: Cluster) -> str:
+    """The token of a user who may read the models and data sets of the organization `acme`."""
+    cluster.run("user", "add", "consumer")
+    for kind in ("models", "datasets"):
+        cluster.run("mkdir", "-p", f"/hub/{kind}/acme")
+        cluster.run("share", f"/hub/{kind}/acme", "consumer")
+    return str(cluster.run("token", "add", "consumer").strip())
+
+
+@pytest.fixture
+def hub(cluster: Cluster, hub_token: str, tmp_path: Path) -> Hub:
+    return Hub(cluster, hub_token, tmp_path)
+
+
+@pytest.fixture
+def name() -> str:
+    """A new name in that organization."""
+    return f"acme/Model_{uuid.uuid4().hex[:8]}"

@@ -103,6 +103,23 @@ public final class AccountBook {
     return ask(kind, name, false).getAccountsList().stream().findFirst();
   }
 
+  /**
+   * Returns the user of a token, unless it is invalid, expired or revoked. Nodes of release 0.5.0
+   * confirm none.
+   */
+  public Optional<String> userOf(Token token) throws IOException {
+    ByteString hash = ByteString.copyFrom(token.hash());
+    Account.Builder shown = like(KindCase.TOKEN, token.name());
+    shown.getTokenBuilder().setHash(hash);
+    Query.Builder query =
+        Query.newBuilder().setGetAccounts(GetAccounts.newBuilder().setLike(shown));
+    return client.metadata().query(query).getAccountsList().stream()
+        .filter(account -> account.getToken().getHash().equals(hash))
+        .filter(account -> account.getToken().getUntilMs() >= client.host.clock().millis())
+        .map(Account::getOwner)
+        .findFirst();
+  }
+
   /** All of a kind, by their names, without secrets. */
   public List<Account> list(KindCase kind) throws IOException {
     List<Account> all = new ArrayList<>();

@@ -30,11 +30,11 @@ class PackagesTest {
   @ParameterizedTest
   @CsvSource({
     "clients/client, client, disk transport cache session commit writeback metadata io shard tree merge",
-    "clients/trees, trees, write copy history check",
+    "clients/trees, trees, write copy history check model",
     "clients/backup, backup, format write restore prune",
     "server/namespace, namespace, fault table state auth effect snapshot query command checkpoint check",
     "server/node, node, peer auth admission lease maintenance extent eviction membership disk request",
-    "clients/s3, s3, protocol auth store bucket object multipart lifecycle origin extension event server",
+    "clients/s3, s3, protocol auth store bucket object multipart lifecycle origin hub extension event server",
     "tools/cli, cli, output connection transfer file serve top manifest admin workspace console bench local training"
   })
   void layersReachOnlyLowerLayersAndClassCyclesAreSmall(String module, String root, String order) {

@@ -43,6 +43,7 @@ import io.sandstore.cli.internal.top.TopCommand;
 import io.sandstore.cli.internal.transfer.BackupCommand;
 import io.sandstore.cli.internal.transfer.CopyCommands;
 import io.sandstore.cli.internal.transfer.ImportCommands;
+import io.sandstore.cli.internal.transfer.ModelCommands;
 import io.sandstore.cli.internal.transfer.PutCommand;
 import io.sandstore.cli.internal.transfer.RestoreCommand;
 import io.sandstore.cli.internal.transfer.SyncCommand;
@@ -158,7 +159,13 @@ final class Commands {
                   "sync",
                   "Synchronize a directory to or from the cluster, one way.",
                   "sandstore sync ~/Pictures sand:/pictures",
-                  "sandstore sync --delete --dry-run sand:/pictures /tmp/back")),
+                  "sandstore sync --delete --dry-run sand:/pictures /tmp/back"),
+              new Entry(
+                  "model",
+                  "Publish, list, tag and delete versions of models and data sets.",
+                  "sandstore model publish ./out acme/tiny --tag v1",
+                  "sandstore model publish sand:/corpus datasets/acme/news",
+                  "sandstore model list acme/tiny")),
           new Group(
               "Serve files",
               new Entry(
@@ -309,9 +316,10 @@ final class Commands {
                   "sandstore restore /mnt/disk/backups /back"),
               new Entry(
                   "import",
-                  "Copy a bucket or an object from another S3 store.",
+                  "Copy from another S3 store, or a model from a Hugging Face hub.",
                   "sandstore import s3://datasets/imagenet /imagenet",
-                  "sandstore import s3://models/llama.gguf /models"),
+                  "sandstore import s3://models/llama.gguf /models",
+                  "sandstore import hf://acme/tiny@v1"),
               new Entry(
                   "prefetch",
                   "Fill an attached bucket from its origin.",
@@ -419,6 +427,7 @@ final class Commands {
       case "find" -> new WalkCommands.Find();
       case "du" -> new WalkCommands.Du();
       case "snapshot" -> new SnapshotCommands();
+      case "model" -> new ModelCommands();
       case "history" -> new HistoryCommand();
       case "undelete" -> new UndeleteCommand();
       case "clone" -> new CloneCommands.Clone();

@@ -24,9 +24,9 @@ class UsageErrorsTest {
       quoteCharacter = '"',
       textBlock =
           """
-          import a b c              | unexpected argument 'c': expected ORIGIN TARGET
+          import a b c              | unexpected argument 'c': expected ORIGIN [TARGET]
           status now                | unexpected argument 'now': expected only options
-          import a                  | missing operand: expected ORIGIN TARGET
+          import                    | missing operand: expected ORIGIN [TARGET]
           mv /a                     | missing operand: expected PATH PATH...
           mv /a -n /b               | expected PATH PATH..., with no option between them
           truncate /a               | missing option: expected --size

@@ -47,7 +47,7 @@ final class ClusterWrites {
 
   /** Within a cluster, only {@code preserve} copies times, and modes onto existing entries. */
   boolean copiesAttributes() {
-    return options.preserve || source instanceof LocalSource;
+    return options.fileMode.isEmpty() && (options.preserve || source instanceof LocalSource);
   }
 
   boolean batches(CopyStep file) throws IOException {

@@ -6,6 +6,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.internal.tree.Outages;
 import io.sandstore.client.internal.tree.Protection;
+import io.sandstore.host.internal.FileBytes;
 import io.sandstore.host.internal.IoTask;
 import io.sandstore.tree.internal.ClusterPaths;
 import io.sandstore.trees.write.FileBatches;
@@ -105,6 +106,18 @@ public final class Copier {
             all,
             options.syncs() ? options.excludes : options.excludes.below(ClusterPaths.name(from)))
         : all;
+  }
+
+  /** Computes something from the contents of a file. */
+  public interface Reading<T> {
+    T from(FileBytes.Input contents) throws IOException;
+  }
+
+  /** Reads a file on the side of the sources. Any thread may call it. */
+  public <T> T read(String from, Reading<T> reading) throws IOException {
+    try (CopySource.Reader in = source.open(from)) {
+      return reading.from(in);
+    }
   }
 
   /**

@@ -4,6 +4,7 @@ import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /** The rules of a {@link Copier}. Set them before creating it. */
@@ -29,6 +30,7 @@ public final class CopyOptions {
   boolean checksum;
   boolean delete;
   boolean dryRun;
+  OptionalInt fileMode = OptionalInt.empty();
   Excludes excludes = new Excludes(List.of());
   Duration outageLimit = Duration.ZERO;
 
@@ -72,6 +74,15 @@ public final class CopyOptions {
     return this;
   }
 
+  /**
+   * Gives new files in a cluster this mode, however private their sources are, and leaves the
+   * attributes of existing directories alone. It applies to later plans.
+   */
+  public CopyOptions contentsOnly(int mode) {
+    fileMode = OptionalInt.of(mode);
+    return this;
+  }
+
   /** See {@link Excludes}. */
   public CopyOptions exclude(List<String> patterns) {
     excludes = new Excludes(patterns);
@@ -98,6 +109,9 @@ public final class CopyOptions {
   }
 
   int mode(CopyStep step, FileStat source, @Nullable FileStat old) {
+    if (fileMode.isPresent() && source.isFile()) {
+      return fileMode.getAsInt();
+    }
     return preserve ? source.mode() & 07777 : step.limit().mode(source, old);
   }
 

@@ -211,7 +211,8 @@ final class CopyPlanner {
 
     @Override
     public boolean copiesModes() {
-      return options.preserve || downloads || source instanceof LocalSource;
+      return options.fileMode.isEmpty()
+          && (options.preserve || downloads || source instanceof LocalSource);
     }
 
     /** The source may have a name that this locale cannot express. */

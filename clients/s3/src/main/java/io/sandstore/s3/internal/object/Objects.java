@@ -210,6 +210,11 @@ public record Objects(
     if (!SnapshotKeys.contains(store.client(), object.path(), object.file())) {
       expiration.accept(exchange, object);
     }
+    sendBody(exchange, file, range);
+  }
+
+  /** Sends the range that {@link #setHeaders} has returned, or without a file only the headers. */
+  public void sendBody(Exchange exchange, Optional<SandFile> file, Range range) throws IOException {
     if (file.isEmpty() || range.start() == range.end()) {
       Content.Sink.write(exchange.response(), true, ByteBuffer.allocate(0));
     } else {

@@ -1,6 +1,6 @@
 package io.sandstore.s3.internal.protocol;
 
-/** Why a request is refused, in the words of S3. */
+/** Why a request is refused, in the words of S3 or of the Hugging Face Hub. */
 public enum S3Error {
   ACCESS_DENIED("AccessDenied", 403),
   ALREADY_EXISTS("AlreadyExists", 409),
@@ -12,6 +12,12 @@ public enum S3Error {
   CORS_FORBIDDEN("AccessForbidden", 403),
   ENTITY_TOO_LARGE("EntityTooLarge", 400),
   ENTITY_TOO_SMALL("EntityTooSmall", 400),
+  HUB_NO_ENTRY("EntryNotFound", 404),
+  HUB_NO_REPOSITORY("RepoNotFound", 404),
+  HUB_NO_REVISION("RevisionNotFound", 404),
+  HUB_NO_ROUTE("RouteNotFound", 404),
+  HUB_NO_TOKEN("RepoNotFound", 401),
+  HUB_WRONG_TOKEN("InvalidToken", 401),
   INCOMPLETE_BODY("IncompleteBody", 400),
   INTERNAL("InternalError", 500),
   INVALID_ACCESS_KEY("InvalidAccessKeyId", 403),

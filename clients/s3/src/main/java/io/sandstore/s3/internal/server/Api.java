@@ -3,6 +3,7 @@ package io.sandstore.s3.internal.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.sandstore.s3.internal.hub.HubRoute;
 import io.sandstore.s3.internal.protocol.Message;
 import io.sandstore.s3.internal.protocol.S3Error;
 import io.sandstore.s3.internal.protocol.S3Exception;
@@ -13,13 +14,16 @@ import io.sandstore.s3.internal.store.ObjectStore;
 import java.io.IOException;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.eclipse.jetty.http.HttpFields;
 
 /** The APIs that clients expect at an S3 endpoint, each with its own error document. */
 enum Api {
   S3,
   /** Also IAM, which has the same protocol. */
   STS,
-  MINIO_ADMIN;
+  MINIO_ADMIN,
+  /** The read routes of the Hugging Face Hub. */
+  HUB;
 
   private static final String MINIO = "minio";
   private static final Pattern ADMIN_PATH =
@@ -28,6 +32,9 @@ enum Api {
   /** The admin paths are also keys of a bucket named minio, which has priority if it exists. */
   static Api of(Message message, Target target, List<Uris.Parameter> query, ObjectStore store)
       throws IOException {
+    if (target.isExtension(HubRoute.PREFIX)) {
+      return HUB;
+    }
     if (target.bucket().isEmpty() && target.key().isEmpty()) {
       return message.method().equals("POST") || Uris.has(query, "Action") ? STS : S3;
     }
@@ -52,8 +59,15 @@ enum Api {
     }
   }
 
-  String errorType() {
-    return this == MINIO_ADMIN ? "application/json" : "application/xml";
+  void setErrorHeaders(S3Exception error, HttpFields.Mutable headers) {
+    headers.put("Content-Type", this == S3 || this == STS ? "application/xml" : "application/json");
+    if (this == HUB) {
+      headers.put("X-Error-Code", error.error().code);
+      headers.put("X-Error-Message", error.message().replaceAll("[^ -~]", "?"));
+      if (error.error().status == 401) {
+        headers.put("WWW-Authenticate", "Bearer");
+      }
+    }
   }
 
   byte[] errorDocument(S3Exception error, String resource, String requestId) {
@@ -74,6 +88,12 @@ enum Api {
               .close()
               .element("RequestId", requestId)
               .bytes();
+      case HUB ->
+          JsonNodeFactory.instance
+              .objectNode()
+              .put("error", error.message())
+              .toString()
+              .getBytes(UTF_8);
       case MINIO_ADMIN ->
           JsonNodeFactory.instance
               .objectNode()

@@ -7,6 +7,7 @@ import io.sandstore.s3.internal.bucket.BucketSettings;
 import io.sandstore.s3.internal.bucket.Cors;
 import io.sandstore.s3.internal.extension.Batches;
 import io.sandstore.s3.internal.extension.WorkspaceRoutes;
+import io.sandstore.s3.internal.hub.HubRoutes;
 import io.sandstore.s3.internal.lifecycle.Sweeper;
 import io.sandstore.s3.internal.origin.AttachedBuckets;
 import io.sandstore.s3.internal.store.ObjectStore;
@@ -23,6 +24,7 @@ public record Backend(
     FormUploads forms,
     Batches batches,
     WorkspaceRoutes workspaces,
+    HubRoutes hub,
     Sweeper sweeper) {
 
   /** The directory of shard indexes. No bucket can have this name. */
@@ -49,6 +51,7 @@ public record Backend(
         new FormUploads(signatures, dispatcher),
         new Batches(attached, indexes),
         new WorkspaceRoutes(settings, bucketMode, attached),
+        new HubRoutes(store.client(), settings, dispatcher.objects()),
         sweeper);
   }
 

@@ -72,6 +72,10 @@ final class Dispatcher {
     this.acls = new Acls(settings, publicAccess);
   }
 
+  Objects objects() {
+    return own;
+  }
+
   Lifecycles lifecycles() {
     return lifecycles;
   }

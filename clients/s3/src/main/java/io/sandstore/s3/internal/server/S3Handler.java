@@ -9,6 +9,7 @@ import io.sandstore.s3.internal.event.BucketEvents;
 import io.sandstore.s3.internal.event.Listeners;
 import io.sandstore.s3.internal.extension.Batches;
 import io.sandstore.s3.internal.extension.WorkspaceRoutes;
+import io.sandstore.s3.internal.hub.HubRoute;
 import io.sandstore.s3.internal.object.PublicReads;
 import io.sandstore.s3.internal.protocol.Body;
 import io.sandstore.s3.internal.protocol.Exchange;
@@ -130,6 +131,12 @@ public final class S3Handler extends Handler.Abstract {
       api = Api.of(message, target, parameters, backend.store());
       api.requireSupported();
       InputStream in = Content.Source.asInputStream(request);
+      if (api == Api.HUB) {
+        HubRoute route = HubRoute.parse(message.method(), message.path());
+        title = route.action().title;
+        backend.hub().answer(route, exchange(message, target, parameters, Seal.NONE, in));
+        return;
+      }
       if (FormUploads.isForm(message, target, parameters)) {
         title = "PostObject";
         backend.forms().upload(message, target, in, response);
@@ -149,6 +156,11 @@ public final class S3Handler extends Handler.Abstract {
         Exchange exchange = exchange(message, target, parameters, Seal.NONE, in);
         backend.dispatcher().answerAnonymous(operation(exchange), exchange);
         return;
+      }
+      if (!presigned && message.header("authorization").startsWith("Bearer ")) {
+        api = Api.HUB;
+        throw S3Error.HUB_WRONG_TOKEN.with(
+            "tokens work only on the Hub's routes: add /v1/hub to HF_ENDPOINT, or sign for S3");
       }
       Seal seal =
           backend.signatures().verify(message, parameters, target.hosted() ? target.bucket() : "");
@@ -227,7 +239,7 @@ public final class S3Handler extends Handler.Abstract {
         boolean bodiless = request.getMethod().equals("HEAD") || refusal.error().status == 304;
         response.setStatus(refusal.error().status);
         response.getHeaders().remove("Content-Length");
-        response.getHeaders().put("Content-Type", api.errorType());
+        api.setErrorHeaders(refusal, response.getHeaders());
         Content.Sink.write(response, true, ByteBuffer.wrap(bodiless ? new byte[0] : text));
         callback.succeeded();
       } catch (IOException | RuntimeException f) {

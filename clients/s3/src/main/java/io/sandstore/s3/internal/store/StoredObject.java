@@ -4,6 +4,7 @@ import io.sandstore.client.FileStat;
 import io.sandstore.client.WholeFiles.Described;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -28,6 +29,13 @@ public record StoredObject(String path, FileStat file, Attributes attributes, bo
     return KeyDirectories.hasMarker(file)
         ? new StoredObject(path, file.stat(), Attributes.ofFolder(file.xattrs()), true)
         : new StoredObject(path, file.stat(), Attributes.of(file.xattrs()));
+  }
+
+  /** Returns an object of plain bytes with an ETag that S3 has not assigned. */
+  public static StoredObject withEtag(String path, FileStat file, String etag) {
+    Map<String, String> headers = Map.of("content-type", "application/octet-stream");
+    Map<String, String> sums = Map.of(ORIGIN_CACHE, path, ORIGIN_ETAG, etag);
+    return new StoredObject(path, file, new Attributes(headers, sums, Map.of()));
   }
 
   public String etag() {

@@ -15,6 +15,7 @@ import io.sandstore.wire.Errno;
 import io.sandstore.wire.GetAccounts;
 import io.sandstore.wire.Outcome;
 import io.sandstore.wire.SetAccount;
+import java.security.MessageDigest;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -255,15 +256,18 @@ public final class Accounts {
       found.flatMap(one -> find(KindCase.USER, one.getOwner())).ifPresent(answer::addAccounts);
     }
     if (!op.getSecrets()) {
-      answer.getAccountsBuilderList().forEach(Accounts::clearSecrets);
+      answer.getAccountsBuilderList().forEach(account -> clearSecrets(account, op.getLike()));
     }
     return answer.build();
   }
 
-  private static void clearSecrets(Account.Builder account) {
+  /** A token's hash stays if the query had it, which is how a gateway verifies a token. */
+  private static void clearSecrets(Account.Builder account, Account shown) {
     if (account.hasUser()) {
       account.getUserBuilder().clearCapabilityKey();
-    } else if (account.hasToken()) {
+    } else if (account.hasToken()
+        && !MessageDigest.isEqual(
+            shown.getToken().getHash().toByteArray(), account.getToken().getHash().toByteArray())) {
       account.getTokenBuilder().clearHash();
     }
   }

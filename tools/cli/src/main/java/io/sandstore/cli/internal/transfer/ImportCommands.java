@@ -6,6 +6,7 @@ import io.sandstore.cli.internal.output.ProgressBar;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.s3.Attachment;
 import io.sandstore.s3.BucketImport;
+import io.sandstore.s3.HubOrigin;
 import io.sandstore.s3.Origin;
 import io.sandstore.text.internal.Text;
 import io.sandstore.tree.internal.ClusterPaths;
@@ -14,12 +15,14 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The commands that copy objects from another S3-compatible store. */
+/** The commands that copy from another S3-compatible store, or from a hub. */
 public abstract class ImportCommands extends BackupPlaces {
 
   private static final String ACCESS =
@@ -47,11 +50,15 @@ public abstract class ImportCommands extends BackupPlaces {
 
   /** Validates the options, and returns the origin. Sends no request. */
   Origin origin(String url) {
+    checkOptions();
+    return access.origin(url);
+  }
+
+  void checkOptions() {
     checkParallel();
     if (list.isPresent() && !prefix.isEmpty()) {
       throw new IllegalArgumentException("give either --prefix or --list, not both");
     }
-    return access.origin(url);
   }
 
   BucketImport.Report copySelected(BucketImport run) throws IOException, InterruptedException {
@@ -69,17 +76,18 @@ public abstract class ImportCommands extends BackupPlaces {
               client, origin, directory, parallel, bar, failure -> fail("not copied: " + failure));
       report = keys.copy(run);
     }
+    print(report, Map.of());
+  }
+
+  /** Prints the summary, and fails if anything was not copied. */
+  void print(BucketImport.Report report, Map<String, Object> moreFields) throws IOException {
     if (json) {
-      Output.json(
-          Map.of(
-              "copied",
-              report.copied(),
-              "bytes",
-              report.bytes(),
-              "current",
-              report.current(),
-              "failed",
-              report.failed()));
+      Map<String, Object> fields = new TreeMap<>(moreFields);
+      fields.put("copied", report.copied());
+      fields.put("bytes", report.bytes());
+      fields.put("current", report.current());
+      fields.put("failed", report.failed());
+      Output.json(fields);
     } else {
       System.out.printf(
           "copied %s, %s; %d already current%n",
@@ -95,19 +103,37 @@ public abstract class ImportCommands extends BackupPlaces {
   @Command(
       description =
           "Copy a bucket, a prefix or one object from another store into a directory, replacing files that differ. "
-              + ACCESS)
+              + ACCESS
+              + " From hf://, it copies one commit from the hub at HF_ENDPOINT with HF_TOKEN, and verifies every file.")
   public static final class Import extends ImportCommands {
     @Parameters(
         index = "0",
         paramLabel = "ORIGIN",
-        description = "s3://BUCKET, s3://BUCKET/PREFIX or s3://BUCKET/KEY")
+        description =
+            "s3://BUCKET, s3://BUCKET/PREFIX, s3://BUCKET/KEY or hf://[datasets/]ORG/NAME[@REVISION]")
     String from = "";
 
-    @Parameters(index = "1", paramLabel = "TARGET", description = "directory in the cluster")
-    String to = "";
+    @Parameters(
+        index = "1",
+        arity = "0..1",
+        paramLabel = "TARGET",
+        description = "directory in the cluster; without it, hf:// is published under its name")
+    @Nullable String to;
 
     @Override
     protected void run(SandstoreClient client) throws IOException, InterruptedException {
+      if (HubOrigin.isUrl(from)) {
+        checkOptions();
+        new HubImport(this, client, from)
+            .run(to == null ? Optional.empty() : Optional.of(directory(client, to)));
+      } else if (to == null) {
+        throw new IllegalArgumentException("TARGET is missing: name a directory such as /data");
+      } else {
+        copyFromBucket(client, to);
+      }
+    }
+
+    private static String directory(SandstoreClient client, String to) throws IOException {
       String directory = absolute(to);
       for (String above = directory; !above.isEmpty(); above = ClusterPaths.parent(above)) {
         if (Attachment.originOf(client, above).isPresent()) {
@@ -115,21 +141,28 @@ public abstract class ImportCommands extends BackupPlaces {
               above + " is an attached bucket, whose files can be evicted: use prefetch");
         }
       }
+      return directory;
+    }
+
+    private void copyFromBucket(SandstoreClient client, String to)
+        throws IOException, InterruptedException {
+      String directory = directory(client, to);
       Origin origin = origin(from);
       boolean mayBeKey = !from.endsWith("/") && prefix.isEmpty() && list.isEmpty();
       Optional<Origin.SingleObject> single = mayBeKey ? origin.singleObject() : Optional.empty();
       if (single.isPresent()) {
-        copyObject(client, single.get(), directory);
+        copyObject(client, single.get(), directory, to.endsWith("/"));
       } else {
         copy(client, origin, directory, "import", this::copySelected);
       }
     }
 
     /** The object keeps its name. A target that ends with that name is the file itself. */
-    private void copyObject(SandstoreClient client, Origin.SingleObject object, String path)
+    private void copyObject(
+        SandstoreClient client, Origin.SingleObject object, String path, boolean slash)
         throws IOException, InterruptedException {
       boolean isFile =
-          !to.endsWith("/")
+          !slash
               && ClusterPaths.name(path).equals(object.name())
               && !ClusterFiles.isDirectory(client, path);
       String directory = isFile ? absolute("/" + ClusterPaths.parent(path)) : path;
