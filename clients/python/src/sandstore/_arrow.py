@@ -18,7 +18,7 @@ class _Messages(io.RawIOBase):
     """Joins ranges of whole messages to a stream, without copying them."""
 
     def __init__(self, ranges: Iterable[bytes]) -> None:
-        self._rest = list(map(memoryview, ranges))
+        self._rest = [memoryview(each) for each in ranges]
 
     def readable(self) -> bool:
         return True
