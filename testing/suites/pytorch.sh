@@ -5,6 +5,8 @@
 . testing/suites/lib.sh
 
 python=$(.ci/python-env pytorch)
+LLAMA_PYTHON=$(.ci/python-env llama)
+export LLAMA_PYTHON
 make --no-print-directory build
 PATH=$(dirname "$python"):$PATH PYTHONPATH=$PWD/clients/python/src \
   .ci/documented-commands docs/guides/{python,training,llm-data,checkpoints,remote-buckets,disk-cache,models,kv-cache}.md

@@ -1,16 +1,18 @@
-"""Hugging Face's own clients load published versions through the gateway."""
+"""Hugging Face's own clients, and llama.cpp, load published versions through the gateway."""
 
 import hashlib
 import os
 import random
 import subprocess
 import sys
+import time
+from pathlib import Path
 
 import httpx
 import pytest
 import torch
 import transformers
-from hubs import Hub, blob_id
+from hubs import Hub, blob_id, read
 from huggingface_hub import HfApi, HfFileSystem, errors
 
 from cluster import HTTPS
@@ -158,3 +160,61 @@ def test_private_name_looks_like_a_missing_one_until_it_is_shared(hub: Hub, name
     assert not hub.api.repo_exists(private + "-2")
     hub.cluster.run("share", f"/hub/models/{private}", "consumer", "--revoke")
     assert not hub.api.repo_exists(private)
+
+
+def test_revoked_token_stops_working(hub: Hub) -> None:
+    token = hub.cluster.run("token", "add", "consumer").strip()
+    url, headers = hub.endpoint + "/api/whoami-v2", {"Authorization": f"Bearer {token}"}
+    assert httpx.get(url, headers=headers).status_code == 200
+    hub.cluster.run("token", "revoke", token.split("_")[1])
+    time.sleep(1)  # The documented delay.
+    assert httpx.get(url, headers=headers).status_code == 401
+
+
+def test_buckets_named_like_the_hubs_routes_stay_buckets(hub: Hub, name: str) -> None:
+    hub.publish(name, {"a": b"model"})
+    client = hub.cluster.client()
+    for bucket, key in (("api", f"models/{name}"), ("acme", name[5:] + "/resolve/main/a")):
+        client.create_bucket(bucket)
+        client.put(bucket, key, b"object")
+        assert hub.cluster.boto3().get_object(Bucket=bucket, Key=key)["Body"].read() == b"object"
+
+
+def test_listing_of_thousands_of_files_has_pages_and_imports(hub: Hub, name: str) -> None:
+    files = {f"d{i % 3}/e{i % 7}/{i}": b"%d" % i for i in range(2500)} | {
+        f"flat/{i}": b"" for i in range(1000)
+    }
+    hub.publish(name, files)
+    assert sorted(hub.api.list_repo_files(name)) == sorted(files)
+    assert len(list(hub.api.list_repo_tree(name, "flat"))) == 1000
+    assert len(hub.api.model_info(name).siblings) == len(files)
+    assert hub.json("import", f"hf://{name}", f"/copies/{name}", HF_TOKEN=hub.token)["copied"] == len(files)
+    hub.cluster.run("get", "-q", f"/copies/{name}", hub.scratch / "copy")
+    assert read(hub.scratch / "copy") == files
+
+
+@pytest.mark.skipif("LLAMA_PYTHON" not in os.environ, reason="needs LLAMA_PYTHON=$(.ci/python-env llama)")
+def test_llama_cpp_downloads_and_runs_a_model(hub: Hub, name: str) -> None:
+    python, model = Path(os.environ["LLAMA_PYTHON"]), hub.scratch / "tiny.gguf"
+    subprocess.check_call([python, Path(__file__).with_name("tiny_gguf.py"), model])
+    hub.publish(name, {"tiny-Q4_K_M.gguf": model.read_bytes()})
+    environment = {
+        "HF_ENDPOINT": hub.endpoint,
+        "HF_TOKEN": "hf_" + hub.token.replace("_", ""),
+        "HF_HOME": str(hub.scratch / "home"),
+        "HOME": str(hub.scratch),
+    }
+    command = [
+        str(python.with_name("llama-completion")),
+        "-hf",
+        name,
+        "-p",
+        "a",
+        "-n",
+        "2",
+        "-t",
+        "1",
+        "-no-cnv",
+    ]
+    subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, check=True, timeout=120)
+    assert [path.read_bytes() for path in (hub.scratch / "home").rglob("*.gguf")] == [model.read_bytes()]

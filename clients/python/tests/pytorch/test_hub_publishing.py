@@ -1,6 +1,10 @@
 """`sandstore model` and `sandstore import hf://`, with real nodes and a mock of the public Hub."""
 
 import random
+import signal
+import subprocess
+import time
+from pathlib import Path
 
 import pytest
 from hubs import COMMIT, Hub, mock_hub, read, write
@@ -91,6 +95,37 @@ def test_two_users_publish_concurrently(hub: Hub, name: str) -> None:
     assert "EACCES" in hub.error("model", "tag", name, "x", "main", "--as", "4711")
 
 
+def interrupt(hub: Hub, name: str, source: Path, how: signal.Signals) -> "subprocess.Popen[str]":
+    """Signals a publisher once it has stored its first file."""
+    publisher = hub.start("model", "publish", "-q", "--parallel", "1", source, name)
+    client, deadline = hub.cluster.client(), time.monotonic() + 60
+    while not list(client.keys("hub", f"models/{name}/files/new/")):
+        assert time.monotonic() < deadline
+    publisher.send_signal(how)
+    return publisher
+
+
+def test_killed_or_paused_publisher_causes_no_wrong_version(hub: Hub, name: str) -> None:
+    """Both cases share the minute in which the locks lapse."""
+    files = {f"new/{i}": random.Random(i).randbytes(4 << 20) for i in range(24)}
+    source, other = write(hub.scratch / "source", files), {"new/0": b"other"}
+    for each in (name, name + "-paused"):
+        hub.publish(each, {"old": b"old"})
+    interrupt(hub, name, source, signal.SIGKILL).communicate()
+    paused = interrupt(hub, name + "-paused", source, signal.SIGSTOP)
+    try:
+        assert hub.download(name) == hub.download(name + "-paused") == {"old": b"old"}
+        assert hub.json("model", "publish", source, name)["copied_files"] < len(files)
+        hub.publish(name + "-paused", other)
+    finally:
+        paused.send_signal(signal.SIGCONT)
+    paused.communicate(timeout=180)
+    assert paused.returncode != 0
+    assert hub.download(name) == files
+    assert hub.download(name + "-paused") == other
+    assert len(hub.json("model", "list", name + "-paused")) == 2
+
+
 def test_import_keeps_the_commit_and_gives_the_cdn_no_token(hub: Hub, name: str) -> None:
     with mock_hub(UPSTREAM) as mock:
         variables = {"HF_ENDPOINT": mock.endpoint, "HF_TOKEN": "hf_secret"}
@@ -103,7 +138,7 @@ def test_import_keeps_the_commit_and_gives_the_cdn_no_token(hub: Hub, name: str)
     assert part["version"] != COMMIT and set(hub.download(name, "part")) == {"d/ü #.txt", "d/w.bin"}
 
 
-@pytest.mark.parametrize("ignores_ranges", [False])
+@pytest.mark.parametrize("ignores_ranges", [False, True])
 def test_import_resumes_a_file(hub: Hub, bucket: str, name: str, ignores_ranges: bool) -> None:
     with mock_hub({"w.bin": WEIGHTS}) as mock:
         command = ("import", f"hf://datasets/{name}", f"/{bucket}")
@@ -116,3 +151,24 @@ def test_import_resumes_a_file(hub: Hub, bucket: str, name: str, ignores_ranges:
         assert [hub.json(*command, **variables)["current"] for _ in range(2)] == [0, 1]
     assert [offset >> 20 for _, offset in mock.cdn_requests] == [0, 1, 2, 2]
     assert stored(hub, f"/{bucket}") == {"w.bin": WEIGHTS}
+
+
+@pytest.mark.parametrize("path", ["a.json", "d/w.bin", "tiny.bin"])
+def test_import_rejects_corrupt_contents(hub: Hub, bucket: str, name: str, path: str) -> None:
+    with mock_hub(UPSTREAM) as mock:
+        mock.served[path] = UPSTREAM[path][::-1]
+        for target in ([], [f"/{bucket}"]):
+            message = hub.error(
+                "import", f"hf://{name}", *target, HF_ENDPOINT=mock.endpoint, HF_TOKEN="hf_secret"
+            )
+            assert f"{path} does not match" in message
+    assert not hub.api.repo_exists(name)
+    assert path not in stored(hub, f"/{bucket}")
+
+
+@pytest.mark.parametrize("path", ["../escaped", "/escaped", "d/../../escaped", "..\\escaped", "a/b"])
+def test_import_rejects_names_outside_its_tree(hub: Hub, bucket: str, name: str, path: str) -> None:
+    with mock_hub({"a": b"a", path: b"x"}) as mock:
+        command = ("import", f"hf://{name}", f"/{bucket}/d")
+        assert path in hub.error(*command, HF_ENDPOINT=mock.endpoint, HF_TOKEN="hf_secret")
+    assert stored(hub, f"/{bucket}") == {}

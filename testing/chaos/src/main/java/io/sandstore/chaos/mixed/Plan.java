@@ -38,6 +38,7 @@ record Plan(long seed, String profile, List<Feature> features, boolean desk) {
         new RacesFeature(),
         new PrefixesFeature(),
         new ShardsFeature(),
+        new ModelsFeature(),
         new LocksFeature(),
         new TopFeature(),
         new CodecFeature(),

@@ -7,6 +7,7 @@ import io.sandstore.client.AccountBook;
 import io.sandstore.devcluster.LocalCluster;
 import io.sandstore.devcluster.LocalServer;
 import io.sandstore.rpc.PosixException;
+import io.sandstore.rpc.Token;
 import io.sandstore.s3.AccessKeys;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -23,6 +24,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
@@ -142,6 +144,25 @@ final class S3Gateway {
             request.header(name, values.getFirst());
           }
         });
+    return send(request);
+  }
+
+  /** Requests a route of the Hub. Returns empty for 404. */
+  Optional<ByteString> download(Token token, String target) throws Exception {
+    HttpRequest.Builder request =
+        HttpRequest.newBuilder(URI.create("https://" + ADDRESS + target))
+            .header("Authorization", "Bearer " + token.text());
+    try {
+      return Optional.of(ByteString.copyFrom(send(request).body()));
+    } catch (PosixException e) {
+      if (e.errno() != Errno.ENOENT) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private HttpResponse<byte[]> send(HttpRequest.Builder request) throws Exception {
     HttpResponse<byte[]> response;
     try {
       response = http.send(request.build(), HttpResponse.BodyHandlers.ofByteArray());
