@@ -41,8 +41,10 @@ public final class HubSource implements FileSource {
 
   private static final int DOCUMENT_BYTES_MAX = 32 << 20;
   private static final int PAGES_MAX = 10_000;
+  private static final int ATTEMPTS = 2;
   private static final Duration PATIENCE = Duration.ofMinutes(5);
 
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Document(URI url, byte[] bytes, String link) {}
 
   private final HubOrigin origin;
@@ -158,10 +160,13 @@ public final class HubSource implements FileSource {
 
     /** The second attempt starts at the first byte, so it also replaces a bad partial file. */
     void run() throws IOException {
-      if (!attempt() && !attempt()) {
-        throw new PosixException(
-            Errno.EIO, "%s does not match the hub's hash %s".formatted(file.path(), file.hash()));
+      for (int i = 0; i < ATTEMPTS; i++) {
+        if (attempt()) {
+          return;
+        }
       }
+      throw new PosixException(
+          Errno.EIO, "%s does not match the hub's hash %s".formatted(file.path(), file.hash()));
     }
 
     private boolean attempt() throws IOException {

@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.FutureTask;
@@ -164,7 +165,8 @@ final class ModelsFeature implements Feature {
     for (String path : PATHS) {
       String target = "/v1/hub/" + NAME + "/resolve/" + tag + "/" + path;
       world.journal.check(
-          download(world, OWNER, target).equals(Optional.ofNullable(published.get(tag).get(path))),
+          download(world, OWNER, target)
+              .equals(Optional.ofNullable(Objects.requireNonNull(published.get(tag)).get(path))),
           target + " differs from what was published");
       world.journal.check(
           download(world, Actor.BOB.account, target).isEmpty(), target + " is not private");
@@ -174,7 +176,11 @@ final class ModelsFeature implements Feature {
   private Optional<ByteString> download(World world, String user, String target) throws Exception {
     S3Client s3 = world.clients.s3(Actor.ADMIN);
     return new Reads(world)
-        .query(s3, "GET " + target, true, () -> s3.gateway().download(tokens.get(user), target))
+        .query(
+            s3,
+            "GET " + target,
+            true,
+            () -> s3.gateway().download(Objects.requireNonNull(tokens.get(user)), target))
         .orElseThrow();
   }
 }
