@@ -56,9 +56,9 @@ class HubFuzzTest {
         [{"type": "directory", "path": "d"},
          {"type": "file", "path": "d/ü #.txt", "size": 1, "oid": "%1$s"},
          {"type": "file", "path": "w", "size": 9, "oid": "%1$s", "lfs": {"oid": "%2$s", "size": 9}}]
-        """;
-    return Seeds.accepted(
-        HubFuzzTest::parseListing, page.formatted("a".repeat(40), "b".repeat(64)));
+        """
+            .formatted("a".repeat(40), "b".repeat(64));
+    return Seeds.accepted(HubFuzzTest::parseListing, page);
   }
 
   @MethodSource("listings")
