@@ -108,9 +108,11 @@ class MinioProtocolTest {
       }
     }
 
+    /** Skips the repetitions of an event. They lack the size once the object is gone. */
     String nextOther(String repeatable) throws IOException {
       String event = next();
-      return event.equals(repeatable) ? nextOther(repeatable) : event;
+      boolean repeats = event.equals(repeatable) || repeatable.startsWith(event + " ");
+      return repeats ? nextOther(repeatable) : event;
     }
 
     void assertAborted() {
