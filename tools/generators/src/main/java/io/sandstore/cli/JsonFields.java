@@ -69,6 +69,8 @@ final class JsonFields {
     String tree = Files.createDirectory(cluster.file("tree")).toString();
     Files.writeString(cluster.file("tree/file"), "content");
     add("sync", cluster.run("sync", "--json", tree, "sand:/synced"));
+    add("model publish", cluster.run("model", "publish", "--json", tree, "acme/tiny"));
+    add("model list", cluster.run("model", "list", "--json", "acme/tiny"));
     add("ls", cluster.run("ls", "--json", "/data"));
     add("stat", cluster.run("stat", "--json", "/data/file", "/data/link"));
     add("df", cluster.run("df", "--json"));
