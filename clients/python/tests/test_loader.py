@@ -112,7 +112,7 @@ def test_validation_after_lightnings_sanity_check_is_complete(kind):
 @both_orders
 @pytest.mark.parametrize("change", [{"size": 51}, {"seed": 1}, {"shuffle": False}])
 def test_state_of_another_order_is_rejected(kind, change):
-    with pytest.raises(ValueError, match="cannot resume: the (state was saved with|dataset .* differs)"):
+    with pytest.raises(ValueError, match=r"cannot resume: the (state was saved with|dataset .* differs)"):
         resumed(new_loader(kind), kind, **change)
 
 
