@@ -116,7 +116,7 @@ class ChunkedDataset(GroupedDataset):
         reads = [(at, index_request(self._files[at], 0)) for at in files if _is_stored(self._files[at])]
         indexes = {}
         limits = _INDEXES_PER_REQUEST, _batch_reads.JSON_BYTES_MAX
-        with suppress(SandstoreError):  # An older gateway stores none. The scan reports other errors.
+        with suppress(SandstoreError):  # A 0.5.0 gateway stores none. The scan reports other errors.
             for group in _groups(reads, *limits, lambda each: len(each[1].json) + 1):
                 results = _batch_reads.fetch(
                     self.client._transport, self.bucket, [r for _, r in group], "chunks"

@@ -10,7 +10,7 @@ LFS_POINTER = b"version https://git-lfs.github.com/spec/"
 
 
 class Signature(NamedTuple):
-    """Each pattern is long enough not to occur by chance at the start of a token file."""
+    """A file format and its magic bytes, which are long enough to be unlikely in a token file."""
 
     pattern: bytes
     description: str
