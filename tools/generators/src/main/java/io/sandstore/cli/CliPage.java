@@ -7,35 +7,50 @@ import static java.util.stream.Collectors.groupingBy;
 import io.sandstore.cli.internal.output.ExitCode;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongPredicate;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
-/** Renders the reference of the command line from the model behind {@code --help}. */
+/**
+ * Renders the reference of the command line from the model behind {@code --help}. An option that
+ * several commands share is described once, and the others link to it.
+ */
 final class CliPage {
 
-  /** An option that this many commands share is described once. */
-  private static final int COMMON_FROM = 10;
+  /** An option that this many commands share is described at the top of the page. */
+  private static final int COMMON_FROM = 30;
 
-  private static final List<String> HEADER = List.of("Argument", "Meaning");
+  /** Repeating an option with a shorter meaning costs the reader less than following a link. */
+  private static final int LINKED_FROM_LENGTH = 24;
+
+  private static final Pattern MANUAL_PAGE = Pattern.compile("\\bdocs/(\\w+/([\\w-]+\\.md))");
+
+  /** An option or an operand. Commands share an option only if its text is the same too. */
+  private record Argument(String name, String syntax, String meaning) {
+    String item() {
+      return "- " + code(syntax) + ": " + meaning;
+    }
+  }
 
   private final Page page = new Page("Command line");
   private final List<CommandSpec> commands =
       CommandTree.all().stream().skip(1).filter(c -> !c.usageMessage().hidden()).toList();
-  private final List<List<String>> common =
+  private final Map<Argument, Long> uses =
       commands.stream()
           .flatMap(CliPage::options)
-          .collect(groupingBy(CliPage::row, LinkedHashMap::new, counting()))
-          .entrySet()
-          .stream()
-          .filter(uses -> uses.getValue() >= COMMON_FROM)
-          .map(Map.Entry::getKey)
-          .toList();
+          .collect(groupingBy(CliPage::argument, LinkedHashMap::new, counting()));
+  private final List<Argument> universal = usedBy(count -> count == commands.size());
+  private final List<Argument> common =
+      usedBy(count -> count >= COMMON_FROM && count < commands.size());
+  private final Map<Argument, String> describedUnder = new HashMap<>();
 
   private CliPage() {}
 
@@ -46,6 +61,10 @@ final class CliPage {
     return cli.page.toString();
   }
 
+  private List<Argument> usedBy(LongPredicate count) {
+    return uses.keySet().stream().filter(option -> count.test(uses.get(option))).toList();
+  }
+
   private void overview() {
     page.markdown(
         "`sandstore COMMAND --help` prints the same text. `sandstore --version` prints the release"
@@ -54,13 +73,15 @@ final class CliPage {
         List.of("Command", "Purpose"),
         commands.stream()
             .filter(command -> command.parent().parent() == null)
-            .map(c -> List.of("[%s](#%1$s)".formatted(c.name()), text(c.usageMessage().header())))
+            .map(c -> List.of(link(c.name()), text(c.usageMessage().header())))
             .toList());
     page.markdown("## Common options");
+    page.markdown("Every command accepts:");
+    page.lines(universal.stream().map(Argument::item).toList());
     page.markdown(
-        "Each command's synopsis shows which of these it accepts. Some can also"
+        "`[COMMON]` in a synopsis stands for the following. Some options can also"
             + " [precede the command](../guides/command-line.md#global-options).");
-    page.table(HEADER, common);
+    page.lines(common.stream().map(Argument::item).toList());
     page.markdown("## Exit codes");
     page.table(
         List.of("Code", "Meaning"),
@@ -70,39 +91,69 @@ final class CliPage {
   }
 
   private void command(CommandSpec command) {
-    boolean top = command.parent().parent() == null;
-    page.markdown((top ? "## " : "### ") + command.qualifiedName().replaceFirst("^\\S+ ", ""));
+    page.markdown((command.parent().parent() == null ? "## " : "### ") + name(command));
+    boolean runs = command.subcommands().isEmpty();
+    if (runs && !synopsis(command).equals(name(command))) {
+      page.markdown(code(synopsis(command)));
+    }
     String description = text(command.usageMessage().description());
     page.markdown(description.isEmpty() ? text(command.usageMessage().header()) : description);
-    if (command.subcommands().isEmpty()) {
-      page.markdown(code(synopsis(command)));
-      List<List<String>> rows = new ArrayList<>();
-      command
-          .positionalParameters()
-          .forEach(p -> rows.add(List.of(code(p.paramLabel()), meaning(p))));
-      options(command).map(CliPage::row).filter(row -> !common.contains(row)).forEach(rows::add);
-      page.table(HEADER, rows);
+    if (runs) {
+      page.lines(arguments(command));
     }
     String footer = Ansi.OFF.string(String.join("\n", command.usageMessage().footer()));
     if (!footer.isBlank()) {
       String printed = footer.replace("%n", "\n").replace("%%", "%").strip();
-      page.markdown("```text\n" + printed + "\n```");
+      String examples = printed.replaceFirst("^Examples?:\n", "");
+      page.markdown("```text\n" + examples.replaceAll("(?m)^  (?=\\S)", "") + "\n```");
     }
   }
 
+  /** Returns the list items of a command's operands and options, and records what they describe. */
+  private List<String> arguments(CommandSpec command) {
+    List<String> items = new ArrayList<>();
+    for (ArgSpec operand : command.positionalParameters()) {
+      items.add(new Argument(operand.paramLabel(), operand.paramLabel(), meaning(operand)).item());
+    }
+    Map<String, List<String>> shared = new LinkedHashMap<>();
+    for (Argument option : options(command).map(CliPage::argument).toList()) {
+      if (universal.contains(option) || common.contains(option)) {
+        continue;
+      }
+      String first = describedUnder.putIfAbsent(option, name(command));
+      if (first == null || option.meaning().length() < LINKED_FROM_LENGTH) {
+        items.add(option.item());
+      } else {
+        shared.computeIfAbsent(first, _ -> new ArrayList<>()).add(code(option.name()));
+      }
+    }
+    shared.forEach(
+        (first, names) -> items.add("- " + String.join(", ", names) + ": as for " + link(first)));
+    return items;
+  }
+
   private String synopsis(CommandSpec command) {
-    List<String> words = new ArrayList<>(List.of(command.qualifiedName()));
-    options(command)
-        .filter(option -> common.contains(row(option)))
-        .forEach(option -> words.add("[" + option.longestName() + "]"));
+    List<String> words = new ArrayList<>(List.of(name(command)));
+    List<Argument> accepted =
+        options(command).map(CliPage::argument).filter(common::contains).toList();
+    if (accepted.size() == common.size()) {
+      words.add("[COMMON]");
+    } else {
+      accepted.forEach(option -> words.add("[" + option.name() + "]"));
+    }
     options(command)
         .filter(OptionSpec::required)
         .forEach(o -> words.add(o.longestName() + value(o)));
-    if (options(command).anyMatch(option -> !option.required() && !common.contains(row(option)))) {
-      words.add("[OPTIONS]");
-    }
     words.add(UsageErrors.operands(command));
     return String.join(" ", words).strip();
+  }
+
+  private static String name(CommandSpec command) {
+    return command.qualifiedName().replaceFirst("^\\S+ ", "");
+  }
+
+  private static String link(String command) {
+    return "[%s](#%s)".formatted(command, command.replace(' ', '-'));
   }
 
   private static Stream<OptionSpec> options(CommandSpec command) {
@@ -110,8 +161,9 @@ final class CliPage {
         .filter(option -> !option.hidden() && !option.usageHelp() && !option.versionHelp());
   }
 
-  private static List<String> row(OptionSpec option) {
-    return List.of(code(String.join(", ", option.names()) + value(option)), meaning(option));
+  private static Argument argument(OptionSpec option) {
+    return new Argument(
+        option.longestName(), String.join(", ", option.names()) + value(option), meaning(option));
   }
 
   private static String value(OptionSpec option) {
@@ -129,6 +181,7 @@ final class CliPage {
 
   private static String text(String[] lines) {
     String joined = String.join(" ", lines);
-    return Page.plain(Ansi.OFF.string(joined.replace("%n", " ").replace("%%", "%")));
+    String plain = Page.plain(Ansi.OFF.string(joined.replace("%n", " ").replace("%%", "%")));
+    return MANUAL_PAGE.matcher(plain).replaceAll("[$2](../$1)");
   }
 }

@@ -39,7 +39,8 @@ final class ConfigurationPage {
                 general.add(List.of(code(name), standard, meaning));
               } else {
                 String range = byProfile(bounded, key -> key.min() + " to " + key.max());
-                String profiles = String.join(", ", byProfile.keySet());
+                boolean all = byProfile.size() == NodeSettings.profiles().size();
+                String profiles = all ? "all" : String.join(", ", byProfile.keySet());
                 ofProfiles.add(List.of(code(name), profiles, standard, range, meaning));
               }
             });

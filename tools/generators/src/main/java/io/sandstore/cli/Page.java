@@ -18,6 +18,13 @@ final class Page {
     text.append('\n').append(block.strip()).append('\n');
   }
 
+  /** Appends lines of Markdown as one block, unless there are none. */
+  void lines(List<String> lines) {
+    if (!lines.isEmpty()) {
+      markdown(String.join("\n", lines));
+    }
+  }
+
   /** Appends a table, unless it has no rows. The cells are Markdown already. */
   void table(List<String> header, List<List<String>> rows) {
     if (!rows.isEmpty()) {
