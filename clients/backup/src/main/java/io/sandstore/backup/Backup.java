@@ -17,7 +17,8 @@ import java.util.random.RandomGenerator;
 
 /**
  * Writes a point-in-time copy of a directory tree to a repository. Data that the repository already
- * has, from an earlier or an interrupted backup, is reused if it has the cluster's checksum.
+ * has, from an earlier or an interrupted backup, is reused if it has the cluster's checksum. The
+ * copy includes the named snapshots that never expire.
  *
  * <p>A backup reads a snapshot, and that of a large tree keeps it for up to eight days so that the
  * next one can skip unchanged subtrees. If the cluster is too full for a snapshot, the backup reads

@@ -32,7 +32,8 @@ import java.util.zip.CRC32C;
  *   length of the message | its CRC32C | "SANDBAK" | version
  * </pre>
  *
- * <p>The version is 2 for a manifest with pages, and otherwise 1.
+ * <p>The version is 3 for a manifest with snapshots, whose data an earlier release must not prune, 2
+ * for another one with pages, and otherwise 1.
  *
  * <p>So a file that is cut off does not pass for a whole one. Files never change; their names begin
  * with the time when they were made, or of the moment that they show.
@@ -100,7 +101,10 @@ public final class BackupFiles {
   }
 
   private static int version(MessageLite message) {
-    return message instanceof BackupTree tree && tree.hasTop() ? 2 : 1;
+    if (message instanceof BackupTree tree && tree.hasTop()) {
+      return tree.getKeptSnapshotsCount() > 0 ? 3 : 2;
+    }
+    return 1;
   }
 
   /** Returns the name of the second copy of a manifest or page file. */
@@ -160,10 +164,10 @@ public final class BackupFiles {
       throw new DamagedBackupException(name, "is truncated or is not a backup file");
     }
     long version = format & VERSION_MASK;
-    if (version != 1 && version != 2) {
+    if (version < 1 || version > 3) {
       throw new DamagedBackupException(
           name,
-          "is corrupt or from a later release: its format version is %d, not 1 or 2"
+          "is corrupt or from a later release: its format version is %d, not 1 to 3"
               .formatted(version));
     }
     if (length < 0 || length > size - END_BYTES) {

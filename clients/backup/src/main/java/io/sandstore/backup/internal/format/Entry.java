@@ -43,6 +43,10 @@ public record Entry(
     this(metadata, pieces, null, Totals.NONE);
   }
 
+  public Entry with(DirectoryEntry other) {
+    return new Entry(other, pieces, contents, below);
+  }
+
   public String name() {
     return metadata.getName();
   }

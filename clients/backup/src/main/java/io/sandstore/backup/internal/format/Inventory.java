@@ -2,6 +2,13 @@ package io.sandstore.backup.internal.format;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import io.sandstore.wire.TreeRecord;
+import io.sandstore.wire.Errno;
+import io.sandstore.rpc.internal.Attempts;
+import io.sandstore.client.TreeReader;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
 import io.sandstore.client.internal.metadata.ClientParts;
@@ -15,7 +22,10 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Records the schedules of a tree, and lists the snapshots and clones that its backup omits. */
+/**
+ * Records the schedules of a tree, chooses the snapshots that its backup holds, and lists the other
+ * snapshots and the clones.
+ */
 public final class Inventory {
   public static final int VERSION = 1;
 
@@ -25,14 +35,25 @@ public final class Inventory {
   private final BackupInventory.Builder inventory = BackupInventory.newBuilder();
   private final Map<Long, BackupOmission.Builder> omissions = new LinkedHashMap<>();
 
+  private final List<TreeRecord> kept = new ArrayList<>();
+
   private Inventory() {}
 
-  public static BackupInventory read(SandstoreClient client, String path, long top)
+  public static Inventory read(SandstoreClient client, String path, long top)
       throws IOException {
     Inventory reader = new Inventory();
     reader.readSchedules(new Schedules(client), path, top);
-    reader.readCopies(client.parts(), top);
-    return reader.inventory.setVersion(VERSION).build();
+    reader.readCopies(client, top);
+    return reader;
+  }
+
+  public BackupInventory stored() {
+    return inventory.setVersion(VERSION).build();
+  }
+
+  /** Returns the snapshots that users have named and that never expire, oldest first. */
+  public List<TreeRecord> keptSnapshots() {
+    return List.copyOf(kept);
   }
 
   private void readSchedules(Schedules schedules, String path, long top) throws IOException {
@@ -55,8 +76,37 @@ public final class Inventory {
         .setKeepMs(schedule.keep().toMillis());
   }
 
-  private void readCopies(ClientParts parts, long top) throws IOException {
-    SubtreeCopies.forEach(parts, location(top), this::add);
+  private void readCopies(SandstoreClient client, long top) throws IOException {
+    List<ListedCopy> named = new ArrayList<>();
+    SubtreeCopies.forEach(
+        client.parts(),
+        location(top),
+        copy -> {
+          if (!copy.getName().isEmpty() && copy.getPurpose() == SnapshotPurpose.NAMED) {
+            named.add(copy);
+          } else {
+            add(copy);
+          }
+        });
+    Map<Long, TreeRecord> records = new HashMap<>();
+    for (long directory : named.stream().map(ListedCopy::getSource).distinct().toList()) {
+      Attempts.get(new TreeReader(client, directory)::snapshots, Errno.ESTALE, Errno.ENOENT)
+          .ifPresent(all -> all.forEach(record -> records.put(record.getRoot(), record)));
+    }
+    for (ListedCopy copy : named) {
+      TreeRecord record = records.get(copy.getRoot());
+      if (record != null && record.getTtlMs() == 0) {
+        kept.add(
+            record.toBuilder()
+                .setSourcePath(copy.getSourcePath())
+                .clearSourceVersion()
+                .clearHeldBytes()
+                .clearHeldFiles()
+                .build());
+      } else {
+        add(copy);
+      }
+    }
     omissions.values().forEach(omission -> inventory.addOmissions(omission));
   }
 

@@ -1,5 +1,10 @@
 package io.sandstore.backup.internal.format;
 
+import io.sandstore.wire.TreeRecord;
+import io.sandstore.wire.BackupSnapshot;
+import io.sandstore.wire.BackupPage;
+import io.sandstore.wire.BackupInventory;
+import io.sandstore.client.Snapshots;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupEntry;
@@ -46,10 +51,21 @@ public final class Manifest {
     Entry apply(Entry entry, boolean top);
   }
 
-  private record Open<D>(D state, Entry entry, Listing listing) {}
+  /** A snapshot that the backup holds, and its top directory. */
+  public record Snapshot(TreeRecord record, Entry root) {
+    public String name() {
+      return record.getName();
+    }
+  }
+
+  private record Open<D>(D state, Entry entry, Difference listing) {}
 
   private final BackupTree tree;
   private final Entry root;
+  private final List<Snapshot> snapshots;
+
+  /** The top of a tree whose equal entries a walk omits, after {@link #difference}. */
+  private final @Nullable Entry except;
 
   /** In format 1, the entries of each directory by its inode. */
   private final Map<Long, List<Entry>> directories;
@@ -65,10 +81,12 @@ public final class Manifest {
   public record Source(String cluster, List<String> path) {}
 
   private Manifest(
-      Manifest whole, @Nullable Entry selected, Set<Long> aboveSelected, @Nullable Adapter rules) {
+      Manifest whole, Entry root, @Nullable Entry except, @Nullable Entry selected, Set<Long> aboveSelected, @Nullable Adapter rules) {
     this.tree = whole.tree;
+    this.snapshots = whole.snapshots;
     this.rules = rules;
-    this.root = rules == null || selected != null ? whole.root : rules.apply(whole.root, true);
+    this.root = root;
+    this.except = except;
     this.directories = whole.directories;
     this.selected = selected;
     this.aboveSelected = aboveSelected;
@@ -85,15 +103,37 @@ public final class Manifest {
     this.directories = new HashMap<>();
     this.rules = null;
     this.selected = null;
+    this.except = null;
     this.aboveSelected = Set.of();
     if (!tree.hasTop()) {
       root = new Entry(tree.getRoot(), List.of());
       indexFormat1(file);
-    } else if (tree.getTop().getItemsCount() == 1) {
-      root = Pages.entry(file, tree.getTop(), tree.getTop().getItems(0));
     } else {
+      root = onlyEntry(file, tree.getTop());
+    }
+    this.snapshots = readSnapshots(file, tree);
+  }
+
+  private static Entry onlyEntry(String file, BackupPage page) throws DamagedBackupException {
+    if (page.getItemsCount() != 1) {
       throw Bounds.invalid(file);
     }
+    return Pages.entry(file, page, page.getItems(0));
+  }
+
+  private static List<Snapshot> readSnapshots(String file, BackupTree tree)
+      throws DamagedBackupException {
+    List<Snapshot> all = new ArrayList<>();
+    for (BackupSnapshot stored : tree.getKeptSnapshotsList()) {
+      Snapshot snapshot = new Snapshot(stored.getRecord(), onlyEntry(file, stored.getTop()));
+      if (!BackupFiles.isPlain(snapshot.name())) {
+        throw Bounds.unsafe(file);
+      } else if (!tree.hasTop() || !snapshot.root.isDirectory()) {
+        throw Bounds.invalid(file);
+      }
+      all.add(snapshot);
+    }
+    return List.copyOf(all);
   }
 
   private void indexFormat1(String file) throws DamagedBackupException {
@@ -142,6 +182,28 @@ public final class Manifest {
     return root;
   }
 
+  /** Returns the snapshots of all directories, oldest first. */
+  public List<Snapshot> snapshots() {
+    return snapshots;
+  }
+
+  /** Returns this manifest and a view of each snapshot. Together they use all of its data. */
+  public List<Manifest> trees() {
+    List<Manifest> all = new ArrayList<>(List.of(this));
+    snapshots.forEach(snapshot -> all.add(treeOf(snapshot.root)));
+    return all;
+  }
+
+  /** Returns a view of a directory or snapshot. The top itself is not adapted. */
+  public Manifest treeOf(Entry top) {
+    return new Manifest(this, top, null, null, Set.of(), rules);
+  }
+
+  /** Like {@link #treeOf}, without the entries and subtrees that are equal in another tree. */
+  public Manifest difference(Entry top, Entry other) {
+    return new Manifest(this, top, other, null, Set.of(), rules);
+  }
+
   /** Returns the number of entries below the top directory. */
   public long names() {
     return tree.hasTop() ? root.below().names() : tree.getEntriesCount();
@@ -153,16 +215,23 @@ public final class Manifest {
 
   /**
    * Returns a view whose top directory contains only the entry at a path, or this manifest for an
-   * empty path. Symbolic links are not followed.
+   * empty path. Symbolic links are not followed. The path can lead through {@code .snapshots/NAME}.
    */
   public Manifest select(SuspectPacks repository, List<String> path) throws IOException {
     repository.expectPages(tree.getFilesList());
     PageBudget budget = new PageBudget();
     Entry at = root;
     Set<Long> above = new HashSet<>();
-    for (String name : path) {
+    Manifest whole = this;
+    for (ArrayDeque<String> rest = new ArrayDeque<>(path); !rest.isEmpty(); ) {
+      String name = rest.removeFirst();
       above.add(at.inode());
       Entry child = at.isDirectory() ? find(list(repository, at, budget, _ -> true), name) : null;
+      if (child == null && name.equals(Snapshots.DIRECTORY) && !rest.isEmpty()) {
+        child = whole.findSnapshot(at, rest.removeFirst());
+        whole = withoutSettings();
+        budget = new PageBudget();
+      }
       if (child == null) {
         throw new NoSuchFileException(
             String.join("/", path),
@@ -171,12 +240,28 @@ public final class Manifest {
       }
       at = child;
     }
-    return path.isEmpty() ? this : new Manifest(this, at, above, null);
+    return path.isEmpty() ? this : new Manifest(whole, root, null, at, above, null);
+  }
+
+  private @Nullable Entry findSnapshot(Entry directory, String name) {
+    for (Snapshot snapshot : snapshots) {
+      if (snapshot.record.getSource() == directory.inode() && snapshot.name().equals(name)) {
+        return snapshot.root.with(snapshot.root.metadata().toBuilder().setName(name).build());
+      }
+    }
+    return null;
+  }
+
+  /** The directories in a snapshot have the inodes of live ones, but none of their settings. */
+  private Manifest withoutSettings() throws DamagedBackupException {
+    BackupTree.Builder plain = tree.toBuilder().clearKeptSnapshots().clearQuotas();
+    return new Manifest("the manifest", plain.setInventory(BackupInventory.getDefaultInstance()).build());
   }
 
   /** Returns a view whose root and walks have adapted entries. */
   public Manifest adapted(Adapter adaptation) {
-    return new Manifest(this, selected, aboveSelected, adaptation);
+    Entry top = selected == null ? adaptation.apply(root, true) : root;
+    return new Manifest(this, top, null, selected, aboveSelected, adaptation);
   }
 
   /** A corrupt page is an error only if no other page has the name. */
@@ -222,7 +307,7 @@ public final class Manifest {
     Set<StoredRange> ancestors = new HashSet<>();
     Listing first =
         selected == null ? list(repository, root, budget, filter) : listingOf(List.of(selected));
-    path.push(new Open<>(top, root, first));
+    path.push(new Open<>(top, root, new Difference(repository, first, except)));
     while (!path.isEmpty()) {
       Open<D> at = path.getFirst();
       Entry entry;
@@ -248,7 +333,8 @@ public final class Manifest {
         D state = visitor.enter(at.state, entry);
         if (state != null) {
           ancestors.add(entry.contents());
-          path.push(new Open<>(state, entry, list(repository, entry, budget, filter)));
+          Listing entries = list(repository, entry, budget, filter);
+          path.push(new Open<>(state, entry, new Difference(repository, entries, at.listing.counterpart())));
         }
       }
     }

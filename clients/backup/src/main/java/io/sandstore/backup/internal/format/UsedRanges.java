@@ -49,7 +49,9 @@ public final class UsedRanges implements AutoCloseable {
    */
   public void add(Manifest manifest) throws IOException, InterruptedException {
     readIndexes(manifest);
-    manifest.walk(pages, true, new Marker(), this::mark);
+    for (Manifest tree : manifest.trees()) {
+      tree.walk(pages, true, new Marker(), this::mark);
+    }
   }
 
   /** Overlaps the reads that {@link #isPresent} would make one by one. It reports any damage. */

@@ -30,7 +30,9 @@ public final class Completeness {
       return true;
     }
     Search search = new Search();
-    manifest.walk(repository, true, search, _ -> !search.found);
+    for (Manifest tree : manifest.trees()) {
+      tree.walk(repository, true, search, _ -> !search.found);
+    }
     return !search.found;
   }
 

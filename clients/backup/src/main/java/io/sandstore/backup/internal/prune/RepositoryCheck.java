@@ -2,6 +2,7 @@ package io.sandstore.backup.internal.prune;
 
 import static io.sandstore.backup.internal.ScratchTable.pair;
 
+import io.sandstore.client.Snapshots;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.Progress;
@@ -191,6 +192,11 @@ public final class RepositoryCheck implements AutoCloseable {
     walks++;
     Walk walk = new Walk();
     manifest.walk(suspects, new Directory(new TreePath("/"), 0), walk);
+    for (Manifest.Snapshot snapshot : manifest.snapshots()) {
+      walks++;
+      var path = new TreePath(Snapshots.path(snapshot.record().getSourcePath(), snapshot.name()));
+      manifest.treeOf(snapshot.root()).walk(suspects, new Directory(path, walk.incomplete.count()), walk);
+    }
     if (walk.incomplete.count() > 0) {
       problems.add(
           "%s: incomplete files: %s"
@@ -212,7 +218,7 @@ public final class RepositoryCheck implements AutoCloseable {
       StoredRange page = directory.contents();
       if (page != null) {
         long row = row(page);
-        // A subtree that repeats within one backup is entered, so that the walk rejects it.
+        // A subtree that repeats within one tree is entered, so that the walk rejects it.
         boolean repeated = states.get(row, 1) == walks;
         states.set(row, 1, walks);
         if (!repeated && states.get(row, 0) == INTACT) {

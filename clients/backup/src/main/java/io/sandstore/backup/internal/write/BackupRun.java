@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.wire.BackupSnapshot;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.EncryptedPlace;
@@ -75,6 +76,18 @@ public final class BackupRun {
       List<String> incomplete,
       List<String> warnings) {}
 
+  /**
+   * The parts of an earlier backup that this one can take over.
+   *
+   * @param pageFiles those that their pages may be in
+   */
+  private record Earlier(
+      TreeBackup.@Nullable Base base,
+      List<Manifest.Snapshot> snapshots,
+      List<BackupFile> pageFiles) {
+    static final Earlier NONE = new Earlier(null, List.of(), List.of());
+  }
+
   private final SandstoreClient client;
   private final PrunedPlace place;
   private final Settings settings;
@@ -97,8 +110,10 @@ public final class BackupRun {
     Instant time = settings.clock().instant();
     String name = BackupFiles.nameOf(BackupFiles.name(BackupFiles.TREES, time, settings.random()));
     try (BackupSource source = new BackupSource(client, path, outages, warnings::add)) {
-      tree.setInventory(Inventory.read(client, path, source.directory()));
       source.capture(name);
+      // Listed afterwards, so that every snapshot that the captured files name is included.
+      Inventory inventory = source.read(() -> Inventory.read(client, path, source.directory()));
+      tree.setInventory(inventory.stored());
       EncryptedPlace.requireNoKeyNeeded(place);
       tree.setClusterId(client.clusterId())
           .setSource(path)
@@ -108,7 +123,7 @@ public final class BackupRun {
       try (RepositoryLock lock = RepositoryLock.ofBackup(place, name);
           ReusableRanges reusable = new ReusableRanges(place, tree.getClusterId())) {
         lock.take();
-        return write(name, lock, source, reusable, progress);
+        return write(name, lock, source, inventory.keptSnapshots(), reusable, progress);
       } catch (PosixException e) {
         throw e.errno() == Errno.ESTALE ? source.gone() : e;
       }
@@ -119,14 +134,15 @@ public final class BackupRun {
       String name,
       RepositoryLock lock,
       BackupSource source,
+      List<TreeRecord> kept,
       ReusableRanges reusable,
       Progress progress)
       throws IOException, InterruptedException {
-    TreeBackup.Base base = loadRepository(source, reusable);
-    if (base != null) {
+    Earlier earlier = loadRepository(source, reusable);
+    if (earlier.base != null) {
       reusable.limitIndexReads();
-      suspects.expectPages(base.pageFiles());
     }
+    suspects.expectPages(earlier.pageFiles);
     PackWriter packs =
         writer(
             lock,
@@ -145,15 +161,19 @@ public final class BackupRun {
             this::putPages);
     DataCopy data =
         new DataCopy(
-            source, suspects, reusable, packs, settings.verify(), settings.parallel(), progress);
+            source.reader(), suspects, reusable, packs, settings.verify(), settings.parallel(), progress);
     TreePath top = new TreePath(tree.getSource());
-    Entry root = new TreeBackup(source, suspects, data, pages, settings.parallel()).run(top, base);
-    if (base != null && suspects.corruptPageFiles().isEmpty()) {
-      tree.addAllFiles(base.pageFiles());
-    } else if (base != null) {
+    Entry root = new TreeBackup(source, suspects, data, pages, settings.parallel()).run(top, earlier.base);
+    SnapshotBackup snapshots =
+        new SnapshotBackup(source, suspects, data, pages, settings.parallel(), warnings::add);
+    List<BackupSnapshot> stored = snapshots.run(kept, earlier.snapshots);
+    if (suspects.corruptPageFiles().isEmpty()) {
+      tree.addAllFiles(earlier.pageFiles);
+    } else {
       // The reused subtrees were not read, and may be corrupt as well.
       data.forgetUnconfirmed();
       root = new TreeBackup(source, suspects, data, pages, settings.parallel()).run(top, null);
+      stored = snapshots.run(kept, List.of());
     }
     source.requirePresent();
     packs.flush();
@@ -165,7 +185,7 @@ public final class BackupRun {
     if (isBase) {
       tree.setSnapshot(identity(source.snapshot().orElseThrow()));
     }
-    tree.setTop(Pages.ofEntries(List.of(root))).addAllFiles(reusable.packs());
+    tree.setTop(Pages.ofEntries(List.of(root))).addAllKeptSnapshots(stored).addAllFiles(reusable.packs());
     commit(name, lock);
     deleteSnapshots(source, isBase && keepsSnapshot(root));
 
@@ -275,31 +295,44 @@ public final class BackupRun {
         .build();
   }
 
-  /** Makes the stored data available, and returns the backup to build on, if there is one. */
-  private TreeBackup.@Nullable Base loadRepository(BackupSource source, ReusableRanges reusable)
+  /** Makes the stored data available, and returns the trees to build on. */
+  private Earlier loadRepository(BackupSource source, ReusableRanges reusable)
       throws IOException, InterruptedException {
     Set<String> marked = new HashSet<>(RepositoryLock.claimed(place));
     Catalog catalog = new Catalog(place);
     Map<String, Long> packs = BackupFiles.list(place, BackupFiles.PACKS);
     marked.addAll(suspects.marked());
     Manifest previous = findPrevious(source, catalog);
+    Manifest latest = previous == null ? findLatest(catalog) : previous;
     // Copying everything again shows distrust of the stored data, which later backups inherit.
     reusable.addPacks(
         packs,
-        previous == null ? latestFiles(catalog) : describedFiles(previous.tree()),
+        latest == null ? List.of() : describedFiles(latest.tree()),
         pack -> settings.anew() || marked.contains(BackupFiles.nameOf(pack)),
         settings.parallel());
-    if (previous == null || settings.anew() || settings.verify()) {
-      return null;
+    if (latest == null
+        || settings.anew()
+        || settings.verify()
+        || (previous == null && !hasReusableSnapshots(latest))) {
+      return Earlier.NONE;
     }
-    List<BackupFile> files = soundFiles(previous, packs, marked).orElse(null);
+    List<BackupFile> files = soundFiles(latest, packs, marked).orElse(null);
     if (files == null) {
-      return null;
+      return Earlier.NONE;
     }
-    return new TreeBackup.Base(
-        previous.tree().getSnapshot().getRoot(),
-        previous.root(),
+    return new Earlier(
+        previous == null
+            ? null
+            : new TreeBackup.Base(previous.tree().getSnapshot().getRoot(), previous.root()),
+        latest.snapshots(),
         files.stream().filter(BackupRun::isPageFile).toList());
+  }
+
+  /** A manifest has an {@link #identity} only if the cluster supplied all of its data. */
+  private boolean hasReusableSnapshots(Manifest backup) {
+    return !backup.snapshots().isEmpty()
+        && backup.tree().hasSnapshot()
+        && (place.supportsDelete() || backup.tree().getSnapshot().getName().isEmpty());
   }
 
   /** Returns the latest backup of this directory whose snapshot still exists. */
@@ -317,15 +350,17 @@ public final class BackupRun {
     return null;
   }
 
-  /** Returns the files of the latest backup of this path, or else of this cluster. */
-  private List<BackupFile> latestFiles(Catalog catalog) throws IOException {
-    List<BackupFile> latest = List.of();
+  /** Returns the latest backup of this path, or else of this cluster. */
+  private @Nullable Manifest findLatest(Catalog catalog) throws IOException {
+    Manifest latest = null;
     for (String name : catalog.names().reversed().stream().limit(MANIFESTS_MAX).toList()) {
-      BackupTree own = readOwn(catalog, name).map(Manifest::tree).orElse(null);
-      if (own != null && (!own.hasTop() || own.getSource().equals(tree.getSource()))) {
-        return own.hasTop() ? describedFiles(own) : latest; // Format 1 is large and has no list.
+      Manifest own = readOwn(catalog, name).orElse(null);
+      if (own != null && !own.tree().hasTop()) {
+        return latest; // Format 1 is large and has no list of files.
+      } else if (own != null && own.tree().getSource().equals(tree.getSource())) {
+        return own;
       }
-      latest = own != null && latest.isEmpty() ? describedFiles(own) : latest;
+      latest = latest == null ? own : latest;
     }
     return latest;
   }

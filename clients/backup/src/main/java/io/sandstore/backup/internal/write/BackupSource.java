@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.TreeReader;
 import io.sandstore.client.internal.transport.FromWire;
@@ -66,6 +67,26 @@ public final class BackupSource implements AutoCloseable {
     this.directory = outages.get(() -> client.openDirectory(path)).inode();
     this.liveTree = new TreeReader(client, directory);
     this.reader = liveTree;
+  }
+
+  /** Returns a source for a snapshot in this tree. It needs no {@link #close}. */
+  BackupSource of(TreeRecord kept) {
+    return new BackupSource(this, kept);
+  }
+
+  private BackupSource(BackupSource whole, TreeRecord kept) {
+    this.client = whole.client;
+    this.path = Snapshots.path(kept.getSourcePath(), kept.getName());
+    this.outages = whole.outages;
+    this.warnings = whole.warnings;
+    this.directory = kept.getSource();
+    this.liveTree = new TreeReader(client, directory);
+    this.reader = new TreeReader(client, kept.getRoot());
+    this.snapshot = kept;
+  }
+
+  String path() {
+    return path;
   }
 
   public static String snapshotName(String backup) {
@@ -190,9 +211,15 @@ public final class BackupSource implements AutoCloseable {
     TreeRecord own = snapshot;
     if (own == null) {
       read(reader::root);
-    } else if (findSnapshot(record -> record.getRoot() == own.getRoot()).isEmpty()) {
+    } else if (!hasSnapshot(own)) {
       throw gone();
     }
+  }
+
+  /** Returns true if the directory still has a snapshot. */
+  boolean hasSnapshot(TreeRecord wanted) throws IOException {
+    return readUnlessGone(liveTree::snapshots).orElse(List.of()).stream()
+        .anyMatch(record -> record.getRoot() == wanted.getRoot());
   }
 
   /** Returns the error for a tree that disappeared during the backup. */

@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.write;
 
+import io.sandstore.client.TreeReader;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.PathSample;
@@ -51,7 +52,6 @@ final class DataCopy {
     }
   }
 
-  private final BackupSource source;
   private final ReusableRanges reusable;
   private final PackWriter packs;
   private final BlockSource firstAttempt;
@@ -72,19 +72,18 @@ final class DataCopy {
    * @param verify see {@link Backup.Option#VERIFY}
    */
   DataCopy(
-      BackupSource source,
+      TreeReader blocks,
       SuspectPacks repository,
       ReusableRanges reusable,
       PackWriter packs,
       boolean verify,
       Parallel parallel,
       Progress progress) {
-    this.source = source;
     this.reusable = reusable;
     this.packs = packs;
     this.firstAttempt =
-        new BlockSource(source.reader().withoutRetries(), repository, reusable, verify, false);
-    this.laterAttempts = new BlockSource(source.reader(), repository, reusable, verify, true);
+        new BlockSource(blocks.withoutRetries(), repository, reusable, verify, false);
+    this.laterAttempts = new BlockSource(blocks, repository, reusable, verify, true);
     this.parallel = parallel;
     this.progress = progress;
   }
@@ -103,22 +102,22 @@ final class DataCopy {
    *
    * @param last no more files follow
    */
-  void copy(List<File> files, boolean last) throws IOException, InterruptedException {
+  void copy(BackupSource source, List<File> files, boolean last) throws IOException, InterruptedException {
     Map<Long, LiveBlock> blocks = blocksOf(files);
     announce(blocks, files.size(), last);
-    store(files, blocks, firstAttempt, progress);
+    store(source, files, blocks, firstAttempt, progress);
     List<File> pending = files;
     for (int attempt = 2; attempt <= ATTEMPTS_MAX; attempt++) {
       List<File> again = new ArrayList<>();
       for (File file : pending) {
-        if ((file.salvaged || file.isIncomplete()) && reload(file, attempt > 2)) {
+        if ((file.salvaged || file.isIncomplete()) && reload(source, file, attempt > 2)) {
           again.add(file);
         }
       }
       if (again.isEmpty()) {
         break;
       }
-      store(again, blocksOf(again), laterAttempts, Progress.NONE);
+      store(source, again, blocksOf(again), laterAttempts, Progress.NONE);
       pending = again;
     }
     for (File file : files) {
@@ -134,7 +133,7 @@ final class DataCopy {
    * Reads a file's layout again, which compaction or a write to the live tree may have changed.
    * Returns true if the file needs another attempt.
    */
-  private boolean reload(File file, boolean onlyIfChanged) throws IOException {
+  private boolean reload(BackupSource source, File file, boolean onlyIfChanged) throws IOException {
     Optional<DirectoryEntry> current =
         source.readUnlessGone(() -> source.reader().reload(file.listed));
     if (current.isEmpty()) {
@@ -186,7 +185,7 @@ final class DataCopy {
     }
   }
 
-  private void store(List<File> files, Map<Long, LiveBlock> blocks, BlockSource from, Progress to)
+  private void store(BackupSource source, List<File> files, Map<Long, LiveBlock> blocks, BlockSource from, Progress to)
       throws IOException, InterruptedException {
     Map<Long, List<BlockSource.Decision>> results = new HashMap<>();
     parallel.inOrder(

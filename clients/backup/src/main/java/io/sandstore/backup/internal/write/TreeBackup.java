@@ -1,6 +1,7 @@
 package io.sandstore.backup.internal.write;
 
 import com.google.protobuf.ByteString;
+import io.sandstore.backup.internal.format.NameCursor;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.PageReader;
@@ -44,16 +45,12 @@ final class TreeBackup {
   /** The contents of 1, 4, 16 and then this many entries are read at a time, and then of all. */
   private static final int CONTENTS_MAX = 64;
 
-  private static final Comparator<ByteString> NAME_ORDER =
-      ByteString.unsignedLexicographicalComparator();
-
   /**
-   * The previous backup of the same directory.
+   * A stored tree of the same directory.
    *
    * @param snapshot the root inode of the snapshot that it was read from
-   * @param pageFiles those that its subtrees may be in
    */
-  record Base(long snapshot, Entry root, List<BackupFile> pageFiles) {}
+  record Base(long snapshot, Entry root) {}
 
   /** An entry in the window. */
   private sealed interface Step {}
@@ -122,7 +119,7 @@ final class TreeBackup {
       }
       return;
     }
-    Entry previous = at.previous(entry);
+    Entry previous = at.previous.find(entry);
     if (previous != null && isUnchanged(entry, previous)) {
       add(new Reused(at.pages, previous, at.stored.leaf()), previous.weight());
     } else if (!at.hasContents()) {
@@ -165,7 +162,7 @@ final class TreeBackup {
         files.add(copied.file);
       }
     }
-    data.copy(files, last);
+    data.copy(source, files, last);
     for (Step step : steps) {
       switch (step) {
         case Reused reused -> reused.parent.add(reused.entry, reused.page);
@@ -186,6 +183,7 @@ final class TreeBackup {
     final DirectoryEntry metadata;
     final PageWriter pages;
     final PageReader stored;
+    final NameCursor previous;
     private final ListingPrefetch prefetch;
     private final long inode;
     private final ArrayDeque<DirectoryEntry> listed = new ArrayDeque<>();
@@ -197,7 +195,6 @@ final class TreeBackup {
     private String after = "";
 
     private boolean more = true;
-    private @Nullable Entry candidate;
 
     /** The number of entries whose contents are read after the next change. */
     private int contentsLimit = 1;
@@ -226,6 +223,7 @@ final class TreeBackup {
       this.metadata = source.metadata(entry);
       this.pages = new PageWriter(pageFiles, path);
       this.stored = new PageReader(repository, previous == null ? null : previous.contents());
+      this.previous = new NameCursor(stored);
       this.inode = entry.getAttributes().getInode();
       this.prefetch = new ListingPrefetch(source, parent == null ? null : parent.prefetch);
       if (walk == null && first.isPresent()) {
@@ -277,9 +275,7 @@ final class TreeBackup {
       if (since == 0 || contentsLimit > CONTENTS_MAX) {
         return false;
       }
-      if (candidate == null) {
-        candidate = nextStored();
-      }
+      previous.start();
       if (stored.unreadPages() < FEW_PAGES) {
         return false;
       }
@@ -339,28 +335,6 @@ final class TreeBackup {
       }
       throw new PosixException(
           Errno.EAGAIN, "cannot list %s: its files keep disappearing".formatted(path));
-    }
-
-    /** Returns the previous backup's entry of the same name. Call it in name order. */
-    @Nullable Entry previous(DirectoryEntry entry) throws IOException {
-      while (candidate == null
-          || NAME_ORDER.compare(candidate.metadata().getNameBytes(), entry.getNameBytes()) < 0) {
-        candidate = nextStored();
-        if (candidate == null) {
-          return null;
-        }
-      }
-      return candidate.name().equals(entry.getName()) ? candidate : null;
-    }
-
-    private @Nullable Entry nextStored() throws IOException {
-      while (true) {
-        try {
-          return stored.next();
-        } catch (DamagedBackupException e) {
-          // The entries of that page are backed up again.
-        }
-      }
     }
   }
 }
