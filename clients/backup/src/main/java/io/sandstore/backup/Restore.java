@@ -1,5 +1,8 @@
 package io.sandstore.backup;
 
+import io.sandstore.backup.internal.restore.Survey;
+import io.sandstore.backup.internal.restore.SnapshotReplay;
+import io.sandstore.backup.internal.restore.RestoreParts;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
@@ -65,7 +68,9 @@ public final class Restore {
     /** Give every entry the backup's mode and owner, even if that opens a path to more users. */
     EXACT_MODES,
     /** Keep the uids and gids of the backup, whichever accounts have them in the cluster. */
-    NUMERIC_OWNERS
+    NUMERIC_OWNERS,
+    /** Do not recreate the snapshots. */
+    LIVE_ONLY
   }
 
   /**
@@ -180,7 +185,7 @@ public final class Restore {
     Outages outages = new Outages(client, outageLimit, notices);
     outages.run(client::ping); // Read nothing if the cluster is unreachable.
     Catalog catalog = new Catalog(place);
-    Optional<RestoreMarker> earlier = RestoreMarker.read(client.xattrs(target));
+    Optional<RestoreMarker> earlier = RestoreMarker.read(client, target);
     String wanted =
         earlier
             .filter(marker -> backup.isEmpty() && !marker.finished())
@@ -230,7 +235,7 @@ public final class Restore {
         resumed.isPresent() ? later : new ExistingEntries(client, keep, exact, Long.MAX_VALUE, log);
     RestoredDirectory top =
         existing.openTarget(target, empty, manifest.root().metadata().getAttributes());
-    Job job = new Job(name, manifest, rules, accounts, log, new RepeatedProgress(progress));
+    Job job = new Job(name, options, manifest, rules, accounts, log, new RepeatedProgress(progress));
     Report report = writeThroughOutages(job, top, existing, later, outages);
     if (report.failures.isEmpty()) {
       outages.run(() -> Attempts.run(() -> xattrs.remove(RestoreMarker.XATTR), Errno.ENODATA));
@@ -302,6 +307,7 @@ public final class Restore {
   /** The state that the attempts of one restore share. */
   private record Job(
       String name,
+      Set<Option> options,
       Manifest manifest,
       EntryRules rules,
       @Nullable AccountRestore accounts,
@@ -325,7 +331,7 @@ public final class Restore {
     return outages.get(() -> Waits.interruptibly(attempt));
   }
 
-  /** Restores the entries, and then the quotas, accounts and schedules that refer to them. */
+  /** Restores the snapshots and entries, and then the quotas, accounts and schedules that refer to them. */
   private Report write(Job job, RestoredDirectory top, ExistingEntries existing)
       throws IOException, InterruptedException {
     Manifest manifest = job.manifest;
@@ -336,30 +342,39 @@ public final class Restore {
       log.warn("this backup was read from the live tree, so it may not show one point in time");
     }
     QuotaRestore quotas = new QuotaRestore(client, manifest, log);
-    try (TreeRestore tree =
-        new TreeRestore(
-            client,
-            place,
-            top,
-            existing,
-            log,
-            new Parallel(client.parts().host().threads(), parallel),
-            job.progress)) {
-      InventoryRestore inventory = new InventoryRestore(client, manifest, accounts, log);
-      tree.run(manifest, inventory.after(new Bindings(quotas, accounts)));
-      quotas.finishDirectories();
-      int restoredAccounts = 0;
-      if (accounts != null) {
-        restoredAccounts = accounts.run();
-        quotas.finishUsers(accounts::isForeign);
+    InventoryRestore inventory = new InventoryRestore(client, manifest, accounts, log);
+    RestoreListener listener = inventory.after(new Bindings(quotas, accounts));
+    long files;
+    long bytes;
+    try (RestoreParts parts = new RestoreParts(client, place, top.handle(), log, parallel, job.progress)) {
+      var options =
+          new SnapshotReplay.Options(
+              job.name,
+              job.options.contains(Option.OVERWRITE),
+              job.options.contains(Option.EXACT_MODES),
+              !job.options.contains(Option.LIVE_ONLY));
+      SnapshotReplay snapshots = new SnapshotReplay(parts, manifest, job.rules, options, top, existing);
+      Survey survey = new Survey(parts);
+      snapshots.plan(survey, listener);
+      survey.add(manifest, listener);
+      survey.finish();
+      try (TreeRestore tree = snapshots.run()) {
+        tree.run(manifest, listener);
+        files = tree.files();
+        bytes = tree.bytes();
       }
-      inventory.finish(top.path().toString());
-      job.rules.report(log);
-      List<Failure> failures =
-          log.failures().stream().map(each -> new Failure(each.what(), each.error())).toList();
-      return new Report(
-          job.name, tree.files(), tree.bytes(), restoredAccounts, failures, log.warnings());
     }
+    quotas.finishDirectories();
+    int restoredAccounts = 0;
+    if (accounts != null) {
+      restoredAccounts = accounts.run();
+      quotas.finishUsers(accounts::isForeign);
+    }
+    inventory.finish(top.path().toString());
+    job.rules.report(log);
+    List<Failure> failures =
+        log.failures().stream().map(each -> new Failure(each.what(), each.error())).toList();
+    return new Report(job.name, files, bytes, restoredAccounts, failures, log.warnings());
   }
 
   /** Connects quotas and grants to the restored directories. */
@@ -432,7 +447,7 @@ public final class Restore {
     Keep keep = overwrite ? Keep.NONE : Keep.FOREIGN;
     ExistingEntries existing = new ExistingEntries(client, keep, exact, Long.MAX_VALUE, log);
     Job job =
-        new Job(name, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
+        new Job(name, options, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
     // Without a marker, a file that was there before cannot be told from a restored one.
     ExistingEntries later = overwrite ? existing : new ExistingEntries(client, keep, exact, 0, log);
     return writeThroughOutages(job, top, existing, later, outages);

@@ -1,5 +1,6 @@
 package io.sandstore.trees.model;
 
+import java.util.Arrays;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandFile;
 import io.sandstore.client.SandstoreClient;
@@ -28,6 +29,7 @@ public record Repository(SandstoreClient client, RepositoryName name) {
   /** Snapshots keep their modes, so everything is open and only the repository's top restricts. */
   public static final int FILE_MODE = 0644;
 
+  private static final String FILES = "/files";
   private static final int ATTEMPTS_MAX = 100;
 
   /** A change of the index. It runs again if another client has changed the index meanwhile. */
@@ -69,7 +71,15 @@ public record Repository(SandstoreClient client, RepositoryName name) {
 
   /** Returns the directory in which a publisher assembles the next version. */
   String files() {
-    return name.directory() + "/files";
+    return name.directory() + FILES;
+  }
+
+  /** Returns true for the names on the path of such a directory, which no reader uses. */
+  public static boolean isWorkingCopy(List<String> path) {
+    return path.size() == 5
+        && Arrays.stream(RepositoryName.Kind.values())
+            .flatMap(kind -> RepositoryName.of(kind, path.get(2), path.get(3)).stream())
+            .anyMatch(name -> (name.directory() + FILES).equals("/" + String.join("/", path)));
   }
 
   /** Returns the read-only directory of a version. */

@@ -293,6 +293,32 @@ public final class Manifest {
     return aboveSelected.contains(directory);
   }
 
+  /** Returns true if a walk reaches a file with hard links. */
+  public boolean hasLinks(SuspectPacks repository) throws IOException, InterruptedException {
+    var search =
+        new Visitor<Boolean>() {
+          boolean found;
+
+          @Override
+          public Boolean enter(Boolean parent, Entry directory) {
+            return true;
+          }
+
+          @Override
+          public void file(Boolean parent, Entry file) {
+            found |= file.isLinked();
+          }
+
+          @Override
+          public void leave(Boolean directory, Entry entry) {}
+
+          @Override
+          public void damaged(Boolean directory, DamagedBackupException error) {}
+        };
+    walk(repository, true, search, _ -> !search.found);
+    return search.found;
+  }
+
   /** Walks the tree, with one page in memory for each directory on the current path. */
   public <D> void walk(SuspectPacks repository, D top, Visitor<D> visitor)
       throws IOException, InterruptedException {

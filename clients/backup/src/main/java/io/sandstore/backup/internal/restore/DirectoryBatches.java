@@ -85,7 +85,7 @@ final class DirectoryBatches {
   }
 
   /** Its owner can write the directory until it gets its attributes. */
-  private RestoredDirectory createOrReuse(Name at, Entry entry) throws IOException {
+  RestoredDirectory createOrReuse(Name at, Entry entry) throws IOException {
     FileStat old = existing.find(at);
     if (old != null && old.isDirectory()) {
       return existing.reuse(at.path(), old, false, entry.metadata().getAttributes());

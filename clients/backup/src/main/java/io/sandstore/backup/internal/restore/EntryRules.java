@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.restore;
 
+import io.sandstore.wire.Attributes;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
 import io.sandstore.client.internal.KeptXattrs;
@@ -43,7 +44,16 @@ public final class EntryRules implements Manifest.Adapter {
       droppedMarks |= kept.size() < metadata.getXattrsCount();
       metadata.clearXattrs().addAllXattrs(kept);
     }
-    return new Entry(metadata.build(), entry.pieces(), entry.contents(), entry.below());
+    return entry.with(metadata.build());
+  }
+
+  /** Returns the uid that a user of the backup has in the cluster, or 0. */
+  int user(int uid) {
+    Attributes.Builder owner = Attributes.newBuilder().setUid(uid);
+    if (owners != null) {
+      owners.translate(owner);
+    }
+    return owner.getUid();
   }
 
   /** Call it after the walk. */

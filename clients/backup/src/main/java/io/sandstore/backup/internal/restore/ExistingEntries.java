@@ -28,7 +28,7 @@ public final class ExistingEntries {
 
   static final int UNFINISHED_FILE = 0200;
 
-  private static final int OWNER_ACCESS = 0700;
+  static final int OWNER_ACCESS = 0700;
 
   /**
    * The terms on which an entry is created.
@@ -64,6 +64,11 @@ public final class ExistingEntries {
     this.exactModes = exactModes;
     this.resumedSinceMs = resumedSinceMs;
     this.log = log;
+  }
+
+  /** Returns these rules for a target in which this restore has written files since a time. */
+  ExistingEntries writtenSince(long timeMs) {
+    return new ExistingEntries(client, keep, exactModes, Math.min(resumedSinceMs, timeMs), log);
   }
 
   /** Opens the directory that a backup is restored into. */
@@ -128,7 +133,7 @@ public final class ExistingEntries {
     return entry.toBuilder().setAttributes(result).build();
   }
 
-  private static boolean isUnfinished(FileStat entry) {
+  static boolean isUnfinished(FileStat entry) {
     return (entry.mode() & 01777) == (entry.isDirectory() ? UNFINISHED_DIRECTORY : UNFINISHED_FILE);
   }
 
@@ -178,7 +183,7 @@ public final class ExistingEntries {
   }
 
   /** A file gets its name with all its data, and has a mode of its own until it has its time. */
-  private boolean hasOnlyRestoredData(FileStat old, Entry entry) throws IOException {
+  boolean hasOnlyRestoredData(FileStat old, Entry entry) throws IOException {
     FileStat wanted = StoredMetadata.stat(entry.metadata());
     if (old.type() != wanted.type() || old.size() != wanted.size()) {
       return false;

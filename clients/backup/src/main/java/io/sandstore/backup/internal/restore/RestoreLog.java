@@ -1,5 +1,6 @@
 package io.sandstore.backup.internal.restore;
 
+import java.util.TreeSet;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -76,6 +77,10 @@ public final class RestoreLog {
     earlierWarnings = Set.copyOf(warnings);
   }
 
+  synchronized long failureCount() {
+    return failures.size() + unlistedFailures;
+  }
+
   public synchronized void warn(String message) {
     if (earlierWarnings.contains(message)) {
       return;
@@ -106,8 +111,7 @@ public final class RestoreLog {
   }
 
   public synchronized List<String> warnings() {
-    List<String> all = new ArrayList<>(warnings);
-    all.sort(Comparator.naturalOrder());
+    List<String> all = new ArrayList<>(new TreeSet<>(warnings));
     if (unlistedWarnings > 0) {
       all.add(unlistedWarnings + " more warnings are not listed");
     }

@@ -2,6 +2,7 @@ package io.sandstore.backup.internal.restore;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
@@ -23,7 +24,19 @@ public record RestoreMarker(String backup, long startMs, boolean finished) {
 
   private static final Pattern VALUE = Pattern.compile("(.+) (\\d{1,18})( incomplete)?");
 
-  public static Optional<RestoreMarker> read(ExtendedAttributes target) throws IOException {
+  /** Returns the marker of a target. A {@link ReplayMarker} has it while snapshots are taken. */
+  public static Optional<RestoreMarker> read(SandstoreClient client, String target) throws IOException {
+    Optional<RestoreMarker> own = read(client.xattrs(target));
+    if (own.isPresent()) {
+      return own;
+    }
+    Optional<ReplayMarker> replay =
+        Attempts.get(() -> ReplayMarker.latest(client, client.stat(target).inode()), Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES)
+            .flatMap(found -> found);
+    return replay.isEmpty() ? own : read(replay.get().before().xattrs());
+  }
+
+  static Optional<RestoreMarker> read(ExtendedAttributes target) throws IOException {
     if (!Attempts.get(target::list, Errno.ENOENT).orElse(List.of()).contains(XATTR)) {
       return Optional.empty();
     }

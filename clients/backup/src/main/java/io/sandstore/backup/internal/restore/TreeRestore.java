@@ -33,8 +33,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Restores the entries of a backup in two walks. The first finds the totals and the shared ranges.
- * The second creates the directories, and collects the files in a bounded window that is restored
+ * Restores the entries of one tree, after a {@link Survey}. Its walk
+ * creates the directories, and collects the files in a bounded window that is restored
  * while the next one fills. A directory gets its attributes after its contents.
  */
 public final class TreeRestore implements Closeable {
@@ -126,24 +126,20 @@ public final class TreeRestore implements Closeable {
   private final AtomicLong files = new AtomicLong();
   private final AtomicLong bytes = new AtomicLong();
 
-  public TreeRestore(
-      SandstoreClient client,
-      BackupPlace place,
-      RestoredDirectory top,
-      ExistingEntries existing,
-      RestoreLog log,
-      Parallel parallel,
-      Progress progress)
-      throws IOException {
-    this.client = client;
-    this.repository = new SuspectPacks(new PrunedPlace(place));
+  public TreeRestore(RestoreParts parts, RestoredDirectory top, ExistingEntries existing) {
+    this(parts, top, existing, parts.progress);
+  }
+
+  TreeRestore(RestoreParts parts, RestoredDirectory top, ExistingEntries existing, Progress progress) {
+    this.client = parts.client;
+    this.repository = parts.repository;
     this.top = top;
     this.existing = existing;
     this.writer = new TreeWriter(client);
-    this.log = log;
-    this.parallel = parallel;
+    this.log = parts.log;
+    this.parallel = parts.parallel;
     this.progress = progress;
-    this.shared = new SharedRanges(client, repository, top.handle());
+    this.shared = parts.shared;
     this.data = new FileData(repository, shared, progress);
     this.batches = new SmallFiles(client, data, parallel);
   }
@@ -151,20 +147,12 @@ public final class TreeRestore implements Closeable {
   public void run(Manifest manifest, RestoreListener listener)
       throws IOException, InterruptedException {
     try (TaskGroup background = parallel.background()) {
-      Survey survey = new Survey(listener);
-      manifest.walk(repository, top, survey);
-      progress.begins(survey.totalBytes, survey.totalFiles);
       if (!manifest.isPartial()) {
         listener.created(manifest.root(), top.handle().inode(), top.path());
       }
       Creation creation = new Creation(listener, background);
       manifest.walk(repository, new Planned(top), creation);
       creation.finish();
-    } finally {
-      repository.markFound(log::warn);
-    }
-    for (String file : repository.corruptPageFiles()) {
-      log.warn(file + ": is corrupt or missing; read its spare copy instead");
     }
   }
 
@@ -174,45 +162,6 @@ public final class TreeRestore implements Closeable {
 
   public long bytes() {
     return bytes.get();
-  }
-
-  private final class Survey implements Manifest.Visitor<RestoredDirectory> {
-    private final RestoreListener listener;
-    long totalFiles;
-    long totalBytes;
-
-    Survey(RestoreListener listener) {
-      this.listener = listener;
-    }
-
-    @Override
-    public RestoredDirectory enter(RestoredDirectory parent, Entry directory) {
-      return parent;
-    }
-
-    @Override
-    public void file(RestoredDirectory parent, Entry file) throws IOException {
-      listener.found(file);
-      totalFiles++;
-      if (file.isLinked()) {
-        if (linked.find(file.inode(), 0) != ScratchTable.NONE) {
-          return;
-        }
-        linked.add(file.inode(), 0);
-      }
-      totalBytes += file.bytes();
-      shared.count(file);
-    }
-
-    @Override
-    public void leave(RestoredDirectory directory, Entry entry) {
-      listener.found(entry);
-    }
-
-    @Override
-    public void damaged(RestoredDirectory directory, DamagedBackupException error) {
-      // The second walk reports it.
-    }
   }
 
   private final class Creation implements Manifest.Visitor<Planned> {
@@ -421,6 +370,5 @@ public final class TreeRestore implements Closeable {
   @Override
   public void close() throws IOException {
     linked.close();
-    shared.close();
   }
 }

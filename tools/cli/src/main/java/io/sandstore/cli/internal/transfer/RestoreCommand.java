@@ -71,6 +71,9 @@ public final class RestoreCommand extends RepositoryCommand {
       description = "keep the backup's uids and gids, whichever accounts have them in the cluster")
   boolean numericOwners;
 
+  @Option(names = "--live-only", description = "do not recreate the backup's snapshots")
+  boolean liveOnly;
+
   @Mixin final UndoSnapshots undo = new UndoSnapshots();
 
   @Override
@@ -92,6 +95,9 @@ public final class RestoreCommand extends RepositoryCommand {
     }
     if (numericOwners) {
       options.add(Restore.Option.NUMERIC_OWNERS);
+    }
+    if (liveOnly) {
+      options.add(Restore.Option.LIVE_ONLY);
     }
     String directory = absolute(to);
     Restore restore =
