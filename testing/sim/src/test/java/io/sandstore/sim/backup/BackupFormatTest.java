@@ -183,13 +183,58 @@ class BackupFormatTest {
         });
   }
 
+  private static void recordSnapshots(BackupPlace to) throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdirs("/data/dir", 0755);
+          write(client, "/data/dir/file", "old");
+          new Snapshots(client).create("/data", "monday");
+          new Snapshots(client).create("/data/dir", "inner");
+          write(client, "/data/dir/file", "new");
+          InstantSource clock = InstantSource.fixed(Instant.ofEpochSecond(1_600_000_000));
+          var settings =
+              new Backup.Settings(BackupTest.PARALLEL, 100_000, false, false, clock, new Random(1));
+          new Backup(client, to, settings).run("/data", Progress.NONE);
+        });
+  }
+
+  /** {@code -Dformats.write=true} records the fixture if it is missing. */
+  @Test
+  void fixtureOfFormat3RestoresItsSnapshots() throws Exception {
+    BackupPlace fixture = fixture("backup-v3");
+    if (Boolean.getBoolean("formats.write") && fixture.list("trees").isEmpty()) {
+      recordSnapshots(fixture);
+    }
+    assertThat(Backups.check(fixture, Progress.NONE)).isEmpty();
+    load("backup-v3");
+    assertThat(place.files.lastEntry().getValue())
+        .as("release 0.5.0 prunes nothing next to a manifest of a version above 2")
+        .endsWith('K', 3);
+    Simulated.cluster(
+        (host, client) -> {
+          Restore restore = new Restore(client, place, BackupTest.PARALLEL);
+          restore.run("", "/top", false, Progress.NONE);
+          assertThat(client.readAll("/top/dir/file")).asString().isEqualTo("new");
+          assertThat(client.readAll("/top/.snapshots/monday/dir/file")).asString().isEqualTo("old");
+          assertThat(client.readAll("/top/dir/.snapshots/inner/file")).asString().isEqualTo("old");
+
+          BackupTree.Builder unsafe = latestManifest().toBuilder();
+          unsafe.getKeptSnapshotsBuilder(0).getRecordBuilder().setName("..");
+          byte[] manifest = BackupTest.file(unsafe.build());
+          manifest[manifest.length - 1] = 3;
+          place.files.put(place.files.lastKey(), manifest);
+          assertThatThrownBy(() -> restore.run("", "/unsafe", false, Progress.NONE))
+              .isInstanceOf(DamagedBackupException.class);
+        });
+  }
+
   private static void recordPruned(BackupPlace to) throws Exception {
     Simulated.cluster(
         (host, client) -> {
           client.mkdir("/data", 0755);
           write(client, "/data/gone", bytes(1, 2000));
           write(client, "/data/kept", "content");
-          new Snapshots(client).create("/data", "monday");
+          new Snapshots(client).create("/data", "monday", Duration.ofDays(1));
           new Schedules(client).set("/data", Duration.ofHours(1), Duration.ofDays(1));
           AtomicLong seconds = new AtomicLong(1_600_000_000);
           InstantSource clock = () -> Instant.ofEpochSecond(seconds.getAndIncrement());

@@ -6,6 +6,7 @@ import static io.sandstore.sim.backup.BackupTest.write;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.client.Workspaces;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
@@ -536,13 +537,63 @@ class BackupSnapshotsTest {
   }
 
   @Test
+  void interruptedRestoreCompletesWithoutTheRemainingSnapshots() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          history(client);
+          backup(client, "/data");
+          restore(client, "/live", Restore.Option.LIVE_ONLY);
+          assertThat(names(client, "/live")).isEmpty();
+          AtomicLong requests = new AtomicLong();
+          place.losesResponse = () -> requests.incrementAndGet() < 0;
+          restore(client, "/whole");
+          long total = requests.getAndSet(0);
+          for (long last = 0; last < total; last++) {
+            long limit = requests.get() + last;
+            String target = "/back" + last;
+            place.losesResponse = () -> requests.incrementAndGet() > limit;
+            assertThatThrownBy(() -> restore(client, target)).hasMessageContaining("no response");
+            place.losesResponse = () -> false;
+            restore(client, target, Restore.Option.LIVE_ONLY);
+            for (String directory : List.of(target, target + "/plain/home")) {
+              for (String name : names(client, directory)) {
+                new Snapshots(client).delete(directory, name);
+              }
+            }
+            assertThat(state(client, target)).as(target).isEqualTo(state(client, "/live"));
+          }
+        });
+  }
+
+  @Test
+  void snapshotOfARemovedDirectoryIsStoredAndRestoredByPath() throws Exception {
+    Simulated.cluster(
+        (host, client) -> {
+          client.mkdirs("/data/source");
+          write(client, "/data/source/file", "text");
+          Workspaces workspaces = new Workspaces(client);
+          workspaces.clone("/data/source", "/data/draft");
+          new Snapshots(client).create("/data/draft", "saved");
+          workspaces.discard("/data/draft");
+          backup(client, "/data");
+          assertThat(restore(client, "/back")).anyMatch(w -> w.contains("of a removed directory"));
+          assertThat(names(client, "/back")).isEmpty();
+          restorePath(client, ".snapshots/saved", "/to");
+          assertThat(client.readAll("/to/saved/file")).hasSize(4);
+          assertThat(client.stat("/to/saved").mode()).isEqualTo(0700);
+        });
+  }
+
+  @Test
   void snapshotIsNoMoreOpenThanItsDirectory() throws Exception {
     Simulated.cluster(
         (host, client) -> {
           history(client);
           backup(client, "/data");
           client.mkdir("/closed", 0750);
+          client.setattr("/closed", AttributeChange.NONE.withUid(ANN.uid()));
           restore(client, "/closed");
+          assertThat(client.stat("/closed").uid()).as("an empty target's owner").isZero();
           assertThat(client.stat("/closed").mode()).isEqualTo(0750);
           assertThat(client.stat("/closed/.snapshots/monday").mode()).isEqualTo(0750);
           restorePath(client, "plain/home", "/to");

@@ -101,7 +101,8 @@ class BackupTotalLossTest {
     book.addToken("ann", Instant.parse("2100-01-01T00:00:00Z"));
     new Quotas(client).setForDirectory("/data/home", 1 << 20, 0);
     new Quotas(client).setForUser(ANN, 1 << 20, 0);
-    new Snapshots(client).create("/data/home", "monday");
+    new Snapshots(client).create("/data/home", "monday", DAY);
+    new Snapshots(client).create("/data/home", "kept");
     new Schedules(client).set("/data", HOUR, DAY);
     new Schedules(book.as("ann", 0)).set("/data/home", DAY, DAY);
   }
@@ -130,7 +131,8 @@ class BackupTotalLossTest {
           assertThat(schedules(client))
               .containsExactlyInAnyOrder("/data 0 PT1H PT24H", "/data/home 501 PT24H PT24H");
           SandstoreClient ann = new AccountBook(client).as("ann", 0);
-          String first = new Snapshots(ann).list("/data/home").getFirst().name();
+          assertThat(ann.readAll("/data/home/.snapshots/kept/notes")).hasSize(4);
+          String first = new Snapshots(ann).list("/data/home").getLast().name();
           ann.unlink("/data/home/notes");
           assertThat(ann.readAll(Snapshots.path("/data/home", first) + "/notes")).hasSize(4);
           assertThat(client.readAll("/data/work/notes")).hasSize(4);
