@@ -1,8 +1,5 @@
 package io.sandstore.backup;
 
-import io.sandstore.backup.internal.restore.Survey;
-import io.sandstore.backup.internal.restore.SnapshotReplay;
-import io.sandstore.backup.internal.restore.RestoreParts;
 import io.sandstore.backup.internal.format.Catalog;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
@@ -20,7 +17,10 @@ import io.sandstore.backup.internal.restore.RepeatedProgress;
 import io.sandstore.backup.internal.restore.RestoreListener;
 import io.sandstore.backup.internal.restore.RestoreLog;
 import io.sandstore.backup.internal.restore.RestoreMarker;
+import io.sandstore.backup.internal.restore.RestoreParts;
 import io.sandstore.backup.internal.restore.RestoredDirectory;
+import io.sandstore.backup.internal.restore.SnapshotReplay;
+import io.sandstore.backup.internal.restore.Survey;
 import io.sandstore.backup.internal.restore.TreeRestore;
 import io.sandstore.backup.internal.write.AccountBackup;
 import io.sandstore.client.AccountBook;
@@ -33,7 +33,6 @@ import io.sandstore.host.internal.BlockingCall;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.rpc.internal.Waits;
-import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.Account;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -235,7 +234,8 @@ public final class Restore {
         resumed.isPresent() ? later : new ExistingEntries(client, keep, exact, Long.MAX_VALUE, log);
     RestoredDirectory top =
         existing.openTarget(target, empty, manifest.root().metadata().getAttributes());
-    Job job = new Job(name, options, manifest, rules, accounts, log, new RepeatedProgress(progress));
+    Job job =
+        new Job(name, options, manifest, rules, accounts, log, new RepeatedProgress(progress));
     Report report = writeThroughOutages(job, top, existing, later, outages);
     if (report.failures.isEmpty()) {
       outages.run(() -> Attempts.run(() -> xattrs.remove(RestoreMarker.XATTR), Errno.ENODATA));
@@ -331,7 +331,10 @@ public final class Restore {
     return outages.get(() -> Waits.interruptibly(attempt));
   }
 
-  /** Restores the snapshots and entries, and then the quotas, accounts and schedules that refer to them. */
+  /**
+   * Restores the snapshots and entries, and then the quotas, accounts and schedules that refer to
+   * them.
+   */
   private Report write(Job job, RestoredDirectory top, ExistingEntries existing)
       throws IOException, InterruptedException {
     Manifest manifest = job.manifest;
@@ -346,14 +349,16 @@ public final class Restore {
     RestoreListener listener = inventory.after(new Bindings(quotas, accounts));
     long files;
     long bytes;
-    try (RestoreParts parts = new RestoreParts(client, place, top.handle(), log, parallel, job.progress)) {
+    try (RestoreParts parts =
+        new RestoreParts(client, place, top.handle(), log, parallel, job.progress)) {
       var options =
           new SnapshotReplay.Options(
               job.name,
               job.options.contains(Option.OVERWRITE),
               job.options.contains(Option.EXACT_MODES),
               !job.options.contains(Option.LIVE_ONLY));
-      SnapshotReplay snapshots = new SnapshotReplay(parts, manifest, job.rules, options, top, existing);
+      SnapshotReplay snapshots =
+          new SnapshotReplay(parts, manifest, job.rules, options, top, existing);
       Survey survey = new Survey(parts);
       snapshots.plan(survey, listener);
       survey.add(manifest, listener);
@@ -447,7 +452,8 @@ public final class Restore {
     Keep keep = overwrite ? Keep.NONE : Keep.FOREIGN;
     ExistingEntries existing = new ExistingEntries(client, keep, exact, Long.MAX_VALUE, log);
     Job job =
-        new Job(name, options, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
+        new Job(
+            name, options, stored.adapted(rules), rules, null, log, new RepeatedProgress(progress));
     // Without a marker, a file that was there before cannot be told from a restored one.
     ExistingEntries later = overwrite ? existing : new ExistingEntries(client, keep, exact, 0, log);
     return writeThroughOutages(job, top, existing, later, outages);

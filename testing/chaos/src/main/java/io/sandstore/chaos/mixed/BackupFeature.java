@@ -1,13 +1,13 @@
 package io.sandstore.chaos.mixed;
 
-import io.sandstore.client.Snapshots;
 import io.sandstore.client.Schedules;
+import io.sandstore.client.Snapshots;
 import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Backs up the tree and a snapshot of it incrementally, works, and compares the restored copies with
- * the earlier models.
+ * Backs up the tree and a snapshot of it incrementally, works, and compares the restored copies
+ * with the earlier models.
  */
 final class BackupFeature implements Feature {
 
@@ -75,7 +75,8 @@ final class BackupFeature implements Feature {
   private static Tree copyOfModel(World world, String top) {
     Tree copy = new Tree();
     copy.duplicate(world.model, Tree.ROOT, top);
-    for (String path : copy.paths(top, entry -> CachesFeature.isEvictable(entry.get(Entry.CACHE)))) {
+    for (String path :
+        copy.paths(top, entry -> CachesFeature.isEvictable(entry.get(Entry.CACHE)))) {
       copy.update(path, entry -> entry.with(Entry.CACHE, Entry.NONE));
     }
     return copy;

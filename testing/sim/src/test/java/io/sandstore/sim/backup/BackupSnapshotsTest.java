@@ -6,7 +6,6 @@ import static io.sandstore.sim.backup.BackupTest.write;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.client.Workspaces;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
@@ -19,6 +18,7 @@ import io.sandstore.client.Identity;
 import io.sandstore.client.Quotas;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
+import io.sandstore.client.Workspaces;
 import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.host.Host;
@@ -304,7 +304,9 @@ class BackupSnapshotsTest {
           assertThat(state(client, "/data")).isEqualTo(expected);
           assertThat(names(client, "/data")).containsExactly("monday", "tuesday", "unchanged");
           assertThat(new Quotas(client).at("/data/plain/home")).hasSize(1);
-          assertThat(storedBytes(client, "/data", "/data/.snapshots/monday", "/data/.snapshots/tuesday"))
+          assertThat(
+                  storedBytes(
+                      client, "/data", "/data/.snapshots/monday", "/data/.snapshots/tuesday"))
               .isBetween(3L * LARGE, 3L * LARGE + 20);
         });
   }

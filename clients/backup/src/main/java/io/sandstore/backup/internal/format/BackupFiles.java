@@ -32,8 +32,8 @@ import java.util.zip.CRC32C;
  *   length of the message | its CRC32C | "SANDBAK" | version
  * </pre>
  *
- * <p>The version is 3 for a manifest with snapshots, whose data an earlier release must not prune, 2
- * for another one with pages, and otherwise 1.
+ * <p>The version is 3 for a manifest with snapshots, whose data an earlier release must not prune,
+ * 2 for another one with pages, and otherwise 1.
  *
  * <p>So a file that is cut off does not pass for a whole one. Files never change; their names begin
  * with the time when they were made, or of the moment that they show.

@@ -14,7 +14,8 @@ final class Difference implements Listing {
    */
   Difference(SuspectPacks repository, Listing own, @Nullable Entry other) {
     this.own = own;
-    this.other = new NameCursor(new PageReader(repository, other == null ? null : other.contents()));
+    this.other =
+        new NameCursor(new PageReader(repository, other == null ? null : other.contents()));
   }
 
   @Override

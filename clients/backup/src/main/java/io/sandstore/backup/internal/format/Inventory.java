@@ -2,24 +2,23 @@ package io.sandstore.backup.internal.format;
 
 import static io.sandstore.client.internal.metadata.MetadataClient.location;
 
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.List;
-import io.sandstore.wire.TreeRecord;
-import io.sandstore.wire.Errno;
-import io.sandstore.rpc.internal.Attempts;
-import io.sandstore.client.TreeReader;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Schedules;
-import io.sandstore.client.internal.metadata.ClientParts;
+import io.sandstore.client.TreeReader;
+import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.trees.SubtreeCopies;
 import io.sandstore.wire.BackupInventory;
 import io.sandstore.wire.BackupOmission;
+import io.sandstore.wire.Errno;
 import io.sandstore.wire.ListedCopy;
 import io.sandstore.wire.ScheduleRecord;
 import io.sandstore.wire.SnapshotPurpose;
+import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -39,8 +38,7 @@ public final class Inventory {
 
   private Inventory() {}
 
-  public static Inventory read(SandstoreClient client, String path, long top)
-      throws IOException {
+  public static Inventory read(SandstoreClient client, String path, long top) throws IOException {
     Inventory reader = new Inventory();
     reader.readSchedules(new Schedules(client), path, top);
     reader.readCopies(client, top);

@@ -1,15 +1,15 @@
 package io.sandstore.backup.internal.format;
 
-import io.sandstore.wire.TreeRecord;
-import io.sandstore.wire.BackupSnapshot;
-import io.sandstore.wire.BackupPage;
-import io.sandstore.wire.BackupInventory;
-import io.sandstore.client.Snapshots;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.client.Snapshots;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupEntry;
+import io.sandstore.wire.BackupInventory;
+import io.sandstore.wire.BackupPage;
+import io.sandstore.wire.BackupSnapshot;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.Extent;
+import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayDeque;
@@ -81,7 +81,12 @@ public final class Manifest {
   public record Source(String cluster, List<String> path) {}
 
   private Manifest(
-      Manifest whole, Entry root, @Nullable Entry except, @Nullable Entry selected, Set<Long> aboveSelected, @Nullable Adapter rules) {
+      Manifest whole,
+      Entry root,
+      @Nullable Entry except,
+      @Nullable Entry selected,
+      Set<Long> aboveSelected,
+      @Nullable Adapter rules) {
     this.tree = whole.tree;
     this.snapshots = whole.snapshots;
     this.rules = rules;
@@ -255,7 +260,8 @@ public final class Manifest {
   /** The directories in a snapshot have the inodes of live ones, but none of their settings. */
   private Manifest withoutSettings() throws DamagedBackupException {
     BackupTree.Builder plain = tree.toBuilder().clearKeptSnapshots().clearQuotas();
-    return new Manifest("the manifest", plain.setInventory(BackupInventory.getDefaultInstance()).build());
+    return new Manifest(
+        "the manifest", plain.setInventory(BackupInventory.getDefaultInstance()).build());
   }
 
   /** Returns a view whose root and walks have adapted entries. */
@@ -360,7 +366,9 @@ public final class Manifest {
         if (state != null) {
           ancestors.add(entry.contents());
           Listing entries = list(repository, entry, budget, filter);
-          path.push(new Open<>(state, entry, new Difference(repository, entries, at.listing.counterpart())));
+          path.push(
+              new Open<>(
+                  state, entry, new Difference(repository, entries, at.listing.counterpart())));
         }
       }
     }

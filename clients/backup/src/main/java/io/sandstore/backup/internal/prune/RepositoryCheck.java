@@ -2,7 +2,6 @@ package io.sandstore.backup.internal.prune;
 
 import static io.sandstore.backup.internal.ScratchTable.pair;
 
-import io.sandstore.client.Snapshots;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.Progress;
@@ -18,6 +17,7 @@ import io.sandstore.backup.internal.format.RepositoryLock;
 import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.backup.internal.format.TreePath;
+import io.sandstore.client.Snapshots;
 import io.sandstore.wire.BackupBlock;
 import io.sandstore.wire.BackupFile;
 import java.io.IOException;
@@ -195,7 +195,9 @@ public final class RepositoryCheck implements AutoCloseable {
     for (Manifest.Snapshot snapshot : manifest.snapshots()) {
       walks++;
       var path = new TreePath(Snapshots.path(snapshot.record().getSourcePath(), snapshot.name()));
-      manifest.treeOf(snapshot.root()).walk(suspects, new Directory(path, walk.incomplete.count()), walk);
+      manifest
+          .treeOf(snapshot.root())
+          .walk(suspects, new Directory(path, walk.incomplete.count()), walk);
     }
     if (walk.incomplete.count() > 0) {
       problems.add(

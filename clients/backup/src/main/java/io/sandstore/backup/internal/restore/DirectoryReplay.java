@@ -34,7 +34,12 @@ import java.util.Optional;
 final class DirectoryReplay {
 
   /** The settings of a restore that its replays need. */
-  record Settings(Manifest manifest, EntryRules rules, boolean exactModes, boolean takesSnapshots, Progress progress) {}
+  record Settings(
+      Manifest manifest,
+      EntryRules rules,
+      boolean exactModes,
+      boolean takesSnapshots,
+      Progress progress) {}
 
   private final RestoreParts parts;
   private final SandstoreClient client;
@@ -88,7 +93,8 @@ final class DirectoryReplay {
     }
     DirectoryEntry.Builder metadata = top.metadata().toBuilder();
     Attributes.Builder attributes = metadata.getAttributesBuilder();
-    int allowed = attributes.getGid() == limit.gid() ? limit.mode() : ModeLimit.forAnyGroup(limit.mode());
+    int allowed =
+        attributes.getGid() == limit.gid() ? limit.mode() : ModeLimit.forAnyGroup(limit.mode());
     attributes.setMode(attributes.getMode() & (allowed | ~077));
     return top.with(metadata.build());
   }
@@ -107,7 +113,8 @@ final class DirectoryReplay {
     TreePath path = directory.path().resolve(Snapshots.DIRECTORY).resolve(snapshot.name());
     long failures = parts.log.failureCount();
     Manifest whole = settings.manifest.treeOf(top);
-    Manifest changes = previous.map(other -> settings.manifest.difference(top, other)).orElse(whole);
+    Manifest changes =
+        previous.map(other -> settings.manifest.difference(top, other)).orElse(whole);
     // The other names of a file can be among the unchanged entries.
     Manifest entries = previous.isPresent() && changes.hasLinks(parts.repository) ? whole : changes;
     var at = new RestoredDirectory(directory.handle(), path, directory.before(), false, true);
@@ -117,10 +124,12 @@ final class DirectoryReplay {
     boolean complete = parts.log.failureCount() == failures;
     try {
       if (!complete) {
-        throw new PosixException(Errno.EIO, "the snapshot would be incomplete; --path restores its other files");
+        throw new PosixException(
+            Errno.EIO, "the snapshot would be incomplete; --path restores its other files");
       }
       if (countEntries() != top.below().names()) {
-        throw new PosixException(Errno.EEXIST, "another client has changed " + directory.path() + " during the restore");
+        throw new PosixException(
+            Errno.EEXIST, "another client has changed " + directory.path() + " during the restore");
       }
       take(snapshot, top);
     } catch (PosixException e) {
@@ -155,7 +164,9 @@ final class DirectoryReplay {
       var creator = client.as(Identity.of(uid, top.metadata().getAttributes().getGid())).parts();
       if (Attempts.run(
           () -> creator.metadata().copyTree(Command.newBuilder().setCreateSnapshot(op)),
-          Errno.EACCES, Errno.EPERM, Errno.EDQUOT)) {
+          Errno.EACCES,
+          Errno.EPERM,
+          Errno.EDQUOT)) {
         return;
       }
       parts.log.warn(

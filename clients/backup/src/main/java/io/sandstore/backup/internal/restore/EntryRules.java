@@ -1,9 +1,9 @@
 package io.sandstore.backup.internal.restore;
 
-import io.sandstore.wire.Attributes;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
 import io.sandstore.client.internal.KeptXattrs;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Xattr;
 import java.util.List;

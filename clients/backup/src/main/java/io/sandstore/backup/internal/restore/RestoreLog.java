@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.restore;
 
-import java.util.TreeSet;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.wire.Errno;
@@ -10,6 +9,7 @@ import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Collects the problems of a restore that affect single entries. Thread-safe. */

@@ -2,8 +2,8 @@ package io.sandstore.backup.internal.restore;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
@@ -25,13 +25,18 @@ public record RestoreMarker(String backup, long startMs, boolean finished) {
   private static final Pattern VALUE = Pattern.compile("(.+) (\\d{1,18})( incomplete)?");
 
   /** Returns the marker of a target. A {@link ReplayMarker} has it while snapshots are taken. */
-  public static Optional<RestoreMarker> read(SandstoreClient client, String target) throws IOException {
+  public static Optional<RestoreMarker> read(SandstoreClient client, String target)
+      throws IOException {
     Optional<RestoreMarker> own = read(client.xattrs(target));
     if (own.isPresent()) {
       return own;
     }
     Optional<ReplayMarker> replay =
-        Attempts.get(() -> ReplayMarker.latest(client, client.stat(target).inode()), Errno.ENOENT, Errno.ENOTDIR, Errno.EACCES)
+        Attempts.get(
+                () -> ReplayMarker.latest(client, client.stat(target).inode()),
+                Errno.ENOENT,
+                Errno.ENOTDIR,
+                Errno.EACCES)
             .flatMap(found -> found);
     return replay.isEmpty() ? own : read(replay.get().before().xattrs());
   }

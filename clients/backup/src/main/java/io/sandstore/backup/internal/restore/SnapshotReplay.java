@@ -1,14 +1,13 @@
 package io.sandstore.backup.internal.restore;
 
-import io.sandstore.client.AttributeChange;
-import io.sandstore.wire.Attributes;
-import io.sandstore.backup.Progress;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.backup.Progress;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
 import io.sandstore.backup.internal.format.Manifest.Snapshot;
 import io.sandstore.backup.internal.format.TreePath;
 import io.sandstore.backup.internal.restore.RestoredDirectory.Name;
+import io.sandstore.client.AttributeChange;
 import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.client.Snapshots;
@@ -19,6 +18,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.tree.internal.SnapshotPurposes;
 import io.sandstore.trees.model.Repository;
+import io.sandstore.wire.Attributes;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
 import java.io.IOException;
@@ -39,7 +39,8 @@ import org.jspecify.annotations.Nullable;
 public final class SnapshotReplay {
 
   /** The options of the restore. */
-  public record Options(String backup, boolean overwrite, boolean exactModes, boolean takesSnapshots) {}
+  public record Options(
+      String backup, boolean overwrite, boolean exactModes, boolean takesSnapshots) {}
 
   /** A directory of the live tree. */
   private static final class Directory {
@@ -92,7 +93,12 @@ public final class SnapshotReplay {
   private Progress progress = Progress.NONE;
 
   public SnapshotReplay(
-      RestoreParts parts, Manifest manifest, EntryRules rules, Options options, RestoredDirectory top, ExistingEntries existing) {
+      RestoreParts parts,
+      Manifest manifest,
+      EntryRules rules,
+      Options options,
+      RestoredDirectory top,
+      ExistingEntries existing) {
     this.parts = parts;
     this.client = parts.client;
     this.manifest = manifest;
@@ -103,7 +109,8 @@ public final class SnapshotReplay {
   }
 
   /** Chooses the snapshots to recreate, and counts the files that only they have. */
-  public void plan(Survey survey, RestoreListener listener) throws IOException, InterruptedException {
+  public void plan(Survey survey, RestoreListener listener)
+      throws IOException, InterruptedException {
     if (manifest.snapshots().isEmpty()) {
       return;
     }
@@ -132,11 +139,16 @@ public final class SnapshotReplay {
     Map<String, TreeRecord> present = new HashMap<>();
     if (found != null) {
       new TreeReader(client, found.inode()).snapshots().forEach(s -> present.put(s.getName(), s));
-      plan.marker = ReplayMarker.latest(client, found.inode()).filter(each -> each.isOf(options.backup)).orElse(null);
+      plan.marker =
+          ReplayMarker.latest(client, found.inode())
+              .filter(each -> each.isOf(options.backup))
+              .orElse(null);
     }
     for (Snapshot snapshot : stored) {
       TreeRecord same = present.get(snapshot.name());
-      if (same != null && plan.marker != null && same.getRoot() > plan.marker.snapshot().getRoot()) {
+      if (same != null
+          && plan.marker != null
+          && same.getRoot() > plan.marker.snapshot().getRoot()) {
         plan.start = snapshot.root();
         plan.missing.clear(); // These have failed, and the directory has moved on.
       } else if (same != null) {
@@ -154,11 +166,15 @@ public final class SnapshotReplay {
         above.plan.done |= plan.marker != null;
       }
     }
-    boolean replaceable = options.overwrite && Repository.isWorkingCopy(TreePath.names(directory.path.toString()));
+    boolean replaceable =
+        options.overwrite && Repository.isWorkingCopy(TreePath.names(directory.path.toString()));
     if (plan.marker == null) {
       if (plan.missing.isEmpty() || !options.takesSnapshots) {
         return;
-      } else if (!inReplay && !replaceable && found != null && walk(directory, found).next() != null) {
+      } else if (!inReplay
+          && !replaceable
+          && found != null
+          && walk(directory, found).next() != null) {
         skip(directory, plan.missing, "the directory is not empty");
         return;
       }
@@ -183,12 +199,14 @@ public final class SnapshotReplay {
 
   /** Returns a walk that has passed the directory itself. */
   private TreeWalk walk(Directory directory, FileStat found) throws IOException {
-    TreeWalk walk = new TreeWalk(client.parts(), directory.path.toString(), found).revisitDirectories();
+    TreeWalk walk =
+        new TreeWalk(client.parts(), directory.path.toString(), found).revisitDirectories();
     walk.next();
     return walk;
   }
 
-  private void warnIfOther(Directory directory, Snapshot stored, TreeRecord present) throws IOException {
+  private void warnIfOther(Directory directory, Snapshot stored, TreeRecord present)
+      throws IOException {
     FileStat wanted = StoredMetadata.stat(stored.root().metadata());
     if (!client.inode(present.getRoot()).stat().mtime().equals(wanted.mtime())) {
       skip(directory, List.of(stored), "another one has that name");
@@ -199,13 +217,16 @@ public final class SnapshotReplay {
     for (Snapshot snapshot : snapshots) {
       parts.log.warn(
           "%s: the snapshot %s was not recreated (%s); get its files with --path DIR/%s/%s"
-              .formatted(directory.path, snapshot.name(), reason, Snapshots.DIRECTORY, snapshot.name()));
+              .formatted(
+                  directory.path, snapshot.name(), reason, Snapshots.DIRECTORY, snapshot.name()));
     }
   }
 
   /** Recreates the snapshots, and returns the restore that completes the live tree. */
   public TreeRestore run() throws IOException, InterruptedException {
-    var settings = new DirectoryReplay.Settings(manifest, rules, options.exactModes, options.takesSnapshots, progress);
+    var settings =
+        new DirectoryReplay.Settings(
+            manifest, rules, options.exactModes, options.takesSnapshots, progress);
     if (!plans.isEmpty() && top.wasEmpty()) {
       takeOverTop();
     }
@@ -233,16 +254,21 @@ public final class SnapshotReplay {
   private void takeOverTop() throws IOException {
     if (!ExistingEntries.isUnfinished(top.before())) {
       Attributes wanted = existing.finalAttributes(top, manifest.root().metadata()).getAttributes();
-      AttributeChange change = AttributeChange.NONE.withOwner(wanted.getUid(), wanted.getGid()).withMode(wanted.getMode() | ExistingEntries.OWNER_ACCESS);
+      AttributeChange change =
+          AttributeChange.NONE
+              .withOwner(wanted.getUid(), wanted.getGid())
+              .withMode(wanted.getMode() | ExistingEntries.OWNER_ACCESS);
       Attempts.run(() -> client.inode(top.handle().inode()).setattr(change), Errno.EPERM);
     }
   }
 
-  private void replay(Plan plan, DirectoryReplay.Settings settings) throws IOException, InterruptedException {
+  private void replay(Plan plan, DirectoryReplay.Settings settings)
+      throws IOException, InterruptedException {
     if (plan.done) {
       return;
     }
-    DirectoryBatches directories = new DirectoryBatches(client, existing, parts.log, RestoreListener.NONE);
+    DirectoryBatches directories =
+        new DirectoryBatches(client, existing, parts.log, RestoreListener.NONE);
     RestoredDirectory at = top;
     for (Directory next : plan.directory.fromTop()) {
       at = directories.createOrReuse(new Name(at.withEntries(), next.entry.name()), next.entry);
@@ -255,7 +281,8 @@ public final class SnapshotReplay {
     if (plan.clears) {
       clear(walk(plan.directory, at.before()));
     }
-    new DirectoryReplay(parts, settings, at).run(marker, plan.start, plan.missing, plan.directory.entry);
+    new DirectoryReplay(parts, settings, at)
+        .run(marker, plan.start, plan.missing, plan.directory.entry);
   }
 
   private void clear(TreeWalk walk) throws IOException {
@@ -271,7 +298,8 @@ public final class SnapshotReplay {
   /** Finds the directories that have snapshots, each before those inside it. */
   private final class Finder implements Manifest.Visitor<Directory> {
     final Map<Long, List<Snapshot>> snapshots =
-        manifest.snapshots().stream().collect(Collectors.groupingBy(each -> each.record().getSource()));
+        manifest.snapshots().stream()
+            .collect(Collectors.groupingBy(each -> each.record().getSource()));
     final List<Directory> found = new ArrayList<>();
 
     Directory add(@Nullable Directory parent, Entry entry, TreePath path) {

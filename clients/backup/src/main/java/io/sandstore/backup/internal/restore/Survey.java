@@ -1,12 +1,12 @@
 package io.sandstore.backup.internal.restore;
 
-import java.util.concurrent.atomic.AtomicLong;
-import io.sandstore.backup.Progress;
 import io.sandstore.backup.DamagedBackupException;
+import io.sandstore.backup.Progress;
 import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
 import java.io.IOException;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Finds the totals and the shared ranges of a restore, before anything is written. */
 public final class Survey {

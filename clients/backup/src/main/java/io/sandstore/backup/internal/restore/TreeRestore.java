@@ -1,12 +1,10 @@
 package io.sandstore.backup.internal.restore;
 
-import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.internal.ScratchTable;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.Manifest;
-import io.sandstore.backup.internal.format.PrunedPlace;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.backup.internal.restore.DirectoryBatches.Planned;
 import io.sandstore.backup.internal.restore.RestoredDirectory.Name;
@@ -33,9 +31,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Restores the entries of one tree, after a {@link Survey}. Its walk
- * creates the directories, and collects the files in a bounded window that is restored
- * while the next one fills. A directory gets its attributes after its contents.
+ * Restores the entries of one tree, after a {@link Survey}. Its walk creates the directories, and
+ * collects the files in a bounded window that is restored while the next one fills. A directory
+ * gets its attributes after its contents.
  */
 public final class TreeRestore implements Closeable {
 
@@ -130,7 +128,8 @@ public final class TreeRestore implements Closeable {
     this(parts, top, existing, parts.progress);
   }
 
-  TreeRestore(RestoreParts parts, RestoredDirectory top, ExistingEntries existing, Progress progress) {
+  TreeRestore(
+      RestoreParts parts, RestoredDirectory top, ExistingEntries existing, Progress progress) {
     this.client = parts.client;
     this.repository = parts.repository;
     this.top = top;

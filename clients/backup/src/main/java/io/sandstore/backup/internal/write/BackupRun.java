@@ -1,6 +1,5 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.wire.BackupSnapshot;
 import io.sandstore.backup.BackupPlace;
 import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.EncryptedPlace;
@@ -23,6 +22,7 @@ import io.sandstore.rpc.PosixException;
 import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.BackupPack;
+import io.sandstore.wire.BackupSnapshot;
 import io.sandstore.wire.BackupTree;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.TreeRecord;
@@ -161,9 +161,16 @@ public final class BackupRun {
             this::putPages);
     DataCopy data =
         new DataCopy(
-            source.reader(), suspects, reusable, packs, settings.verify(), settings.parallel(), progress);
+            source.reader(),
+            suspects,
+            reusable,
+            packs,
+            settings.verify(),
+            settings.parallel(),
+            progress);
     TreePath top = new TreePath(tree.getSource());
-    Entry root = new TreeBackup(source, suspects, data, pages, settings.parallel()).run(top, earlier.base);
+    Entry root =
+        new TreeBackup(source, suspects, data, pages, settings.parallel()).run(top, earlier.base);
     SnapshotBackup snapshots =
         new SnapshotBackup(source, suspects, data, pages, settings.parallel(), warnings::add);
     List<BackupSnapshot> stored = snapshots.run(kept, earlier.snapshots);
@@ -185,7 +192,9 @@ public final class BackupRun {
     if (isBase) {
       tree.setSnapshot(identity(source.snapshot().orElseThrow()));
     }
-    tree.setTop(Pages.ofEntries(List.of(root))).addAllKeptSnapshots(stored).addAllFiles(reusable.packs());
+    tree.setTop(Pages.ofEntries(List.of(root)))
+        .addAllKeptSnapshots(stored)
+        .addAllFiles(reusable.packs());
     commit(name, lock);
     deleteSnapshots(source, isBase && keepsSnapshot(root));
 

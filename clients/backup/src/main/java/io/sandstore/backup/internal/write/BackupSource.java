@@ -1,7 +1,7 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.client.Snapshots;
 import io.sandstore.client.SandstoreClient;
+import io.sandstore.client.Snapshots;
 import io.sandstore.client.TreeReader;
 import io.sandstore.client.internal.transport.FromWire;
 import io.sandstore.client.internal.tree.AutomaticSnapshots;

@@ -1,12 +1,12 @@
 package io.sandstore.backup.internal.write;
 
-import io.sandstore.client.TreeReader;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.internal.format.Entry;
 import io.sandstore.backup.internal.format.PathSample;
 import io.sandstore.backup.internal.format.StoredRange;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.backup.internal.format.TreePath;
+import io.sandstore.client.TreeReader;
 import io.sandstore.task.internal.Parallel;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Extent;
@@ -102,7 +102,8 @@ final class DataCopy {
    *
    * @param last no more files follow
    */
-  void copy(BackupSource source, List<File> files, boolean last) throws IOException, InterruptedException {
+  void copy(BackupSource source, List<File> files, boolean last)
+      throws IOException, InterruptedException {
     Map<Long, LiveBlock> blocks = blocksOf(files);
     announce(blocks, files.size(), last);
     store(source, files, blocks, firstAttempt, progress);
@@ -185,7 +186,12 @@ final class DataCopy {
     }
   }
 
-  private void store(BackupSource source, List<File> files, Map<Long, LiveBlock> blocks, BlockSource from, Progress to)
+  private void store(
+      BackupSource source,
+      List<File> files,
+      Map<Long, LiveBlock> blocks,
+      BlockSource from,
+      Progress to)
       throws IOException, InterruptedException {
     Map<Long, List<BlockSource.Decision>> results = new HashMap<>();
     parallel.inOrder(

@@ -80,7 +80,8 @@ record SnapshotBackup(
     BackupSource tree = source.of(snapshot);
     try {
       Entry root =
-          new TreeBackup(tree, repository, data, pages, parallel).run(new TreePath(tree.path()), base);
+          new TreeBackup(tree, repository, data, pages, parallel)
+              .run(new TreePath(tree.path()), base);
       tree.requirePresent();
       return root;
     } catch (PosixException e) {

@@ -1,9 +1,7 @@
 package io.sandstore.backup.internal.write;
 
-import com.google.protobuf.ByteString;
-import io.sandstore.backup.internal.format.NameCursor;
-import io.sandstore.backup.DamagedBackupException;
 import io.sandstore.backup.internal.format.Entry;
+import io.sandstore.backup.internal.format.NameCursor;
 import io.sandstore.backup.internal.format.PageReader;
 import io.sandstore.backup.internal.format.SuspectPacks;
 import io.sandstore.backup.internal.format.TreePath;
@@ -13,14 +11,12 @@ import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.rpc.PosixException;
 import io.sandstore.task.internal.Parallel;
 import io.sandstore.task.internal.TaskGroup;
-import io.sandstore.wire.BackupFile;
 import io.sandstore.wire.DirectoryEntry;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.FileType;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
