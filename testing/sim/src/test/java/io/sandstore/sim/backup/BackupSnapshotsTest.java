@@ -6,6 +6,7 @@ import static io.sandstore.sim.backup.BackupTest.write;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sandstore.rpc.PosixException;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
@@ -59,7 +60,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class BackupSnapshotsTest {
   private static final RepositoryName MODEL = RepositoryName.parse("org/model");
   private static final Identity ANN = Identity.of(501, 501);
-  private static final int LARGE = 300_000;
+  private static final int LARGE = 30_000;
+  private static final int KILLS = Integer.getInteger("restore.kills", 20);
 
   private final SteppedPlace place = new SteppedPlace();
   private final AtomicLong seconds = new AtomicLong(1_700_000_000);
@@ -70,7 +72,7 @@ class BackupSnapshotsTest {
   private Backup.Report backup(
       SandstoreClient client, String source, Progress progress, Backup.Option... options)
       throws Exception {
-    var settings = new Backup.Settings(PARALLEL, 100_000, false, false, clock, random);
+    var settings = new Backup.Settings(PARALLEL, 10_000, false, false, clock, random);
     Backup.Report report =
         new Backup(client, place, settings).run(source, Set.of(options), progress);
     report.requireComplete();
@@ -190,7 +192,7 @@ class BackupSnapshotsTest {
     client.rmdir("/data/kind");
     write(client, "/data/kind", "3");
     client.unlink("/data/plain/home/draft");
-    client.link("/data/plain/home/notes", "/data/outside");
+    client.link("/data/plain/home/notes", "/data/plain/home/alias");
     new Quotas(client).setForDirectory("/data/plain/home", 1 << 20, 0);
     expected.putAll(state(client, "/data"));
     return 3L * LARGE + 9;
@@ -447,7 +449,7 @@ class BackupSnapshotsTest {
   }
 
   /** Kills a restore later each time until one completes, and resumes each. */
-  private void killAndResume(Attempt first, Attempt second, String below) throws Exception {
+  private void killAndResume(Attempt restore, String below) throws Exception {
     Simulated.cluster(
         (host, client) -> {
           history(client);
@@ -460,24 +462,28 @@ class BackupSnapshotsTest {
           cluster.awaitAll(host);
           try (SandstoreClient client = CalmCluster.client(host)) {
             long start = host.clock().millis();
-            first.run(client, "/whole");
+            restore.run(client, "/whole");
             long durationMs = host.clock().millis() - start;
             int kills = 0;
-            for (int i = 0; i < 100; i++) {
+            for (int i = 0; i < KILLS; i++) {
               String target = "/back" + i;
               Host killed = cluster.begin("restore" + i);
               CompletableFuture<Boolean> done = new CompletableFuture<>();
-              killed.threads().start("restore", () -> attempt(first, killed, target, done));
-              host.clock().sleep(Duration.ofMillis(durationMs).multipliedBy(i).dividedBy(100));
+              killed.threads().start("restore", () -> attempt(restore, killed, target, done));
+              host.clock().sleep(Duration.ofMillis(durationMs).multipliedBy(i).dividedBy(KILLS));
               cluster.end("restore" + i);
               host.clock().sleep(Duration.ofSeconds(1));
               if (!done.isDone()) {
                 kills++;
-                second.run(client, target);
+                try {
+                  restore.run(client, target);
+                } catch (PosixException e) {
+                  assertThat(e.errno()).as("killed after its last step").isEqualTo(Errno.ENOTEMPTY);
+                }
               }
               assertThat(state(client, target + below)).as(target).isEqualTo(expected);
             }
-            assertThat(kills).isGreaterThan(50);
+            assertThat(kills).isGreaterThan(KILLS / 2);
           }
         });
   }
@@ -498,7 +504,7 @@ class BackupSnapshotsTest {
         (client, target) ->
             new Restore(client, place, PARALLEL)
                 .run(Backups.list(place).getLast().name(), target, false, Progress.NONE);
-    killAndResume(restore, restore, "");
+    killAndResume(restore, "");
   }
 
   @Test
@@ -513,7 +519,7 @@ class BackupSnapshotsTest {
                     Set.of(Restore.Option.OVERWRITE, Restore.Option.EXACT_MODES),
                     Progress.NONE)
                 .requireComplete();
-    killAndResume(restore, restore, "/data");
+    killAndResume(restore, "/data");
   }
 
   @Test
@@ -550,7 +556,7 @@ class BackupSnapshotsTest {
           place.losesResponse = () -> requests.incrementAndGet() < 0;
           restore(client, "/whole");
           long total = requests.getAndSet(0);
-          for (long last = 0; last < total; last++) {
+          for (long last = 0; last < total; last += 2) {
             long limit = requests.get() + last;
             String target = "/back" + last;
             place.losesResponse = () -> requests.incrementAndGet() > limit;

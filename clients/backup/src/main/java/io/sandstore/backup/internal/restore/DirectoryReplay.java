@@ -63,13 +63,13 @@ final class DirectoryReplay {
       throws IOException, InterruptedException {
     ExtendedAttributes xattrs = client.inode(directory.handle().inode()).xattrs();
     Attempts.run(() -> xattrs.remove(RestoreMarker.XATTR), Errno.ENODATA);
-    FileStat before = marker.before().stat();
+    Attributes before = marker.before();
 
     Entry present = start;
     boolean complete = false;
     for (Manifest.Snapshot snapshot : snapshots) {
       Entry next = settings.rules.apply(snapshot.root(), false);
-      next = limited(limited(next, before), StoredMetadata.stat(live.metadata()));
+      next = limited(limited(next, before), live.metadata().getAttributes());
       remove(present, next);
       if (settings.takesSnapshots) {
         complete = recreate(snapshot, next, complete ? Optional.of(present) : Optional.empty());
@@ -78,23 +78,25 @@ final class DirectoryReplay {
     }
     remove(present, live);
 
-    AttributeChange original = AttributeChange.NONE.withOwner(before.uid(), before.gid());
-    client.inode(directory.handle().inode()).setattr(original.withMode(before.mode()));
-    Optional<RestoreMarker> ofTarget = RestoreMarker.read(marker.before().xattrs());
+    AttributeChange original = AttributeChange.NONE.withOwner(before.getUid(), before.getGid());
+    client.inode(directory.handle().inode()).setattr(original.withMode(before.getMode()));
+    Optional<RestoreMarker> ofTarget = marker.ofTarget();
     if (ofTarget.isPresent()) {
       ofTarget.get().write(xattrs);
     }
   }
 
   /** The directory has a snapshot's mode for a while, which must not open it. */
-  private Entry limited(Entry top, FileStat limit) {
-    if (settings.exactModes || ExistingEntries.isUnfinished(limit)) {
+  private Entry limited(Entry top, Attributes limit) {
+    if (settings.exactModes || (limit.getMode() & 01777) == ExistingEntries.UNFINISHED_DIRECTORY) {
       return top;
     }
     DirectoryEntry.Builder metadata = top.metadata().toBuilder();
     Attributes.Builder attributes = metadata.getAttributesBuilder();
     int allowed =
-        attributes.getGid() == limit.gid() ? limit.mode() : ModeLimit.forAnyGroup(limit.mode());
+        attributes.getGid() == limit.getGid()
+            ? limit.getMode()
+            : ModeLimit.forAnyGroup(limit.getMode());
     attributes.setMode(attributes.getMode() & (allowed | ~077));
     return top.with(metadata.build());
   }

@@ -38,7 +38,7 @@ public record RestoreMarker(String backup, long startMs, boolean finished) {
                 Errno.ENOTDIR,
                 Errno.EACCES)
             .flatMap(found -> found);
-    return replay.isEmpty() ? own : read(replay.get().before().xattrs());
+    return replay.isEmpty() ? own : replay.get().ofTarget();
   }
 
   static Optional<RestoreMarker> read(ExtendedAttributes target) throws IOException {

@@ -171,10 +171,7 @@ public final class SnapshotReplay {
     if (plan.marker == null) {
       if (plan.missing.isEmpty() || !options.takesSnapshots) {
         return;
-      } else if (!inReplay
-          && !replaceable
-          && found != null
-          && walk(directory, found).next() != null) {
+      } else if (!inReplay && !replaceable && found != null && hasEntries(directory, found)) {
         skip(directory, plan.missing, "the directory is not empty");
         return;
       }
@@ -197,12 +194,10 @@ public final class SnapshotReplay {
     return at;
   }
 
-  /** Returns a walk that has passed the directory itself. */
-  private TreeWalk walk(Directory directory, FileStat found) throws IOException {
-    TreeWalk walk =
-        new TreeWalk(client.parts(), directory.path.toString(), found).revisitDirectories();
-    walk.next();
-    return walk;
+  private boolean hasEntries(Directory directory, FileStat found) throws IOException {
+    TreeWalk walk = new TreeWalk(client.parts(), directory.path.toString(), found).maxDepth(1);
+    walk.next(); // The directory itself.
+    return walk.next() != null;
   }
 
   private void warnIfOther(Directory directory, Snapshot stored, TreeRecord present)
@@ -279,13 +274,16 @@ public final class SnapshotReplay {
       plan.marker = marker;
     }
     if (plan.clears) {
-      clear(walk(plan.directory, at.before()));
+      clear(at);
     }
     new DirectoryReplay(parts, settings, at)
         .run(marker, plan.start, plan.missing, plan.directory.entry);
   }
 
-  private void clear(TreeWalk walk) throws IOException {
+  private void clear(RestoredDirectory directory) throws IOException {
+    TreeWalk walk =
+        new TreeWalk(client.parts(), directory.path().toString(), directory.before())
+            .revisitDirectories();
     for (TreeEntry entry = walk.next(); entry != null; entry = walk.next()) {
       if (!entry.stat().isDirectory()) {
         client.directory(entry.parent()).unlink(entry.name());
