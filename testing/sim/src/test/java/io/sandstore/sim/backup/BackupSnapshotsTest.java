@@ -6,7 +6,6 @@ import static io.sandstore.sim.backup.BackupTest.write;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sandstore.rpc.PosixException;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Backups;
 import io.sandstore.backup.Progress;
@@ -24,6 +23,7 @@ import io.sandstore.client.internal.tree.TreeEntry;
 import io.sandstore.client.internal.tree.TreeWalk;
 import io.sandstore.host.Host;
 import io.sandstore.host.internal.IoTask;
+import io.sandstore.rpc.PosixException;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.sim.CalmCluster;
 import io.sandstore.sim.Simulated;
