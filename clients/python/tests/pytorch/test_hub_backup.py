@@ -4,7 +4,9 @@ from hubs import Hub
 
 
 def test_every_version_and_tag_resolves_after_a_restore(hub: Hub, name: str) -> None:
-    versions = {f"v{n}": {"same": b"shared" * 50_000, "w": bytes([n]) * 100_000, f"d/{n}": b"x"} for n in range(3)}
+    versions = {
+        f"v{n}": {"same": b"shared" * 50_000, "w": bytes([n]) * 100_000, f"d/{n}": b"x"} for n in range(3)
+    }
     ids = {tag: hub.publish(name, files, "--tag", tag)["version"] for tag, files in versions.items()}
     directory, repository = f"/hub/models/{name}", hub.scratch / "backups"
     hub.cluster.run("backup", "-q", directory, repository)
