@@ -3,6 +3,7 @@ package io.sandstore.sim.trees;
 import static io.sandstore.sim.BatchCluster.content;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
@@ -204,7 +205,7 @@ class TreeWriterTest {
     root.setattr("/d", AttributeChange.NONE.withMode(0777));
     root.setattr("/d/from", change.withMode(0755));
     root.setattr("/d/to", AttributeChange.NONE.withOwner(33, 33).withMode(0755));
-    new Snapshots(root).create("/d/from", "s");
+    new Snapshots(root).create("/d/from", "s", Duration.ofDays(1));
     var settings =
         new Backup.Settings(
             BackupTest.PARALLEL, 1 << 20, false, false, () -> Instant.EPOCH, new Random(1));

@@ -2,6 +2,7 @@ package io.sandstore.backup.internal.restore;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sandstore.client.FileStat;
 import io.sandstore.client.ExtendedAttributes;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.internal.Attempts;
@@ -27,22 +28,18 @@ public record RestoreMarker(String backup, long startMs, boolean finished) {
   /** Returns the marker of a target. A {@link ReplayMarker} has it while snapshots are taken. */
   public static Optional<RestoreMarker> read(SandstoreClient client, String target)
       throws IOException {
-    Optional<RestoreMarker> own = read(client.xattrs(target));
-    if (own.isPresent()) {
-      return own;
+    Optional<FileStat> found = Attempts.get(() -> client.stat(target), Errno.ENOENT);
+    if (found.isEmpty() || !found.get().isDirectory()) {
+      return Optional.empty();
     }
+    Optional<RestoreMarker> own = read(client.xattrs(target));
     Optional<ReplayMarker> replay =
-        Attempts.get(
-                () -> ReplayMarker.latest(client, client.stat(target).inode()),
-                Errno.ENOENT,
-                Errno.ENOTDIR,
-                Errno.EACCES)
-            .flatMap(found -> found);
+        own.isPresent() ? Optional.empty() : ReplayMarker.latest(client, found.get().inode());
     return replay.isEmpty() ? own : replay.get().ofTarget();
   }
 
   static Optional<RestoreMarker> read(ExtendedAttributes target) throws IOException {
-    if (!Attempts.get(target::list, Errno.ENOENT).orElse(List.of()).contains(XATTR)) {
+    if (!target.list().contains(XATTR)) {
       return Optional.empty();
     }
     Matcher value = VALUE.matcher(new String(target.get(XATTR), UTF_8));
