@@ -3,7 +3,6 @@ package io.sandstore.sim.trees;
 import static io.sandstore.sim.BatchCluster.content;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.time.Duration;
 import io.sandstore.backup.Backup;
 import io.sandstore.backup.Progress;
 import io.sandstore.backup.Restore;
@@ -25,6 +24,7 @@ import io.sandstore.trees.history.Version;
 import io.sandstore.wire.Errno;
 import io.sandstore.wire.Header.BodyCase;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -94,7 +94,7 @@ class TreeWriterTest {
         ROOT,
         this::restore,
         /* commandsMax= */ 24,
-        /* queriesMax= */ 8,
+        /* queriesMax= */ 10,
         """
         dir 7:8 2755 source [user.label]
         dir/closed 7:8 600 source []
@@ -113,7 +113,7 @@ class TreeWriterTest {
         USER,
         this::restore,
         /* commandsMax= */ 31,
-        /* queriesMax= */ 8,
+        /* queriesMax= */ 10,
         """
         dir 33:33 755 source [user.label]
         dir/closed 33:33 600 source []

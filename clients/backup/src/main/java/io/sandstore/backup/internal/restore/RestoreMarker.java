@@ -2,13 +2,12 @@ package io.sandstore.backup.internal.restore;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sandstore.client.FileStat;
 import io.sandstore.client.ExtendedAttributes;
+import io.sandstore.client.FileStat;
 import io.sandstore.client.SandstoreClient;
 import io.sandstore.rpc.internal.Attempts;
 import io.sandstore.wire.Errno;
 import java.io.IOException;
-import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
