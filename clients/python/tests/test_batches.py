@@ -199,9 +199,12 @@ def test_members_of_a_shard_from_tar(client, bucket, tmp_path, options):
     names = sorted("./" + file.name for file in tmp_path.iterdir())
     shard = subprocess.check_output(["tar", *options, "-cf", "-", "-C", tmp_path, *names])
     client.put_batch(bucket, {"s.tar": shard, "s.tgz": gzip.compress(shard)})
-    with pytest.warns(UserWarning, match="--hard-dereference"):
-        dataset = BatchDataset.from_shards(client, bucket, ["s.tar"])
-    assert list(dataset) == [{"cls": b"7", "seg.png": files["0.seg.png"]}, {"cls": b""}]
+    with pytest.raises(SandstoreError, match="--hard-dereference"):
+        BatchDataset.from_shards(client, bucket, ["s.tar"])
+    command = ["tar", *options, "--hard-dereference", "--exclude=2.cls", "-cf", "-", "-C", tmp_path, *names]
+    client.put(bucket, "copies.tar", subprocess.check_output(command))
+    dataset = BatchDataset.from_shards(client, bucket, ["copies.tar"])
+    assert list(dataset) == [{"cls": b"7", "seg.png": files["0.seg.png"]}, {"cls": b"7"}, {"cls": b""}]
     members = client.members(bucket, "s.tar")
     assert [member.name for member in members] == sorted([*files, "1.cls"])
     assert client.get_batch(bucket, [Item("s.tar", "1.cls")]) == [b"7"]

@@ -11,6 +11,7 @@ from sandstore import (
     AccessDenied,
     BatchDataset,
     ConcatDataset,
+    InvalidData,
     Item,
     NotFound,
     PreconditionFailed,
@@ -131,15 +132,15 @@ def test_folders_are_skipped_and_empty_ranges_are_read(client, bucket):
     assert client.get_batch(bucket, [empty, Item("d/0.tar", length=1), empty]) == [b"", b"0", b""]
 
 
-def test_ambiguous_shard_gets_a_warning_and_repeated_keys_do_not(client, bucket, recwarn):
+def test_ambiguous_shard_is_rejected_and_repeated_keys_are_not(client, bucket):
     names = {
         "repeated": ["0.jpg", "0.txt", "1.jpg", "0.txt"],
         "unsorted": ["0.jpg", "1.jpg", "0.txt", "1.jpg"],
     }
     client.put_batch(bucket, {key: tar((name, b"") for name in each) for key, each in names.items()})
-    assert len(BatchDataset.from_shards(client, bucket, names)) == 7
-    (warning,) = recwarn
-    assert "in 1 shards, such as 'unsorted', files with one key" in str(warning.message)
+    assert len(BatchDataset.from_shards(client, bucket, ["repeated"])) == 3
+    with pytest.raises(InvalidData, match=r"unsorted: the files of '0' are not adjacent.*--sort=name"):
+        BatchDataset.from_shards(client, bucket, names)
 
 
 def test_unsorted_shard_with_unique_names_gives_whole_samples_by_name(client, bucket, recwarn):

@@ -147,7 +147,6 @@ def test_broken_response_raises_a_documented_error(reply, monkeypatch):
         assert failures(client, CALLS) == {}
 
 
-@pytest.mark.filterwarnings("ignore:.*links are skipped")
 @pytest.mark.parametrize("body", MALFORMED)
 def test_malformed_body_raises_a_documented_error(body, monkeypatch):
     monkeypatch.setattr(_streams, "PART_BYTES", 10)

@@ -4,12 +4,13 @@ import gzip
 import json
 import pickle
 import struct
+import tarfile
 import warnings
 from array import array
 
 import pytest
 
-from sandstore import BatchDataset, CsvDataset, InvalidData, Item, JsonlDataset, TokenDataset
+from sandstore import BatchDataset, CsvDataset, InvalidData, Item, JsonlDataset, SandstoreError, TokenDataset
 from sandstore._identity import identify, of_objects
 from shards import tar
 
@@ -17,7 +18,7 @@ LFS = b"version https://git-lfs.github.com/spec/v1\noid sha256:" + b"0" * 64 + b
 TOKENS = bytes(array("H", range(1000, 1200)))
 
 SIDE_FILES = [
-    *("README.md", "sub/readme.txt", "LICENSE", "dataset_info.json", "state.json", "tokenizer.json"),
+    *("README.md", "sub/readme.txt", "LICENSE", "dataset_info.json", "tokenizer.json"),
     *(".gitattributes", ".git/config", ".cache/huggingface/download/0.lock", ".DS_Store", "Thumbs.db"),
     *("_SUCCESS", "._SUCCESS.crc", "_metadata", "_committed_123", "sub_$folder$", "SHA256SUMS"),
 ]
@@ -40,6 +41,7 @@ READERS = {
 def test_every_dataset_skips_side_files_of_a_pinned_directory(client, bucket, suffix):
     read, data, sample = READERS[suffix]
     files = dict.fromkeys([*SIDE_FILES, f"._0.{suffix}", f"_temporary/0/1.{suffix}"], b"garbage\n" * 10)
+    files["state.json"] = b'{"_split": "train"}'
     files |= dict.fromkeys([f"0.{suffix}", f"_lang=en/1.{suffix.upper()}"], data)
     client.put_many(bucket, {f"_raw/{key}": value for key, value in files.items()})
     with warnings.catch_warnings():
@@ -53,13 +55,53 @@ def test_keys_of_several_pins_are_not_hidden(client, bucket):
     assert list(JsonlDataset(client, bucket, keys)) == [1, 2]
 
 
-def test_skipped_file_that_may_be_data_gives_a_warning_and_can_be_read_alone(client, bucket):
-    client.put_many(bucket, {"0.jsonl": b"1", "_1.jsonl": b"2", "plot.png": b"image", "load.py": b"pass"})
-    with pytest.warns(UserWarning, match=r"1 files, such as '_1\.jsonl'"):
-        assert list(JsonlDataset(client, bucket, client.keys(bucket))) == [1]
-    assert list(JsonlDataset(client, bucket, ["_1.jsonl"])) == [2]
+@pytest.mark.parametrize("suffix", READERS)
+@pytest.mark.parametrize("name", ["_part", ".part", "_old/0", "a/.b/0"])
+def test_hidden_file_with_the_suffix_of_the_data_is_never_left_out(client, bucket, suffix, name):
+    read, data, sample = READERS[suffix]
+    key = f"{name}.{suffix}"
+    client.put_many(bucket, {f"0.{suffix}": data, key: data, "README.md": b"text"})
+    if suffix == "jpg" and "." not in name:
+        assert list(read(client, bucket, client.keys(bucket))) == [sample] * 2
+        return
+    with pytest.raises(InvalidData, match=f"{bucket}/{key}: .*may be data"):
+        read(client, bucket, client.keys(bucket))
+    assert list(read(client, bucket, iter(["README.md", key]))) == [sample]
+
+
+@pytest.mark.parametrize(
+    ("read", "data", "key", "contents"),
+    [
+        (JsonlDataset, "0.jsonl", "metadata.json", b'{"a": 1}\n{"a": 2}\n'),
+        (JsonlDataset, "city.json", "state.json", b'[{"a": 1}]'),
+        (JsonlDataset, "0.jsonl.gz", "_1.json", b'{"a": 1}'),
+        (JsonlDataset, "0.jsonl", "_part-1", b'{"a": 1}'),
+        (JsonlDataset, "0.txt", "_1.txt", b'{"a": 1}'),
+        (JsonlDataset, "app.log.1", "app.log", b'{"a": 1}'),
+        (BatchDataset, "0.json", "config.json", b"{}"),
+        (BatchDataset, "0.csv", "metadata.csv", b"a"),
+        (BatchDataset, "intro.md", "tool/README.md", b"a"),
+    ],
+)
+def test_side_file_that_may_be_data_is_rejected(client, bucket, read, data, key, contents):
+    client.put_many(bucket, {data: b"1\n2\n", key: contents})
+    with pytest.raises(InvalidData, match=f"{bucket}/{key}: .*may be data"):
+        read(client, bucket, client.keys(bucket))
+
+
+def test_descriptions_with_the_suffix_of_the_data_are_skipped(client, bucket):
+    objects = ["metadata.json", "config.json", "_manifest.json", "tokenizer.json", "dataset_info.json"]
+    files = dict.fromkeys(objects, b'{\n  "rows": 2\n}\n') | dict.fromkeys(["_DONE", ".env", "load.py"], b"")
+    client.put_many(bucket, files | {"0.json": b"1\n2\n"})
+    assert list(JsonlDataset(client, bucket, client.keys(bucket))) == [1, 2]
+    assert BatchDataset(client, bucket, iter(["0.txt", "README.txt"])).samples == ["0.txt"]
     with pytest.raises(ValueError, match="only side files such as '_SUCCESS'"):
         JsonlDataset(client, bucket, ["_SUCCESS"])
+
+
+def test_records_with_the_name_of_a_description_are_read_if_there_are_no_others(client, bucket):
+    client.put_many(bucket, {"README.md": b"text", "config.json": b"{}", "metadata.json": b'[{"a": 1}]'})
+    assert list(JsonlDataset(client, bucket, client.keys(bucket))) == [{"a": 1}]
 
 
 def test_fingerprint_has_sparks_marker_as_in_release_0_5(client, bucket):
@@ -92,6 +134,22 @@ def test_files_as_samples_keep_their_positions_or_are_rejected(client, bucket):
 def test_hidden_members_of_a_shard_are_no_samples(client, bucket, members, expected):
     client.put_many(bucket, {"0.tar": tar((name, b"x") for name in members), "0_stats.json": b"{}"})
     assert list(map(sorted, BatchDataset.from_shards(client, bucket, client.keys(bucket)))) == expected
+
+
+def test_hidden_member_that_a_gateway_of_0_5_0_does_not_report_is_an_error(client, bucket, monkeypatch):
+    client.put(bucket, "0.tar", tar([("a/._1.txt", b"attributes"), ("a/1.txt", b"x")]))
+    monkeypatch.setattr("sandstore._shards._Shard.looks_scattered", lambda _: False)
+    dataset = BatchDataset.from_shards(client, bucket, ["0.tar"])
+    assert dataset[1] == {"txt": b"x"}
+    with pytest.raises(SandstoreError, match=r"hidden file 'a/\._1\.txt'.*upgrade"):
+        dataset[0]
+
+
+@pytest.mark.parametrize("kind", [tarfile.LNKTYPE, tarfile.SYMTYPE])
+def test_shard_with_a_link_is_rejected(client, bucket, kind):
+    client.put(bucket, "0.tar", tar([("0.cls", b"7"), ("1.cls", (kind, "0.cls"))]))
+    with pytest.raises(InvalidData, match=r"0\.tar: it has links.*--hard-dereference"):
+        BatchDataset.from_shards(client, bucket, ["0.tar"])
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """The base of datasets whose samples are records in large files, which are read in place."""
 
 import io
+import json
 import os
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator
@@ -25,6 +26,7 @@ OPENING_THREADS = 4
 
 _RANGE_BYTES_MAX = 1 << 20  # Of merged records. The gateway fetches ranges up to this size together.
 _KEYS_PER_PAGE_MIN = 16  # With fewer, a page of a listing takes longer than a request for each.
+_DESCRIPTION_BYTES_MAX = 16 << 20
 
 
 class Record(NamedTuple):
@@ -104,12 +106,20 @@ class FileDataset(_Dataset):
         self.bucket = bucket
         self.transform = transform
         keys = list(keys)
-        data = set(data_files(bucket, keys, kind))
+        data = set(data_files(bucket, keys, kind, self._json_objects))
         # Stored fingerprints include Spark's empty marker, as a file without records.
         keys = [key for key in keys if key in data or (kind in (JSON, TOKENS) and is_marker(key))]
         self._files = [file for file in open_files(client, bucket, keys) if file.key in data or not file.size]
         self._starts = [0]
         self._layout = ""
+
+    def _json_objects(self, keys: list[str]) -> Iterator[str]:
+        """Yields the keys of the small files that are empty or hold one JSON object."""
+        files = [f for f in open_files(self.client, self.bucket, keys) if f.size <= _DESCRIPTION_BYTES_MAX]
+        for file, data in zip(files, self._read_all(f.range(0, f.size) for f in files), strict=True):
+            with suppress(ValueError, RecursionError):
+                if not data or isinstance(json.loads(data), dict):
+                    yield file.key
 
     def _set_records(self, layout: str, counts: Iterable[int]) -> None:
         """Completes the construction. The layout is part of the fingerprint, so it must never change."""

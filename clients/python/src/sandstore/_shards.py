@@ -8,7 +8,6 @@ import json
 import operator
 import re
 import struct
-import warnings
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, MutableSequence, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -21,7 +20,7 @@ from typing import Any, NamedTuple, overload
 from . import _tar
 from ._batch_reads import Item, LocatedItem, PinnedRange, replaced
 from ._client import Client
-from ._errors import SandstoreError, Unavailable, error_for
+from ._errors import SandstoreError, Unavailable, error_for, invalid
 from ._transport import Request, Transient, bucket_path, object_path
 
 Sample = dict[str, str | Item]
@@ -42,9 +41,8 @@ _META = re.compile(r"__[^/]*__($|/)")
 _KEY_AND_EXTENSION = re.compile(r"((?:.*/|)[^.]+)[.]([^/]*)$")
 _RESERVED = frozenset(("__key__", "__url__", "__bad__", "__local_path__"))
 
-_LINKS = "links are skipped as in WebDataset: create shards with tar --dereference --hard-dereference"
-_SCATTERED = (
-    "files with one key are not adjacent and form separate samples: create shards with tar --sort=name"
+_LINKS = (
+    "it has links, whose samples would be incomplete: create it with tar --dereference --hard-dereference"
 )
 
 
@@ -71,6 +69,7 @@ class _Grouper:
         self._etag = etag
         self._key: str | None = None
         self.samples: list[Sample] = []
+        self.hidden: str | None = None  # The last file that only WebDataset counts as a sample.
 
     def add(self, raw_name: bytes, offset: int, size: int) -> str | None:
         """Returns the file's extension, or None if it belongs to no sample."""
@@ -81,6 +80,8 @@ class _Grouper:
         if parts[1] != self._key:
             self._key = parts[1]
             self.samples.append({})
+            if self._key.endswith("/"):
+                self.hidden = name
         sample, extension = self.samples[-1], parts[2].lower()
         if extension in sample or extension in _RESERVED:
             raise _invalid(self._shard, f"the extension of {name!r} is reserved or repeated in its sample")
@@ -102,19 +103,19 @@ class ShardSamples(MutableSequence[Sample]):
         self._bucket = bucket
         self._shards = _open_all(client, bucket, list(keys))
         self._starts = [0, *accumulate(shard.samples() for shard in self._shards)]
-        _warn([shard for shard in self._shards if shard.has_links()], _LINKS)
+        if linked := next(filter(_Shard.has_links, self._shards), None):
+            raise invalid(bucket, linked.key, _LINKS)
         repaired: dict[_Shard, list[Sample]] = {}
-        ambiguous = []
         for shard in filter(_Shard.looks_scattered, self._shards):
             parts = [part for part in _list(client, bucket, shard) if not _is_hidden(part)]
             joined = _join(parts)
-            if not joined and len(set(map(_key_of, parts))) < len(parts):
-                ambiguous.append(shard)
+            if not joined and (key := _split_key(parts)):
+                reason = f"the files of {key!r} are not adjacent, and names repeat"
+                raise invalid(bucket, shard.key, f"{reason}: create it with tar --sort=name")
             if 0 < len(joined) < len(parts):
                 repaired[shard] = joined
             elif len(parts) < shard.samples():
                 repaired[shard] = parts
-        _warn(ambiguous, _SCATTERED)
         if repaired:
             self._loaded = [
                 sample
@@ -248,11 +249,6 @@ def position(index: int, length: int) -> int:
     return index % length
 
 
-def _warn(shards: list[_Shard], warning: str) -> None:
-    if shards:
-        warnings.warn(f"in {len(shards)} shards, such as {shards[0].key!r}, {warning}", stacklevel=4)
-
-
 def _key_of(sample: Sample) -> str:
     member = next(str(item.member) for item in sample.values() if isinstance(item, Item))
     return member[: member.index(".", member.rfind("/") + 1)]
@@ -261,6 +257,12 @@ def _key_of(sample: Sample) -> str:
 def _is_hidden(sample: Sample) -> bool:
     """WebDataset makes a sample of files such as ``a/._7.jpg``, which macOS adds to archives."""
     return _key_of(sample).endswith("/")
+
+
+def _split_key(parts: list[Sample]) -> str | None:
+    """Returns a key with parts that have no field in common, and so look like one sample."""
+    firsts: dict[str, Sample] = {}
+    return next((_key_of(p) for p in parts if firsts.setdefault(_key_of(p), p).keys().isdisjoint(p)), None)
 
 
 def _join(parts: list[Sample]) -> list[Sample]:
@@ -319,6 +321,9 @@ def _parse(shard: _Shard, bounds: list[int], read: Callable[[int], bytes]) -> li
         contents.append(data)
         if len(grouper.samples) != len(contents) or len(grouper.samples[-1]) != len(data):
             raise _invalid(shard.key, f"its index has no sample that ends at offset {end}")
+    if grouper.hidden:
+        reason = f"an index of release 0.5.0 counts its hidden file {grouper.hidden!r} as a sample"
+        raise _invalid(shard.key, f"{reason}: upgrade all gateways, or create the shard without such files")
     tar.skip()
     return list(zip(grouper.samples, contents, strict=True))
 

@@ -3,19 +3,20 @@
 import io
 import random
 import tarfile
+from itertools import combinations
 
 import pytest
 from torch.utils import data as torch_data
 from webdataset import TarWriter
 from webdataset.tariterators import group_by_keys, tar_file_expander
 
-from sandstore import BatchDataset, ConcatDataset, SandstoreError
+from sandstore import BatchDataset, ConcatDataset, InvalidData, SandstoreError
 from shards import record_requests, tar
 
 DIRECTORIES = ["", "", "", "./", "/", "a/", "a.b/", "__m__/", "./__m__/", "x\n.y/", "d" * 120 + "/"]
 STEMS = ["0", "0", "1", "2", "", "._0", "__0", "é", "b\udce4r", "b\udcf6r", "x\n", "n" * 90]
 EXTENSIONS = ["", ".", ".jpg", ".JPG", ".txt", ".cls", ".seg.png", ".Ä", ".\udce4", ".\udcf6", ".x__", ".npy"]
-OTHERS = [tarfile.DIRTYPE, tarfile.SYMTYPE, tarfile.LNKTYPE, tarfile.FIFOTYPE]
+OTHERS = [tarfile.DIRTYPE, tarfile.FIFOTYPE]
 
 
 def generate(generator):
@@ -48,6 +49,11 @@ def is_unsorted(samples):
     return len(set(keys)) < len(keys) and len(set(names)) == len(names)
 
 
+def has_split_sample(samples):
+    parts = [(key.removeprefix("./"), set(data)) for key, data in samples]
+    return any(a[0] == b[0] and not a[1] & b[1] for a, b in combinations(parts, 2))
+
+
 def of_sandstore(client, bucket, key):
     dataset = BatchDataset.from_shards(client, bucket, [key])
     fetched = dataset.fetch(range(len(dataset)))
@@ -56,7 +62,6 @@ def of_sandstore(client, bucket, key):
     return fetched
 
 
-@pytest.mark.filterwarnings("ignore:in 1 shards")
 def test_generated_shards_give_the_same_samples_or_both_fail(client, bucket):
     rejected = samples = 0
     for seed in range(120):
@@ -72,7 +77,11 @@ def test_generated_shards_give_the_same_samples_or_both_fail(client, bucket):
         expected = [(key, data) for key, data in expected if not key.endswith("/")]  # Hidden files.
         if is_unsorted(expected):
             continue
-        fetched = of_sandstore(client, bucket, str(seed))
+        try:
+            fetched = of_sandstore(client, bucket, str(seed))
+        except InvalidData:
+            assert has_split_sample(expected), seed
+            continue
         assert [list(data.items()) for _, data in fetched] == [list(d.items()) for _, d in expected], seed
         for (sample, _), (key, _) in zip(fetched, expected, strict=True):
             assert all(item.member.startswith(key.removeprefix("./") + ".") for item in sample.values())
