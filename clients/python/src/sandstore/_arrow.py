@@ -1,17 +1,15 @@
 """The rows of Arrow files and streams, which pyarrow reads batch by batch."""
 
 import io
-import json
 from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
 from typing import Any
 
 from . import _selection, _signatures
 from ._chunks import READ_BYTES, ChunkedDataset, Index
-from ._client import Client
-from ._files import FileReader, Record
+from ._files import FileReader
 from ._groups import Loaded
-from ._tables import Row, Table, column_list, load_pyarrow, require_columns
+from ._tables import Table, TableDataset, load_pyarrow, require_columns
 
 
 class _Messages(io.RawIOBase):
@@ -30,7 +28,7 @@ class _Messages(io.RawIOBase):
         return data
 
 
-class ArrowDataset(ChunkedDataset):
+class ArrowDataset(TableDataset, ChunkedDataset):
     """Each row as a dict of Python values. It needs pyarrow.
 
     Reading a row reads its record batch, so use a `StreamingDataset`, which shuffles batches.
@@ -46,19 +44,9 @@ class ArrowDataset(ChunkedDataset):
     """
 
     _GROUP = "batch"
+    _KIND = _selection.ARROW
 
-    def __init__(
-        self,
-        client: Client,
-        bucket: str,
-        keys: Iterable[str],
-        *,
-        columns: Iterable[str] | None = None,
-        transform: Callable[[Record, Any], Any] | None = None,
-    ) -> None:
-        load_pyarrow()
-        self._columns = column_list(columns)
-        super().__init__(client, bucket, keys, _selection.ARROW, transform)
+    def _open_tables(self, selection: str) -> None:
         heads = self._heads(self._files)
         for file, head in zip(self._files, heads, strict=True):
             with self._decoding(file):
@@ -66,7 +54,7 @@ class ArrowDataset(ChunkedDataset):
                 if not _signatures.recognize(head):
                     raise ValueError("the file is in neither of Arrow's formats: remove it from the keys")
         self._has_footer = [_signatures.recognize(head) == _signatures.ARROW_FILE for head in heads]
-        self._open_chunks("arrow/" + json.dumps(self._columns and sorted(self._columns)), heads)
+        self._open_chunks("arrow/" + selection, heads)
         for file, index in zip(self._files, self._indexes, strict=True):
             with self._decoding(file):
                 require_columns(self._columns, index.details["columns"])
@@ -122,9 +110,3 @@ class ArrowDataset(ChunkedDataset):
             return batch
 
         return read
-
-    def _rows(self, table: Table, numbers: list[int]) -> list[Row]:
-        return table.rows(numbers)
-
-    def _parse(self, file: int, number: int, data: Row) -> Any:
-        return dict(data.values)  # A subclass may ask for a fetched row twice.

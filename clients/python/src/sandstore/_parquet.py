@@ -1,17 +1,15 @@
 """The rows of Parquet files. pyarrow decides which bytes it needs, and decodes them."""
 
-import json
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any
 
 from . import _selection, _signatures
-from ._client import Client
 from ._errors import invalid
-from ._files import FileReader, Record
-from ._groups import GroupedDataset, Loaded
-from ._tables import Row, Table, column_list, load_pyarrow, require_columns
+from ._files import FileReader
+from ._groups import Loaded
+from ._tables import Table, TableDataset, load_pyarrow, require_columns
 
 _MAGIC = b"PAR1"
 _TAIL_BYTES = 8
@@ -19,7 +17,7 @@ _TAIL_BYTES = 8
 _PARSED_FOOTER_BYTES = 16 << 20  # A parsed footer takes several times as much.
 
 
-class ParquetDataset(GroupedDataset):
+class ParquetDataset(TableDataset):
     """Each row as a dict of Python values. It needs pyarrow.
 
     Reading a row reads its row group, so use a `StreamingDataset`, which shuffles row groups.
@@ -32,18 +30,9 @@ class ParquetDataset(GroupedDataset):
         InvalidData: A file is no Parquet file, or lacks a column.
     """
 
-    def __init__(
-        self,
-        client: Client,
-        bucket: str,
-        keys: Iterable[str],
-        *,
-        columns: Iterable[str] | None = None,
-        transform: Callable[[Record, Any], Any] | None = None,
-    ) -> None:
-        load_pyarrow()
-        self._columns = column_list(columns)
-        super().__init__(client, bucket, keys, _selection.PARQUET, transform)
+    _KIND = _selection.PARQUET
+
+    def _open_tables(self, selection: str) -> None:
         self._footers = list(self._read_footers())
         names, rows = [], []
         total = size = 0
@@ -62,8 +51,7 @@ class ParquetDataset(GroupedDataset):
                     raise ValueError(f"its row groups do not add up to its {metadata.num_rows} rows")
                 size += sum(group.total_byte_size for group in groups)
         self._require_common_column(names)
-        layout = "parquet/" + json.dumps(self._columns and sorted(self._columns))
-        self._set_groups(layout, rows, size)
+        self._set_groups("parquet/" + selection, rows, size)
 
     def _read_footers(self) -> Iterator[bytes]:
         """Fetches all footers with two requests, where pyarrow would send one for each."""
@@ -102,12 +90,6 @@ class ParquetDataset(GroupedDataset):
                 )
                 self._require_rows(group, table)
             yield group, Table(table), table.nbytes
-
-    def _rows(self, table: Table, numbers: list[int]) -> list[Row]:
-        return table.rows(numbers)
-
-    def _parse(self, file: int, number: int, data: Row) -> Any:
-        return dict(data.values)  # A subclass may ask for a fetched row twice.
 
 
 def _parse_footer(footer: bytes) -> Any:

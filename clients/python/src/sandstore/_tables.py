@@ -1,9 +1,14 @@
-"""Turns the tables of pyarrow into samples, for Parquet and Arrow."""
+"""The base of the datasets that turn the tables of pyarrow into samples: Parquet and Arrow."""
 
-from collections.abc import Iterable, Iterator
+import json
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from ._client import Client
 from ._dataset import _require_order
+from ._files import Record
+from ._groups import GroupedDataset
+from ._selection import Kind
 
 
 def load_pyarrow() -> Any:
@@ -60,6 +65,36 @@ class Table:
         # Unlike `take`, slices support every type of column.
         parts = (self._table.slice(run.start, len(run)) for run in _runs(numbers))
         return [Row(row, self._row_bytes) for part in parts for row in part.to_pylist()]
+
+
+class TableDataset(GroupedDataset):
+    """Each sample is a dict of some columns of a row. `_load` yields a `Table` for each group."""
+
+    _KIND: Kind
+
+    def __init__(
+        self,
+        client: Client,
+        bucket: str,
+        keys: Iterable[str],
+        *,
+        columns: Iterable[str] | None = None,
+        transform: Callable[[Record, Any], Any] | None = None,
+    ) -> None:
+        load_pyarrow()
+        self._columns = column_list(columns)
+        super().__init__(client, bucket, keys, self._KIND, transform)
+        self._open_tables(json.dumps(self._columns and sorted(self._columns)))
+
+    def _open_tables(self, selection: str) -> None:
+        """Completes the construction, given the columns as the layout names them."""
+        raise NotImplementedError
+
+    def _rows(self, table: Table, numbers: list[int]) -> list[Row]:
+        return table.rows(numbers)
+
+    def _parse(self, file: int, number: int, data: Row) -> Any:
+        return dict(data.values)  # A subclass may ask for a fetched row twice.
 
 
 def _runs(indices: list[int]) -> Iterator[range]:
