@@ -67,6 +67,14 @@ def flat(batches):
     return [sample for batch in batches for sample in batch]
 
 
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("shape", [(1, 12, 3), (3, 4, 0), (4, 3, 2)])
+def test_batches_without_shuffling_are_in_the_order_of_the_dataset(kind, shape):
+    dataset = Shards({"a": 50, "b": 33, "c": 37}, kind)
+    first, state = run(dataset, shape, None, 4, shuffle=False)
+    assert flat(first + run(dataset, (2, 6, 2), state, shuffle=False)[0]) == in_order(dataset)
+
+
 @pytest.mark.parametrize("seed", range(12))
 def test_global_batches_are_the_same_on_any_ranks_and_workers_also_across_a_resume(seed):
     generator = random.Random(seed)
@@ -92,7 +100,6 @@ def test_steered_epoch_follows_the_weights_and_repeats_only_sources_that_are_use
     files, kinds, weights = {}, {}, {}
     size = pick(100, 400) if seed % 3 == 0 else None
     uses, state = Counter(), None
-    repeating = set()  # A pass over these sources may have begun before the previous one ended.
 
     def add_file(source):
         files.setdefault(source, {})[f"{source}/{generator.random():.6f}"] = pick(3, 30)
@@ -118,16 +125,13 @@ def test_steered_epoch_follows_the_weights_and_repeats_only_sources_that_are_use
         delivered, state = Counter(flat(batches)), after
         for name, source in zip(names, sources, strict=True):
             own = set(in_order(source))
-            unseen, drawn = own - set(uses), {each: n for each, n in delivered.items() if each in own}
+            unseen, drawn = own - set(uses), [each for each in flat(batches) if each in own]
             assert weights[name] or not drawn
+            assert len(unseen.intersection(drawn[: len(unseen)])) == min(len(drawn), len(unseen))
             share = Fraction(weights[name], sum(weights.values()))
             if last:
-                total = sum(drawn.values())
-                assert abs(total - delivered.total() * share) < 1
-                assert name in repeating or len(unseen & set(drawn)) == min(total, len(unseen))
+                assert abs(len(drawn) - delivered.total() * share) < 1
                 assert size or not weights[name] or unseen <= set(drawn)
-            elif size and (size - uses.total()) * share > len(unseen):
-                repeating.add(name)
         uses += delivered
         for _ in range(pick(0, 2)):
             add_file(generator.choice(names))
@@ -135,6 +139,18 @@ def test_steered_epoch_follows_the_weights_and_repeats_only_sources_that_are_use
             add_source()
     assert state["epoch"] == 1
     assert not size or uses.total() == size
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("drop_last", [False, True])
+def test_small_source_is_repeated_only_after_its_added_shard_of_another_kind(kind, drop_last):
+    old, added, large = Shards({"a": 200}, kind), Shards({"b": 150}, "groups"), Shards({"x": 9000})
+    options = {"shuffle_blocks": 16, "accept_changes": True, "drop_last": drop_last}
+    first, state = run(MixedDataset([old, large], [1, 4], size=5000), (2, 16, 2), None, 20, **options)
+    rest, _ = run(MixedDataset([old + added, large], [1, 3], size=5000), (1, 48, 0), state, **options)
+    small = [each for each in flat(first + rest) if each.key != "x"]
+    assert sorted(small[:350]) == in_order(old + added)
+    assert all(6 <= sum(each.key != "x" for each in batch) <= 18 for batch in rest[:-1])
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -226,6 +242,14 @@ def test_row_group_is_read_by_few_workers(ranks, workers, readers):
         assert (
             len({(key, number // 10) for key, number in samples}) <= len(samples) * readers / 10 + 2 * streams
         )
+
+
+def test_64_ranks_of_4_workers_share_no_row_group_of_4_mib():
+    dataset = Shards({f"{i}": 4000 for i in range(100)}, "groups", rows=40)
+    loaders = (streaming_loader(dataset, 4, 4, rank=rank, world_size=64) for rank in (20, 21))
+    batches = [list(islice(loader, 100)) for loader in loaders]
+    groups = [{(key, n // 40) for key, n in flat(own[worker::4])} for own in batches for worker in range(4)]
+    assert sum(map(len, groups)) == len(set().union(*groups)) <= 8 * 4
 
 
 def test_compressed_files_are_read_forwards_and_from_their_starts():

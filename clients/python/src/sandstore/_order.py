@@ -8,12 +8,13 @@ Stored loader states depend on every detail of this order.
 
 import random
 from array import array
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, lru_cache
-from itertools import accumulate, chain, islice
+from itertools import accumulate, chain, islice, pairwise, repeat
 from math import gcd
+from operator import sub
 
 from ._mixing import _Remainder, _Share
 from ._plan import PIECE, Plan, Pool, count
@@ -25,6 +26,7 @@ from ._sources import Run, Sources, merged
 
 # The numbers of lanes, each with the columns that must remain for it if the streams are limited.
 _LANES = {24: 32, 12: 4, 4: 2, 2: 1}
+_MANY_RANKS = 64  # A global batch with two samples for each gets columns for them, before over four lanes.
 _COLUMNS_MAX = 256  # Unless `shuffle_blocks` is larger.
 _ROUND = 256  # The samples of a stream that have the sources in proportion.
 _GOLDEN = 0.6180339887498949
@@ -33,6 +35,7 @@ _SKIP_MAX = 512  # A longer part of a stream is faster to jump over than to comp
 
 _Sample = tuple[int, int]  # A number for its block, and its index.
 _Part = tuple[int, range]  # A pool's number, and positions of its sequence.
+_Strand = tuple[int, bool, int]  # A source, whether its samples are repetitions, and a kind.
 
 
 def grid(plan: Plan, batch: int) -> tuple[int, int]:
@@ -43,7 +46,8 @@ def grid(plan: Plan, batch: int) -> tuple[int, int]:
         return wanted, next((lanes for lanes in _LANES if wanted * lanes <= blocks), 1)
     wanted = min(batch, max(wanted, 4 * plan.columns))  # Ranks that share a group each read all of it.
     for lanes, least in _LANES.items():
-        if (columns := min(wanted, _power_of_two(plan.streams // lanes))) >= min(wanted, least):
+        needed = _MANY_RANKS if lanes > 4 and batch >= 2 * _MANY_RANKS else least
+        if (columns := min(wanted, _power_of_two(plan.streams // lanes))) >= min(wanted, needed):
             break
     return columns, lanes
 
@@ -106,7 +110,11 @@ class Order:
 
 
 class _Division:
-    """The streams of one leg. A stream interleaves *strands*: the pools of one source and kind."""
+    """The streams of one leg.
+
+    A stream interleaves *strands*: the pools of one source and kind, either of level 0 or of all others.
+    A new *phase* starts in all streams where a source starts to repeat, so none repeats a sample early.
+    """
 
     def __init__(self, order: Order, plan: Plan, leg: Shape) -> None:
         self._order = order
@@ -114,43 +122,55 @@ class _Division:
         self._batch = leg.ranks * leg.batch_size
         self._steps = leg.steps(plan.size, order.drop_last)
         self._last = min(self._batch, plan.size - (self._steps - 1) * self._batch)
-        self._columns, self._lanes = (leg.ranks, leg.lanes) if order.seed is None else grid(plan, self._batch)
-        streams = _streams_in_order(self._columns, self._lanes)
-        ends = list(accumulate(self._taken(stream, self._steps) for stream in streams))
-        self._extents = dict(zip(streams, zip([0, *ends], ends, strict=False), strict=True))
-        strands: dict[tuple[int, int], dict[int, list[_Part]]] = {}
+        self._columns, self._lanes = (1, 1) if order.seed is None else grid(plan, self._batch)
+        strands: dict[_Strand, dict[int, list[_Part]]] = {}
         for number, pool in enumerate(plan.pools):
             if pool.quota:
                 parts = _Parts([(number, range(*run)) for run in pool.unused]).slice(0, pool.quota)
-                strands.setdefault((pool.source, pool.kind), {}).setdefault(pool.level, []).extend(parts)
+                levels = strands.setdefault((pool.source, pool.level > 0, pool.kind), {})
+                levels.setdefault(pool.level, []).extend(parts)
         self._strands = [[_Parts(levels[at]) for at in sorted(levels)] for levels in strands.values()]
         self._sizes = [sum(level.size for level in strand) for strand in self._strands]
+        self._phases = _phases(dict(zip(strands, self._sizes, strict=True)))
+        self._streams = _streams_in_order(self._columns, self._lanes)
+        # For each phase, where each stream's part of its samples starts.
+        ends = list(accumulate(map(sum, self._phases), initial=0))
+        taken = ([self._taken(stream, end) for stream in self._streams] for end in ends)
+        self._extents = [list(accumulate(map(sub, b, a), initial=0)) for a, b in pairwise(taken)]
 
     def _slots(self, column: int, step: int | None) -> range:
         """Returns a column's slots in the global batch of a step, or without one in a complete batch."""
         slots = self._last if step == self._steps - 1 else self._batch
         return range(column * slots // self._columns, (column + 1) * slots // self._columns)
 
-    def _taken(self, stream: tuple[int, int], steps: int) -> int:
-        """Returns how many samples some first steps take from a stream."""
+    def _taken(self, stream: tuple[int, int], samples: int) -> int:
+        """Returns how many of the leg's first samples come from a stream."""
         column, lane = stream
-        own = range(lane, steps, self._lanes)
-        return (
-            (len(own) - 1) * len(self._slots(column, lane)) + len(self._slots(column, own[-1])) if own else 0
-        )
+        step, slot = divmod(min(samples, self._steps * self._batch), self._batch)
+        taken = len(range(lane, step, self._lanes)) * len(self._slots(column, None))
+        if step % self._lanes == lane:
+            slots = self._slots(column, step)
+            taken += len(range(slots.start, min(slots.stop, slot)))
+        return taken
 
-    def _parts(self, stream: tuple[int, int]) -> list["_Parts"]:
-        """Returns the samples of each strand in a stream."""
-        firsts, ends = (apportion(slot, self._sizes) for slot in self._extents[stream])
+    def _parts(self, stream: tuple[int, int]) -> tuple[list["_Parts"], list[list[int]]]:
+        """Returns the samples of each strand in a stream, and their numbers in each phase."""
+        firsts, ends = (
+            [
+                apportion(extents[at], sizes)
+                for extents, sizes in zip(self._extents, self._phases, strict=True)
+            ]
+            for at in (self._streams[stream], self._streams[stream] + 1)
+        )
         result = []
-        for strand, first, end in zip(self._strands, firsts, ends, strict=True):
+        for strand, first, end in zip(self._strands, _sums(firsts), _sums(ends), strict=True):
             sizes, parts = [level.size for level in strand], []
             for level, start, stop in zip(
                 strand, apportion(first, sizes), apportion(end, sizes), strict=True
             ):
                 parts += self._from_start_of_file(level.slice(start, stop))
             result.append(_Parts(parts))
-        return result
+        return result, [list(map(sub, end, first)) for first, end in zip(firsts, ends, strict=True)]
 
     def _from_start_of_file(self, parts: list[_Part]) -> list[_Part]:
         """Postpones the end of a compressed file, so that an epoch does not begin by skipping to it."""
@@ -160,16 +180,29 @@ class _Division:
         cut = self._order.sequence(number, pool).next_group(positions.start) - positions.start
         return [part for part in [(number, positions[cut:]), *others, (number, positions[:cut])] if part[1]]
 
+    def _turns(
+        self, stream: tuple[int, int], phases: list[list[int]], at: int
+    ) -> tuple[list[int], Iterator[int]]:
+        """Returns each strand's samples before a position of a stream, and the strands from there on."""
+        current = 0
+        while current + 1 < len(phases) and at >= sum(phases[current]):
+            at, current = at - sum(phases[current]), current + 1
+        counts, strands = self._interleave(stream, phases[current], at)
+        later = chain.from_iterable(self._interleave(stream, sizes, 0)[1] for sizes in phases[current + 1 :])
+        return _sums([*phases[:current], counts]), chain(strands, later)
+
     def _interleave(
         self, stream: tuple[int, int], sizes: list[int], at: int
     ) -> tuple[list[int], Iterator[int]]:
-        """Returns each strand's samples before a position of a stream, and the strands from there on."""
+        """The same within one phase."""
         seed, total = self._order.seed, sum(sizes)
-        phase = random.Random(f"{seed}/{stream}").getrandbits(64)
+        if total in sizes:
+            return apportion(at, sizes), repeat(sizes.index(total), total - at)
+        rounding = random.Random(f"{seed}/{stream}").getrandbits(64)
         shift = (stream[1] * self._columns + stream[0]) * _GOLDEN  # Spreads a rare strand over the batches.
 
         def round_from(start: int) -> list[int]:
-            before, after = (apportion(min(each, total), sizes, phase) for each in (start, start + _ROUND))
+            before, after = (apportion(min(each, total), sizes, rounding) for each in (start, start + _ROUND))
             generator, times = random.Random(f"{seed}/{start}"), []
             for strand, (first, end) in enumerate(zip(before, after, strict=True)):
                 offset = (generator.random() + shift) % 1
@@ -179,7 +212,7 @@ class _Division:
         start = at - at % _ROUND
         strands = chain.from_iterable(map(round_from, range(start, total, _ROUND)))
         skipped = Counter(islice(strands, at - start))
-        return [each + skipped[strand] for strand, each in enumerate(apportion(start, sizes, phase))], strands
+        return [n + skipped[strand] for strand, n in enumerate(apportion(start, sizes, rounding))], strands
 
     def _samples(self, stream: tuple[int, int], at: int) -> Iterator[_Sample]:
         def from_position(parts: _Parts, start: int) -> Iterator[_Sample]:
@@ -189,20 +222,18 @@ class _Division:
                 for chunk in self._order.sequence(number, self._plan.pools[number]).samples(positions)
             )
 
-        strands = self._parts(stream)
+        strands, phases = self._parts(stream)
         if len(strands) == 1:
             return from_position(strands[0], at)
-        starts, turns = self._interleave(stream, [parts.size for parts in strands], at)
+        starts, turns = self._turns(stream, phases, at)
         return map(next, map(list(map(from_position, strands, starts)).__getitem__, turns))
 
     def after(self, steps: int) -> Plan:
         used: list[list[Run]] = [[] for _ in self._plan.pools]
-        for stream in self._extents:
-            if taken := self._taken(stream, steps):
-                strands, counts = self._parts(stream), [taken]
-                if len(strands) > 1:
-                    counts = self._interleave(stream, [parts.size for parts in strands], taken)[0]
-                for parts, stop in zip(strands, counts, strict=True):
+        for stream in self._streams:
+            if taken := self._taken(stream, min(steps * self._batch, self._plan.size)):
+                strands, phases = self._parts(stream)
+                for parts, stop in zip(strands, self._turns(stream, phases, taken)[0], strict=True):
                     for number, positions in parts.slice(0, stop):
                         used[number].append((positions.start, positions.stop))
         pools = [
@@ -256,14 +287,45 @@ class _Division:
 
 
 @cache
-def _streams_in_order(columns: int, lanes: int) -> list[tuple[int, int]]:
-    """Neighbours share the block at their boundary, so they belong to one worker in most small jobs."""
+def _streams_in_order(columns: int, lanes: int) -> dict[tuple[int, int], int]:
+    """Numbers them. Neighbours share a block, so they belong to one worker in most small jobs."""
 
     def key(stream: tuple[int, int]) -> list[int]:
         column, lane = stream
         return [bits for n in (2, 4, 8) for bits in (lane % n, column * n // columns)] + [lane, column]
 
-    return sorted(((column, lane) for column in range(columns) for lane in range(lanes)), key=key)
+    streams = sorted(((column, lane) for column in range(columns) for lane in range(lanes)), key=key)
+    return {stream: number for number, stream in enumerate(streams)}
+
+
+def _phases(sizes: dict[_Strand, int]) -> list[list[int]]:
+    """Returns the samples of each strand in each phase. All phases have the sources in proportion."""
+    sources: dict[int, tuple[dict[_Strand, int], dict[_Strand, int]]] = {}  # New and repeated samples.
+    for strand, size in sizes.items():
+        sources.setdefault(strand[0], ({}, {}))[strand[1]][strand] = size
+    totals = [sum(new.values()) + sum(repeated.values()) for new, repeated in sources.values()]
+
+    def among_first(samples: int) -> list[int]:
+        counts: dict[_Strand, int] = {}
+        for own, total in zip(sources.values(), apportion(samples, totals), strict=True):
+            first = min(total, sum(own[0].values()))
+            for strands, part in zip(own, (first, total - first), strict=True):
+                counts.update(zip(strands, apportion(part, [*strands.values()]), strict=True))
+        return [counts[strand] for strand in sizes]
+
+    def samples_until(source: int, wanted: int) -> int:
+        return bisect_left(range(sum(totals)), wanted, key=lambda each: apportion(each, totals)[source])
+
+    ends = {
+        samples_until(at, sum(new.values()))
+        for at, (new, repeated) in enumerate(sources.values())
+        if repeated
+    }
+    return [list(map(sub, b, a)) for a, b in pairwise(map(among_first, sorted({0, *ends, sum(totals)})))]
+
+
+def _sums(rows: list[list[int]]) -> list[int]:
+    return list(map(sum, zip(*rows, strict=True)))
 
 
 def _without(runs: list[Run], removed: list[Run]) -> list[Run]:

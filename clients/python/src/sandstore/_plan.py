@@ -5,6 +5,7 @@ unused positions of each pool, so its size depends neither on the samples nor on
 files form a new pool, which leaves the positions of the others valid.
 """
 
+from bisect import bisect_right
 from collections.abc import Iterator
 from itertools import groupby
 from typing import Any, NamedTuple
@@ -212,7 +213,11 @@ def _streams(sources: Sources, memory: int) -> int:
                     )
                 else:
                     costs.append((groups * blocks, segment.group_bytes or _BLOCK_BYTES, passes * rows * 2))
-    streams = max(2, min(_STREAMS_MAX, sum(sources.counts) // max(1, sum(cut for *_, cut in costs))))
-    while streams > 2 and sum(min(streams, groups) * size for groups, size, _ in costs) > memory:
-        streams -= 1 + streams // 32
-    return streams if costs else _STREAMS_MAX
+    if not costs:
+        return _STREAMS_MAX
+    limit = min(_STREAMS_MAX, sum(sources.counts) // max(1, sum(cut for *_, cut in costs)))
+
+    def open_bytes(streams: int) -> int:
+        return sum(min(streams, groups) * size for groups, size, _ in costs)
+
+    return max(2, bisect_right(range(1, limit + 1), memory, key=open_bytes))

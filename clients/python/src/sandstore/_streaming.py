@@ -210,9 +210,7 @@ class StreamingDataset:
 
     def _leg(self, position: Position, shape: Shape) -> Shape:
         """Returns the part of a job's shape on which the order depends."""
-        # In order, consecutive batches are in one group, which every worker would have to decode.
-        by_worker = not self._shuffle and any(each.groups is not None for each in self._segments or ())
-        if by_worker or isinstance(position.plan or self._plan, OldPlan):
+        if isinstance(position.plan or self._plan, OldPlan):
             return shape
         return Shape(1, 1, shape.ranks * shape.batch_size)
 
