@@ -176,13 +176,13 @@ class FileDataset(_Dataset):
 
 
 class _Run(NamedTuple):
-    """Records that are read as one range. Each has its position in the request, its number and its bounds."""
+    """Records that are read as one range. Each has its position in the request, and its bounds."""
 
     file: File
-    records: list[tuple[int, int, int, int]]
+    records: list[tuple[int, int, int]]
 
     def range(self) -> PinnedRange:
-        return self.file.range(self.records[0][2], self.records[-1][3])
+        return self.file.range(self.records[0][1], self.records[-1][2])
 
 
 class RangeDataset(FileDataset):
@@ -199,12 +199,11 @@ class RangeDataset(FileDataset):
             if indices[at] >= following:
                 file = self._file_of(indices[at])
                 first, following, end = self._starts[file], self._starts[file + 1], -1
-            number = indices[at] - first
-            start, stop = self._bounds(file, number)
+            start, stop = self._bounds(file, indices[at] - first)
             if start > end or stop > limit:
                 runs.append(_Run(self._files[file], []))
                 limit = start + _RANGE_BYTES_MAX
-            runs[-1].records.append((at, number, start, stop))
+            runs[-1].records.append((at, start, stop))
             end = stop
         results = requests.add(self.client, self.bucket, [run.range() for run in runs])
         return partial(_split, runs, results, len(indices), defer)
@@ -214,9 +213,9 @@ def _split(runs: list[_Run], results: Callable[[], list[Any]], count: int, defer
     pairs = [_NOT_FETCHED] * count
     for (file, records), data in zip(runs, results(), strict=True):
         if not _failed(data, defer):
-            base = records[0][2]
-            for at, number, start, stop in records:
-                pairs[at] = Record(file.key, number), data[start - base : stop - base]
+            base = records[0][1]
+            for at, start, stop in records:  # A `Record` for each would keep the garbage collector busy.
+                pairs[at] = file.key, data[start - base : stop - base]
     return pairs
 
 
