@@ -8,12 +8,14 @@ import json
 import lzma
 import pickle
 import random
+import zlib
 from functools import partial
 from itertools import islice
 from unittest import mock
 
 import pytest
 
+from chunk_tables import ROWS, TABLES, check_table
 from fakes import streaming_loader
 from fuzzing import client_with, fuzz, line_table, sizes
 from sandstore import (
@@ -201,13 +203,22 @@ def test_route_for_chunks_checks_permissions_versions_and_sizes(cluster, client,
     assert len(JsonlDataset(client, bucket, ["0.json"])) == 1
 
 
-def test_index_of_version_1_is_read():
-    stored = bytes.fromhex(
-        "789c8b36d45150ca2acecf53d2518836d051b0d45130328805b28d74148c81b4524e665e6ab1522c00c53009fb"
-    )
-    bounds, rows, details = _chunks.Index.decode(stored, "json")
-    assert (list(bounds), list(rows), details) == ([0, 9, 20], [2, 3], "lines")
+@pytest.mark.parametrize(
+    ("key", "rows"),
+    [
+        *((key, ROWS) for key in ("lines.jsonl.gz", "objects.json", "rows.csv", "rows.tsv")),
+        ("values.json", [row["text"] for row in ROWS]),
+    ],
+)
+def test_stored_table_of_version_1_is_used_and_equals_a_new_one(key, rows):
+    check_table(JsonlDataset if "json" in key else CsvDataset, key, rows)
+
+
+def test_table_of_another_form_or_version_is_ignored():
+    stored = (TABLES / "objects.json.table").read_bytes()
+    assert _chunks.Index.decode(stored, "json")
     assert _chunks.Index.decode(stored, "arrow") is None
+    assert _chunks.Index.decode(zlib.compress(b"[2" + zlib.decompress(stored)[2:]), "json") is None
 
 
 def test_stream_decompresses_each_file_once(client, bucket, small_chunks):

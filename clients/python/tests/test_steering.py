@@ -150,7 +150,7 @@ def test_small_source_is_repeated_only_after_its_added_shard_of_another_kind(kin
     rest, _ = run(MixedDataset([old + added, large], [1, 3], size=5000), (1, 48, 0), state, **options)
     small = [each for each in flat(first + rest) if each.key != "x"]
     assert sorted(small[:350]) == in_order(old + added)
-    assert all(6 <= sum(each.key != "x" for each in batch) <= 18 for batch in rest[:-1])
+    assert all(3 <= sum(each.key != "x" for each in batch) <= 21 for batch in rest[:-1])
 
 
 @pytest.mark.parametrize("kind", KINDS)

@@ -382,19 +382,17 @@ class _Sequence:
         """Returns the first position from this one on at which a group starts or the last one ends."""
         return position and self._ends[bisect_right(self._ends, position - 1)]
 
-    def samples(self, positions: range) -> Iterator[list[_Sample]]:
+    def samples(self, positions: range) -> Iterator[Iterator[_Sample]]:
         files = self._files
         chunks = self._of_blocks if self._pool.kind == RANGES else self._of_groups
         for block, indices in (self._in_order if self._seed is None else chunks)(positions):
             if self._locate:
                 indices = map(self._locate, indices)
             if len(self._pool.runs) > 1:
-                block, indices = files.at(block % files.size), map(files.at, indices)
-                yield [(block, index) for index in indices]
+                yield zip(repeat(files.at(block % files.size)), map(files.at, indices))
             else:
                 first = self._pool.runs[0][0]
-                block += first
-                yield [(block, first + index) for index in indices]
+                yield zip(repeat(first + block), map(first.__add__, indices) if first else indices)
 
     def _in_order(self, positions: range) -> Iterator[tuple[int, Iterable[int]]]:
         for at in range(0, len(positions), self._pool.chunk):
@@ -408,7 +406,7 @@ class _Sequence:
             layout = self._layout(
                 min(size, self._pool.length - first), max(16, size // 4), first // size % _LAYOUTS
             )
-            yield first, [first + at for at in layout[part.start - first : part.stop - first]]
+            yield first, map(first.__add__, layout[part.start - first : part.stop - first])
 
     def _of_groups(self, positions: range) -> Iterator[tuple[int, Iterable[int]]]:
         chunk, start = self._pool.chunk, positions.start
@@ -424,10 +422,8 @@ class _Sequence:
                 parts = pieces.ranges(first, end) if pieces else [range(first, end)]
                 members = [row for part in parts for row in rows[part.start : part.stop]]
                 layout = self._layout(len(members), chunk, (group + first // chunk) % _LAYOUTS)
-                yield (
-                    members[0],
-                    [members[at] for at in layout[max(0, start - base - first) : stop - base - first]],
-                )
+                wanted = layout[max(0, start - base - first) : stop - base - first]
+                yield members[0], map(members.__getitem__, wanted)
             start = stop
 
     def _new_layout(self, size: int, piece: int, number: int) -> "array[int]":

@@ -40,18 +40,22 @@ class Prefetcher:
         self._fetch = fetch
         self._reading = reading
         self._bytes_max = bytes_max
-        self._changed = threading.Condition()
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
         self._stopped = False
         self._waiting = False  # A thread waits for space, and `take` has not woken it since.
         self._error: BaseException | None = None
 
-        # Each sample has a turn: its number in the order of delivery.
+        # Each sample has a turn: its number in the order of delivery. A worker holds thousands, so tuples
+        # for them would keep the garbage collector busy.
         self._unplanned = chain.from_iterable(reading.samples)
-        self._blocks: dict[int, list[tuple[int, int]]] = {}  # The index and turn of planned samples.
+        self._indices: dict[int, int] = {}  # Of planned samples, by turn.
+        self._blocks: dict[int, list[int]] = {}  # Their turns.
         self._due: deque[int] = deque()  # Those blocks, by their first turn.
-        self._group: list[tuple[int, int]] = []  # The samples to request next, sorted.
+        self._group: list[int] = []  # The turns to request next, sorted by index.
         self._front = 0  # The first turn that the group had.
-        self._ready: dict[int, tuple[int, Fetched, int]] = {}  # The index, sample and size by turn.
+        self._ready: dict[int, Fetched] = {}  # By turn.
+        self._sizes: dict[int, int] = {}  # Of those.
         self._planned = self._requested = self._received = self._taken = 0
         self._bytes = 0  # In `_ready`, and expected from the requests in flight.
         self._received_bytes = 0
@@ -62,14 +66,14 @@ class Prefetcher:
 
     def take(self) -> tuple[int, Fetched]:
         """Returns the next index and sample. If it is missing after a failed request, raises that error."""
-        with self._changed:
+        with self._lock:
             while self._taken not in self._ready:
                 if self._error:
                     raise self._error
                 self._changed.wait()
-            index, fetched, size = self._ready.pop(self._taken)
+            index, fetched = self._indices.pop(self._taken), self._ready.pop(self._taken)
+            self._bytes -= self._sizes.pop(self._taken)
             self._taken += 1
-            self._bytes -= size
             if self._taken not in self._ready or (self._waiting and self._has_space()):
                 self._waiting = False
                 self._changed.notify_all()
@@ -99,12 +103,13 @@ class Prefetcher:
             expected = len(request) * self._sample_bytes
             self._bytes += expected
             self._requested += len(request)
-        samples = self._fetch([index for index, _ in request])
-        sizes = [_size(data) for _, data in samples]
+            indices = list(map(self._indices.__getitem__, request))
+        samples = self._fetch(indices)
+        sizes = [len(data) if type(data) is bytes else _size(data) for _, data in samples]
         total = sum(sizes)
         with self._changed:
-            for (index, turn), sample, size in zip(request, samples, sizes, strict=True):
-                self._ready[turn] = index, sample, size
+            self._ready.update(zip(request, samples, strict=True))
+            self._sizes.update(zip(request, sizes, strict=True))
             self._bytes += total - expected
             self._received += len(request)
             self._received_bytes += total
@@ -113,8 +118,8 @@ class Prefetcher:
             self._changed.notify_all()
         return True
 
-    def _claim(self) -> list[tuple[int, int]]:
-        """Waits until a request may start, and returns its samples, or none at the end."""
+    def _claim(self) -> list[int]:
+        """Waits until a request may start, and returns its turns, or none at the end."""
         while not self._stopped:
             if self._received or not self._requested:  # The first sample gives the first estimate.
                 if not self._group and not self._plan():
@@ -126,9 +131,9 @@ class Prefetcher:
                 if self._taken not in self._ready:  # The estimate was too low: space frees up only in turn.
                     if self._due and self._first_due() == self._taken:
                         self._group += self._blocks.pop(self._due.popleft())
-                    for at, (_, turn) in enumerate(self._group):
-                        if turn == self._taken:
-                            return [self._group.pop(at)]
+                    if self._taken in self._group:
+                        self._group.remove(self._taken)
+                        return [self._taken]
             self._waiting = True
             self._changed.wait()
         return []
@@ -142,23 +147,24 @@ class Prefetcher:
             if not self._due:
                 break
             self._group += self._blocks.pop(self._due.popleft())
-        self._group.sort()
+        self._group.sort(key=self._indices.__getitem__)
         return bool(self._group)
 
     def _first_due(self) -> int:
-        return self._blocks[self._due[0]][0][1] if self._due else self._planned
+        return self._blocks[self._due[0]][0] if self._due else self._planned
 
     def _look_ahead(self, end: int) -> None:
         """Sorts the samples before a turn into their blocks."""
-        blocks = self._blocks
-        samples = list(islice(self._unplanned, max(0, end - self._planned)))
-        for turn, (block, index) in enumerate(samples, self._planned):
+        blocks, indices, turn = self._blocks, self._indices, self._planned
+        for block, index in islice(self._unplanned, max(0, end - turn)):
+            indices[turn] = index
             if block in blocks:
-                blocks[block].append((index, turn))
+                blocks[block].append(turn)
             else:
-                blocks[block] = [(index, turn)]
+                blocks[block] = [turn]
                 self._due.append(block)
-        self._planned += len(samples)
+            turn += 1
+        self._planned = turn
 
     def _fitting(self) -> int:
         return self._bytes_max // self._sample_bytes if self._received else 0
@@ -175,7 +181,7 @@ class Prefetcher:
         count += count // 2 if len(self._group) <= count + count // 2 else 0  # Leaves no small rest.
         if count < len(self._group):
             for end in range(count, count // 2, -1):  # Prefers to end with a block.
-                if self._group[end][0] != self._group[end - 1][0] + 1:
+                if self._indices[self._group[end]] != self._indices[self._group[end - 1]] + 1:
                     return end
         return count
 

@@ -13,6 +13,7 @@ import pyarrow.parquet.encryption as pe
 import pytest
 from torch.utils.data import DataLoader
 
+import chunk_tables
 from fuzzing import client_with, fuzz
 from sandstore import ArrowDataset, InvalidData, JsonlDataset, ParquetDataset, StreamingDataset
 
@@ -55,6 +56,11 @@ def test_arrow_gives_its_rows_in_any_order(client, bucket, new_writer, options):
     assert dataset.__getitems__([39, 0, 17]) == [{"label": ROWS[i]["label"], "id": i} for i in (39, 0, 17)]
     with pytest.raises(InvalidData, match="no column 'text'"):
         ArrowDataset(client, bucket, ["0"], columns=["text"])
+
+
+@pytest.mark.parametrize("key", ["file.arrow", "stream.arrow"])
+def test_stored_table_of_version_1_is_used_and_equals_a_new_one(key):
+    chunk_tables.check_table(ArrowDataset, key, chunk_tables.ROWS)
 
 
 @pytest.mark.parametrize("deltas", [False, True])
