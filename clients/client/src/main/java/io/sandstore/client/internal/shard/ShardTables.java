@@ -23,7 +23,6 @@ import java.util.Optional;
 public record ShardTables(Table samples, Table entries) {
 
   private static final long MAGIC = ByteBuffer.wrap("SANDTIX1".getBytes(US_ASCII)).getLong();
-  private static final int VERSION = 1;
   private static final int SAMPLES_HEAD = 12;
   private static final int ENTRIES_HEAD = 24;
   private static final int HEADER_CRC = 36;
@@ -45,7 +44,8 @@ public record ShardTables(Table samples, Table entries) {
 
   /** Returns the consecutive parts of the file. */
   public List<ByteBuffer> encode() {
-    ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES).putLong(MAGIC).putInt(VERSION);
+    ByteBuffer header =
+        ByteBuffer.allocate(HEADER_BYTES).putLong(MAGIC).putInt(version(entries.bytes().length));
     for (Table table : List.of(samples, entries)) {
       int length = table.bytes().length;
       header.putInt(table.isError() ? 1 : 0).putInt(length).putInt(crc(table.bytes(), length));
@@ -83,10 +83,15 @@ public record ShardTables(Table samples, Table entries) {
   private static ByteBuffer header(TarParser.Source file, long size) throws IOException {
     require(size >= HEADER_BYTES);
     ByteBuffer header = ByteBuffer.wrap(read(file, 0, HEADER_BYTES));
-    require(header.getLong() == MAGIC && header.getInt() == VERSION);
+    require(header.getLong() == MAGIC && header.getInt() == version(length(header, ENTRIES_HEAD)));
     require(header.getInt(HEADER_CRC) == crc(header.array(), HEADER_CRC));
     require(size == HEADER_BYTES + length(header, SAMPLES_HEAD) + length(header, ENTRIES_HEAD));
     return header;
+  }
+
+  /** An index with entries is a shard's. In version 1 it does not count hidden files. */
+  private static int version(int entryBytes) {
+    return entryBytes == 0 ? 1 : 2;
   }
 
   private static int length(ByteBuffer header, int head) throws PosixException {
@@ -116,7 +121,7 @@ public record ShardTables(Table samples, Table entries) {
 
   private static void require(boolean valid) throws PosixException {
     if (!valid) {
-      throw new PosixException(Errno.EIO, "the index is corrupt or not of version " + VERSION);
+      throw new PosixException(Errno.EIO, "the index is corrupt or has another version");
     }
   }
 }

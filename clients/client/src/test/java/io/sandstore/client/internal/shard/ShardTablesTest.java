@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 class ShardTablesTest {
 
-  private static final Path FIXTURE = Path.of("src/test/resources/formats/shard-index-v1");
+  private static final Path FIXTURE = Path.of("src/test/resources/formats/shard-index-v2");
 
   private static Entry file(String name, long block) {
     return new Entry(name, (byte) '0', "", block * 512, block * 512 + 512, 1);
@@ -75,7 +75,13 @@ class ShardTablesTest {
   }
 
   @Test
-  void version1IsWrittenAndRead() throws IOException {
+  void version1IsRejectedSoThatTheShardIsScannedForHiddenFiles() throws IOException {
+    byte[] stored = Files.readAllBytes(FIXTURE.resolveSibling("shard-index-v1"));
+    assertThatThrownBy(() -> decode(stored)).hasMessageContaining("another version");
+  }
+
+  @Test
+  void version2IsWrittenAndRead() throws IOException {
     if (Boolean.getBoolean("formats.write")) {
       Files.write(FIXTURE, encode(example()));
     }
