@@ -62,7 +62,10 @@ final class CliPage {
   }
 
   private List<Argument> usedBy(LongPredicate count) {
-    return uses.keySet().stream().filter(option -> count.test(uses.get(option))).toList();
+    return uses.entrySet().stream()
+        .filter(use -> count.test(use.getValue()))
+        .map(Map.Entry::getKey)
+        .toList();
   }
 
   private void overview() {
