@@ -155,6 +155,9 @@ public final class BlockWriter {
       throws IOException, InterruptedException {
     long begin = clock.nanos();
     long id = ids.next(preferred, deadline);
+    if (local.member().isEmpty()) { // The members that it knows may all have been replaced.
+      throw new PosixException(Errno.EAGAIN, "this node has not caught up with the cluster yet");
+    }
     long named = clock.nanos();
     ChunkSums sums = store.sums(given, data);
     Block block = new Block(id, data, sums, compacted);
